@@ -1,5 +1,6 @@
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
+using Kv.Actors.Raft;
 
 namespace Kv.Actors.Remoting;
 
@@ -13,7 +14,9 @@ namespace Kv.Actors.Remoting;
 ///  run 9 begins, 7 spoke a second ago      refused
 ///  run 7 ends, or is silent for long
 ///  run 9 begins                            heard
+///  run 7 is back, and 9 is still in doubt  heard, and 9 is refused
 /// </code>
+/// A copy is in doubt until enough members have answered it. While one of them is missing, it would keep the real member out, and with it the majority.
 /// </remarks>
 /// <param name="silence">Time after which a silent process counts as gone: its machine has lost power, or cannot be reached.</param>
 internal sealed class HeardProcesses(TimeSpan silence)
@@ -24,7 +27,7 @@ internal sealed class HeardProcesses(TimeSpan silence)
     /// <returns>That other one; null if the process is heard.</returns>
     public RunningMember? Instead(NodeId member, ulong incarnation, MonotonicTime now)
     {
-        if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation && now.Since(heard.Last) < silence)
+        if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation && now.Since(heard.Last) < silence && !(heard.IsInDoubt && incarnation < heard.Incarnation))
         {
             return new RunningMember(member, heard.Incarnation, heard.At);
         }
@@ -51,6 +54,18 @@ internal sealed class HeardProcesses(TimeSpan silence)
         }
     }
 
+    /// <summary>Whether a message says that its sender is in doubt and takes no part; null for one that says nothing about it.</summary>
+    public static bool? ShowsDoubt(PeerMessage message) => message is PeerMessage.Consensus { Message: var raft } ? raft is RaftMessage.Handshake { InDoubt: true } : null;
+
+    /// <summary>Records whether a process is in doubt; ignored when another one is heard.</summary>
+    public void Doubts(NodeId member, ulong incarnation, bool isInDoubt)
+    {
+        if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation == incarnation)
+        {
+            heard.IsInDoubt = isInDoubt;
+        }
+    }
+
     /// <summary>Records that a process has ended, as its connections were closed.</summary>
     /// <returns>Whether it was the one that is heard.</returns>
     public bool Ended(NodeId member, ulong incarnation) =>
@@ -61,6 +76,8 @@ internal sealed class HeardProcesses(TimeSpan silence)
         public ulong Incarnation { get; } = incarnation;
 
         public MonotonicTime Last { get; set; }
+
+        public bool IsInDoubt { get; set; }
 
         public string At { get; set; } = "an address that is not known yet";
     }

@@ -130,7 +130,9 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
             return "cluster ID mismatch";
         }
 
-        return self.Value != 0 && head.To.Value != 0 && head.To != self ? "to field mismatch" : Instead(head)?.ToString();
+        return self.Value != 0 && head.To.Value != 0 && head.To != self
+            ? $"to field mismatch: member {head.To} was called, and {self} runs here; this passes by itself if the one has just replaced the other"
+            : Instead(head)?.ToString();
     }
 
     /// <inheritdoc/>
@@ -153,7 +155,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         Began(head.From);
         try
         {
-            await ReadAsync(reader, inbound.Ended).ConfigureAwait(false);
+            await ReadAsync(head, reader, inbound.Ended).ConfigureAwait(false);
         }
         catch (InvalidDataException wrong)
         {
@@ -250,9 +252,10 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
     }
 
-    private async Task ReadAsync(PeerFrameReader reader, CancellationToken ended)
+    private async Task ReadAsync(PeerStreamHead head, PeerFrameReader reader, CancellationToken ended)
     {
         var unread = 0;
+        bool? wasInDoubt = null;
         while (await reader.ReadAsync(ended).ConfigureAwait(false) is { Length: > 0 } bytes)
         {
             if (bytes.Length > MaxPromptBytes)
@@ -260,8 +263,17 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
                 await Task.Yield();
             }
 
-            var endpoint = Endpoint;
-            endpoint.Tell(PeerWire.Decode(bytes), ActorRefs.NoSender);
+            var (endpoint, message) = (Endpoint, PeerWire.Decode(bytes));
+            if (HeardProcesses.ShowsDoubt(message) is { } isInDoubt && isInDoubt != wasInDoubt)
+            {
+                wasInDoubt = isInDoubt;
+                lock (_gate)
+                {
+                    _heard.Doubts(head.From, head.Incarnation, isInDoubt);
+                }
+            }
+
+            endpoint.Tell(message, ActorRefs.NoSender);
             unread += bytes.Length;
             if (unread > MaxUnreadBytes)
             {

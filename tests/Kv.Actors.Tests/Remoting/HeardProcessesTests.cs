@@ -35,6 +35,18 @@ public sealed class HeardProcessesTests
         Assert.Null(_heard.Instead(_member, 7, At(10)));
     }
 
+    /// <summary>The third member had lost its volume: the copy stayed in doubt for ever, and kept the real member out.</summary>
+    [Fact]
+    public void A_copy_that_is_still_in_doubt_gives_way_to_the_process_that_was_cut_off()
+    {
+        _heard.Instead(_member, 7, At(0));
+        _heard.Instead(_member, 9, At(5));
+        _heard.Doubts(_member, 9, isInDoubt: true);
+        Assert.NotNull(_heard.Instead(_member, 11, At(6)));    // not to a still later one
+        Assert.Null(_heard.Instead(_member, 7, At(6)));
+        Assert.Equal(7UL, _heard.Instead(_member, 9, At(7))!.Incarnation);
+    }
+
     [Fact]
     public void A_refusal_is_found_in_the_message_of_the_connection()
     {
