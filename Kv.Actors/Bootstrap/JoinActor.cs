@@ -8,7 +8,7 @@ namespace Kv.Actors.Bootstrap;
 
 /// <summary>Asks the members of a cluster for the member list, on behalf of a joining member that does not know its own id yet.</summary>
 /// <remarks>
-/// Until the node starts it is the endpoint of the transport. Messages other than the answer are meant for the node, and are dropped; so is a late
+/// Until the node starts it is the endpoint of the transport. Messages other than such questions and the answer are meant for the node, and are dropped; so is a late
 /// answer to an earlier incarnation, which may predate the removal of the member that was here before.
 /// </remarks>
 internal sealed class JoinActor : HandlerActor, IWithTimers
@@ -23,16 +23,17 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
     /// <param name="others">The members to ask.</param>
     /// <param name="ask">The question, with the URLs for the answer.</param>
     /// <param name="transport">Connects to them.</param>
-    /// <param name="isEnough">Whether an answer ends the asking.</param>
-    /// <param name="answered">Gets the first answer that does.</param>
+    /// <param name="isEnough">Whether an answer, or the question of another member that starts, ends the asking.</param>
+    /// <param name="answered">Gets the first answer that does; null for a question.</param>
     /// <param name="stopped">Completes when this actor has stopped and its connections are closed.</param>
-    public JoinActor(IReadOnlyList<InitialMember> others, PeerMessage.MemberListRequest ask, IPeerTransport transport, Predicate<PeerMessage.MemberListResponse> isEnough, TaskCompletionSource<PeerMessage.MemberListResponse> answered, TaskCompletionSource stopped)
+    public JoinActor(IReadOnlyList<InitialMember> others, PeerMessage.MemberListRequest ask, IPeerTransport transport, Predicate<PeerMessage> isEnough, TaskCompletionSource<PeerMessage.MemberListResponse?> answered, TaskCompletionSource stopped)
     {
         (_ask, _stopped) = (ask, stopped);
         _others = [.. others.Select(other => transport.Connect(new ClusterMember(default, other.Name, other.PeerUrls, [], IsLearner: false)))];
         transport.DeliverTo(Self);
         Receive<Ask>(_ => AskAll());
         Receive<PeerMessage.MemberListResponse>(answer => answered.TrySetResult(answer), answer => answer.Number == ask.Number && isEnough(answer));
+        Receive<PeerMessage.MemberListRequest>(_ => answered.TrySetResult(null), question => isEnough(question));
         Receive<PeerMessage>(_ => { });
     }
 

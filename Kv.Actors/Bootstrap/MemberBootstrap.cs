@@ -15,7 +15,7 @@ namespace Kv.Actors.Bootstrap;
 internal static class MemberBootstrap
 {
     /// <summary>Time after which joining is given up if no member has answered, and founding a cluster that has run before.</summary>
-    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Time for which a member without data waits until the others take it in again. Whoever supervises its process starts it once more then.</summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromMinutes(2);
@@ -50,17 +50,7 @@ internal static class MemberBootstrap
 
         if (settings.InitialMembers.Count > 1 && !hasState)
         {
-            var hasRun = hasServed || (settings.RestoreFrom.Length == 0 && BackupGuard.Find(host.Disk, settings.Backup, founder.Cluster) is not null);
-            var patience = FoundingPatience(settings, hasRun, system);
-            var size = new ClusterSize(settings.Size, host, Logging.GetLogger(system, nameof(ClusterSize)));
-            PeerMessage.MemberListResponse? answer;
-            MemberIdentity? founding = null;
-            do
-            {
-                answer = await AskAsync(settings, patience, system, transport, incarnation, host).ConfigureAwait(false);
-            }
-            while (answer is null && (founding = await FoundersAsync(founder, hasServed, size).ConfigureAwait(false)) is null);
-
+            var (answer, founding) = await new FoundingWait(settings, founder, hasServed, system, transport, incarnation, host).RunAsync().ConfigureAwait(false);
             if (answer is not null && settings.ManagesMembers && HasServedHere(answer, founder.Member, settings))
             {
                 return (await RejoinAsync(settings, [], $"{settings.DataDir} does not hold this member's data", system, transport, incarnation, host).ConfigureAwait(false), false);
@@ -97,33 +87,6 @@ internal static class MemberBootstrap
         var self = founders.FirstOrDefault(founder => founder.Name == settings.Name)?.Id ?? throw new InvalidDataException(InitialCluster.CannotFind(settings.Name));
         return new MemberIdentity(self, MemberIds.Cluster(founders.Select(static founder => founder.Id)), founders, []);
     }
-
-    /// <summary>Returns how long the others are waited for before this member founds a cluster.</summary>
-    /// <remarks>
-    /// The pods of a StatefulSet are all started alike, those too that are to join a cluster of one. So only the first of them founds it without having heard of another; otherwise the new ones
-    /// might found a second cluster while the first is away.
-    /// </remarks>
-    private static TimeSpan FoundingPatience(KvSettings settings, bool hasRun, ActorSystem system)
-    {
-        if (settings.Size.StatefulSet is not { Length: > 0 } || settings.InitialMembers[0].Name == settings.Name)
-        {
-            return hasRun ? JoinTimeout : settings.ElectionTimeout;
-        }
-
-        Logging.GetLogger(system, nameof(MemberBootstrap)).Info("this member waits for another one: {0} founds the cluster", settings.InitialMembers[0].Name);
-        return Timeout.InfiniteTimeSpan;
-    }
-
-    /// <summary>Leaves out the other founders where the StatefulSet has one pod. The cluster's id stays that of all.</summary>
-    /// <returns>Null while that is not known, or others still run which may have the data.</returns>
-    private static async Task<MemberIdentity?> FoundersAsync(MemberIdentity founder, bool hasServed, ClusterSize size) =>
-        !size.HasNames ? founder : await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false) switch
-        {
-            null or { Count: 1, Pods: > 1 } => null,
-            { Count: 1 } when hasServed => null,
-            { Count: 1 } => founder with { Founders = [founder.Founders.First(member => member.Id == founder.Member)] },
-            _ => founder,
-        };
 
     /// <summary>Has a founder that comes late get the others' data: a directory of backups may have a newer one by now than they began with.</summary>
     private static MemberIdentity BeginWithoutBackup(MemberIdentity founder, PeerMessage.MemberListResponse answer, ActorSystem system)
@@ -163,7 +126,7 @@ internal static class MemberBootstrap
         log.Warning("this member asks the others to take it in without data: {0}", reason);
         var ask = new PeerMessage.MemberListRequest([.. settings.AdvertisePeerUrls], incarnation.Value) { Rejoins = true, Name = settings.Name };
         var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : RejoinTimeout;       // members join one at a time, which may take as long as their data do
-        var answer = await AskAsync(others, ask, IsTakenIn, patience, system, transport, host).ConfigureAwait(false)
+        var answer = await AskAsync(others, ask, message => message is PeerMessage.MemberListResponse list && IsTakenIn(list), patience, system, transport, host).ConfigureAwait(false)
             ?? throw new InvalidDataException($"{reason}. The other members have not taken this one in again within {RejoinTimeout.TotalMinutes:0} minutes: {wait}. To replace it by hand: {RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls)}");
         var self = FindHere(answer, settings)!;
         log.Info("the others have taken this member in: its new id is {0}", self.Id);
@@ -223,13 +186,14 @@ internal static class MemberBootstrap
     /// <summary>Asks the other listed members for the member list; null when none answers in time.</summary>
     public static Task<PeerMessage.MemberListResponse?> AskAsync(
         KvSettings settings, TimeSpan timeout, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host) =>
-        AskAsync(OthersOf(settings), new PeerMessage.MemberListRequest([.. settings.AdvertisePeerUrls], incarnation.Value), static _ => true, timeout, system, transport, host);
+        AskAsync(OthersOf(settings), new PeerMessage.MemberListRequest([.. settings.AdvertisePeerUrls], incarnation.Value), static message => message is PeerMessage.MemberListResponse, timeout, system, transport, host);
 
-    private static async Task<PeerMessage.MemberListResponse?> AskAsync(
-        IReadOnlyList<InitialMember> others, PeerMessage.MemberListRequest ask, Predicate<PeerMessage.MemberListResponse> isEnough, TimeSpan timeout, ActorSystem system, IPeerTransport transport,
+    /// <summary>Asks some members until an answer, or another member's question, is enough; null without an answer.</summary>
+    public static async Task<PeerMessage.MemberListResponse?> AskAsync(
+        IReadOnlyList<InitialMember> others, PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout, ActorSystem system, IPeerTransport transport,
         HostServices host)
     {
-        var answered = host.Executor.Promise<PeerMessage.MemberListResponse>();
+        var answered = host.Executor.Promise<PeerMessage.MemberListResponse?>();
         var stopped = host.Executor.Promise();
         var asking = system.ActorOf(ActorProps.Of(() => new JoinActor(others, ask, transport, isEnough, answered, stopped)));         // without a name: Akka frees that of the one before a little later
         try
@@ -249,7 +213,8 @@ internal static class MemberBootstrap
 
     private static string IsNew(KvSettings settings) => $"{settings.Name} is not in the cluster yet, or no longer";
 
-    private static IReadOnlyList<InitialMember> OthersOf(KvSettings settings) => [.. settings.InitialMembers.Where(member => member.Name != settings.Name)];
+    /// <summary>The listed members other than this one.</summary>
+    public static IReadOnlyList<InitialMember> OthersOf(KvSettings settings) => [.. settings.InitialMembers.Where(member => member.Name != settings.Name)];
 
     /// <summary>Finds the member whose peer URLs this one has.</summary>
     private static ClusterMember? FindHere(PeerMessage.MemberListResponse answer, KvSettings settings) =>

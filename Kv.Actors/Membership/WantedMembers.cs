@@ -29,6 +29,9 @@ public sealed record WantedMembers(int Count)
     /// <summary>Whether a name is that of a pod which the StatefulSet has no more.</summary>
     public bool IsSurplus(string name) => HasNames && OrdinalOf(name) is { } ordinal && IsBeyond(ordinal);
 
+    /// <summary>The names of the wanted pods.</summary>
+    internal IEnumerable<string> Names() => Enumerable.Range(First, Count).Select(ordinal => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{ordinal}"));
+
     /// <summary>The name of a member. One that has not started yet is called after its host, as pods are.</summary>
     public static string NameOf(ClusterMember member)
     {

@@ -143,6 +143,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             JournalId = ReferenceConfig.JournalId,
             SnapshotStoreId = ReferenceConfig.SnapshotStoreId,
             Inspect = setup.Host.Inspect,
+            NeedsAllFounders = settings.ManagesMembers && settings.Size.StatefulSet is not { Length: > 0 },       // the first pod of a StatefulSet has asked them all before
             ForceNewCluster = settings.ForceNewCluster,
             LogFailed = reason => setup.Ended.TrySetResult(NodeExitReason.LogFailed(reason)),
             RecoveryFailed = reason => setup.Ended.TrySetResult(NodeExitReason.Unrecoverable(reason)),

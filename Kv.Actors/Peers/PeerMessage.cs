@@ -73,7 +73,7 @@ public abstract record PeerMessage
         /// <summary>Whether the member at these URLs has no data, or none that it can use, and asks to be taken in again under a new id.</summary>
         public bool Rejoins { get; init; }
 
-        /// <summary>The name of a member that asks to be taken in.</summary>
+        /// <summary>The name of a member without usable data: one that asks to be taken in, or a pod at its first start.</summary>
         public string Name { get; init; } = "";
     }
 

@@ -19,7 +19,7 @@ namespace Kv.Actors.Raft;
 /// other knows of a later incarnation, or of an entry acknowledged that is not here, this member's disk has gone back in time: it is in doubt. And where
 /// this member is in doubt, the others' terms and last entries tell it which promises it may have forgotten. Once a majority's number of others have answered that
 /// remember all that they promised, or all others have, it goes on with <see cref="RaftCore.ResumeInDoubt"/>. Where a majority has forgotten, what only they knew is lost:
-/// after a grace time they go on with what those within reach have. The founders of a new cluster are such a majority.
+/// after a grace time they go on with what those within reach have. The founders of a new cluster are such a majority, unless <see cref="NeedsAllFounders"/>.
 /// <para>
 /// They need not come back together, so who has gone on like that vouches for nobody until a leader has committed something with it: otherwise the next of them would take it for one that
 /// remembers, and wait for the members that are missing.
@@ -38,6 +38,12 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     private (ulong Term, ulong Index) _lossyEnd = (record.LossyTerm, ulong.MaxValue);
     private (ulong Term, ulong Vote, ulong LastIndex) _marked;
     private ulong _mark = record.Current.Value;
+
+    /// <summary>
+    /// Whether a founder waits for all other founders, instead of going on with a majority after the grace time. A majority that has lost its volumes cannot tell that from a first start, and
+    /// only the missing member knows better.
+    /// </summary>
+    public bool NeedsAllFounders { get; init; }
 
     /// <summary>Whether only handshakes are exchanged, until it is known which votes and acknowledgements may be forgotten.</summary>
     public bool IsInDoubt => Doubt is not null;
@@ -278,8 +284,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var forgetful = heard.Count(static peer => peer.InDoubt);
         var hasMajorityForgotten = voters.Count > 0 && forgetful + 1 >= majority;
         // At a first start, this member has lost nothing. Only the missing members may have data, so a shorter wait is enough.
-        var grace = IncarnationRecord.IsFirstStart(Doubt) ? graceTicks / 2 : graceTicks;
-        if (heard.Count < voters.Count && heard.Count - forgetful < majority && !(hasMajorityForgotten && _ticksInDoubt >= grace))
+        var isGraceOver = IncarnationRecord.IsFirstStart(Doubt) ? !NeedsAllFounders && _ticksInDoubt >= graceTicks / 2 : _ticksInDoubt >= graceTicks;
+        if (heard.Count < voters.Count && heard.Count - forgetful < majority && !(hasMajorityForgotten && isGraceOver))
         {
             return false;
         }

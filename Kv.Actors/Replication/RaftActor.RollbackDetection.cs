@@ -216,13 +216,17 @@ internal sealed partial class RaftActor
         var missing = _rollbackDetector.Missing(_core);
         const string text = "this member takes no part until others have said how far it was, for {0}; it waits for {1}";
         var awaited = missing.Count == 0 ? "its own log, which says who they are" : $"members {Text(missing)}";
-        if (IncarnationRecord.IsFirstStart(_rollbackDetector.Doubt))
+        if (!IncarnationRecord.IsFirstStart(_rollbackDetector.Doubt))
         {
-            _log.Info(text, _rollbackDetector.Doubt, awaited);
+            _log.Warning(text, _rollbackDetector.Doubt, awaited);
+        }
+        else if (_rollbackDetector.NeedsAllFounders && _rollbackDetector.Doubt == IncarnationRecord.FirstStart)
+        {
+            _log.Info(text + ". A new cluster begins when all its members have started; to begin without one that has no data, start the others with --manage-members=false", _rollbackDetector.Doubt, awaited);
         }
         else
         {
-            _log.Warning(text, _rollbackDetector.Doubt, awaited);
+            _log.Info(text, _rollbackDetector.Doubt, awaited);
         }
     }
 

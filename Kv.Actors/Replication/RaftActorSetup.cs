@@ -57,6 +57,9 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>Whether this start removes every other member, if there is a log.</summary>
     public bool ForceNewCluster { get; init; }
 
+    /// <summary>Whether a new cluster begins only when all its founders have met.</summary>
+    public bool NeedsAllFounders { get; init; }
+
     /// <summary>Whether the wait for the first election is shortened once others are heard.</summary>
     public bool InitialElectionTickAdvance { get; init; }
 }

@@ -145,6 +145,53 @@ public sealed class RejoinTests
         Assert.Equal("n-0", Assert.Single(node.PublishedState.Current.Members.All).Name);
     }
 
+    /// <summary>Two of three volumes are lost, and the member that has the data answers late.</summary>
+    [Fact]
+    public async Task A_majority_without_data_founds_no_empty_cluster()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await cluster.PutAsync(await cluster.LeaderAsync(), "before", "1");
+        foreach (var name in _names)
+        {
+            await cluster.StopAsync(name);
+        }
+
+        cluster.LoseData("a");
+        cluster.LoseData("b");
+        var empty = await Task.WhenAll(cluster.StartAsync("a", _names, publish: false), cluster.StartAsync("b", _names, publish: false));
+        Assert.NotEqual(KvError.None, (await empty[0].Reads.LinearizableAsync(CancellationToken.None)).Error);          // waits for a leader much longer than an election takes
+
+        await cluster.StartAsync("c", _names, publish: false);
+        foreach (var node in empty)
+        {
+            Assert.Contains("has already been bootstrapped", (await node.Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task The_first_pod_founds_no_cluster_until_every_pod_has_said_that_it_has_no_data()
+    {
+        string[] pods = ["n-0", "n-1", "n-2"];
+        var askedAgain = new TaskCompletionSource();
+        var asked = 0;
+        await using var cluster = new TestCluster(hocon: "kv.cluster { manage = on, size = \"statefulset/n\" }")
+        {
+            ReadStatefulSet = (_, _) =>
+            {
+                if (Interlocked.Increment(ref asked) == 3)       // before the first round of questions, and after each
+                {
+                    askedAgain.SetResult();
+                }
+
+                return Task.FromResult(new WantedMembers(3) { Prefix = "n-", Pods = 3 });
+            },
+        };
+        var (first, second) = (cluster.StartAsync("n-0", pods), cluster.StartAsync("n-1", pods));
+        await askedAgain.Task.WaitAsync(TestCluster.Patience);
+        Assert.Empty(cluster.Nodes);
+        await Task.WhenAll(first, second, cluster.StartAsync("n-2", pods)).WaitAsync(TestCluster.Patience);
+    }
+
     /// <summary>A volume may be mounted in the wrong place.</summary>
     [Fact]
     public async Task Data_of_another_member_or_cluster_are_refused_and_left_alone()

@@ -424,7 +424,23 @@ public sealed class RollbackDetectorTests
         Assert.False(isLossy || alone.Core.IsCatchingUpForVote);
     }
 
-    private static Node Founder(ulong id) => new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart });
+    /// <summary>Two of three volumes are lost, and the third member answers late: the two must not found an empty cluster.</summary>
+    [Fact]
+    public void Founders_that_need_all_others_wait_for_the_last_however_long_it_takes()
+    {
+        var (a, b) = (Founder(1, needsAll: true), Founder(2, needsAll: true));
+        ShakeHands(a, b);
+        for (var tick = 0; tick < 100 * Grace; tick++)
+        {
+            a.Peers.Tick();
+            Assert.False(a.Peers.TryEndDoubt(a.Core, out _));
+        }
+
+        ShakeHands(a, Founder(3, needsAll: true));
+        Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
+    }
+
+    private static Node Founder(ulong id, bool needsAll = false) => new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart }, needsAll);
 
     private static IncarnationRecord Incarnations(params ulong[] incarnations) => IncarnationRecord.First(new Incarnation(1)) with { Incarnations = [.. incarnations] };
 
@@ -502,12 +518,12 @@ public sealed class RollbackDetectorTests
             Settle();
         }
 
-        public Node(ulong id, IncarnationRecord evidence)
+        public Node(ulong id, IncarnationRecord evidence, bool needsAllFounders = false)
         {
             Core = new RaftCore(new RaftConfig { Id = id, Incarnation = evidence.Current.Value }, new Prng(id));
             Core.Bootstrap([.. _three.Voters.Select(static voter => (voter, default(ReadOnlyMemory<byte>)))]);
             Core.Start();
-            Peers = new RollbackDetector(id, evidence, Grace);
+            Peers = new RollbackDetector(id, evidence, Grace) { NeedsAllFounders = needsAllFounders };
             Settle();
         }
 
