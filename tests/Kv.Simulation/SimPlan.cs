@@ -87,7 +87,10 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     public static SimPlan Differing { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Memory };
 
     /// <summary>One to five members, whose number changes while volumes are deleted.</summary>
-    public static SimPlan Sizes { get; } = Cluster with { Faults = FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Managed | FaultKinds.Sizes };
+    public static SimPlan Sizes { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Managed | FaultKinds.Sizes };
+
+    /// <summary>Members whose number changes while volumes are deleted, data differ, and copies of them run elsewhere.</summary>
+    public static SimPlan AllAtOnce { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Sizes | FaultKinds.Memory | FaultKinds.Copies };
 
     /// <summary>Three members that are set up one after the other.</summary>
     public static SimPlan Founding { get; } = new(3, TimeSpan.FromSeconds(5), FaultKinds.Absences);
@@ -99,7 +102,10 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     public static SimPlan Copies { get; } = new(3, TimeSpan.FromSeconds(40), FaultKinds.Copies);
 
     /// <summary>Machines beside the founders', for members that are added, or for copies of members.</summary>
-    public int Spares => Faults.HasFlag(FaultKinds.Copies) ? 1 : Members >= 3 && (Faults.HasFlag(FaultKinds.Members) || Faults.HasFlag(FaultKinds.Sizes)) ? 2 : 0;
+    public int Spares => MostMembers - Members + (Faults.HasFlag(FaultKinds.Copies) ? 1 : 0);
+
+    /// <summary>Number of machines that may get a member.</summary>
+    public int MostMembers => Members + (Members >= 3 && (Faults.HasFlag(FaultKinds.Members) || Faults.HasFlag(FaultKinds.Sizes)) ? 2 : 0);
 
     /// <summary>Whether a process must outlive whatever time its disk takes.</summary>
     public bool WaitsForDisks => Faults.HasFlag(FaultKinds.Accidents);

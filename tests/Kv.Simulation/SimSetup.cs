@@ -26,6 +26,9 @@ internal sealed record SimSetup(
         StrictReconfigCheck: random.NextBool(0.5),
         MaxLearners: random.NextInt(1, 3));
 
+    /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
+    public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
+
     /// <summary>HOCON of a process, the strongest first.</summary>
     public IReadOnlyList<string> HoconOf(SimProcess process) =>
     [
@@ -69,7 +72,7 @@ internal sealed record SimSetup(
           peer.snapshot-chunk-bytes = 4096
           peer.advertise-urls = ["{{process.Machine.Url}}"]
           cluster {
-            initial-members = [{{string.Join(", ", process.Machine.InitialMembers.Select(static n => $"\"n{n}={SimPeerTransport.UrlOf(n)}\""))}}]
+            initial-members = [{{string.Join(", ", process.Machine.InitialMembers.Select(n => $"\"n{n}={UrlOf(n)}\""))}}]
             initial-state = {{(process.Machine.Founds ? "new" : "existing")}}
             strict-reconfig-check = {{(StrictReconfigCheck ? "on" : "off")}}
             max-learners = {{MaxLearners}}

@@ -45,6 +45,10 @@ public class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Members_come_and_go_as_many_as_they_shall_be_while_volumes_are_deleted() => Hold(SimPlan.Sizes, AtMost(TestLength.Of(5, 20)));
 
+    /// <summary>The same while values change in a member's memory and a second process runs as a member.</summary>
+    [Fact]
+    public void Members_look_after_themselves_when_several_things_go_wrong_at_once() => Hold(SimPlan.AllAtOnce, AtMost(TestLength.Of(4, 20)));
+
     /// <summary>Machines are installed one after another, some of them much later.</summary>
     [Theory]
     [InlineData(3)]

@@ -120,7 +120,7 @@ internal sealed class FaultInjector
     }
 
     /// <summary>Whether no member waits for an operator's help, none has data that differ, and there are as many as there shall be.</summary>
-    public bool IsMended => _operator.IsDone && _sizes?.IsDone != false && !_world.Machines.Any(static machine => machine.Differs);
+    public bool IsMended => _operator.IsDone && _sizes?.IsDone != false && !_world.Machines.Any(machine => machine.Differs && _world.IsMember(machine));
 
     /// <summary>Begins.</summary>
     public void Begin()
@@ -141,6 +141,7 @@ internal sealed class FaultInjector
         _world.Links.Heal();
         _disks.End();
         _members.End();
+        _sizes?.End();
         foreach (var machine in _world.Machines)
         {
             machine.Resume();
@@ -239,16 +240,15 @@ internal sealed class FaultInjector
     private void StartCopy(SimMachine machine)
     {
         var spare = _world.Machines[^1];
-        if (spare.Original is not null || !machine.IsServing)
+        if (spare.Original is not null || !machine.IsServing || machine.Process?.Raft is not { ConfState.AllVoters.Length: > 1 })
         {
-            return;
+            return;                                            // the copy of a lone member has nobody to ask, and is a cluster of its own
         }
 
         Count("copy of a member that runs", machine.Number);
         spare.StartCopyOf(machine);
-        if (_random.NextBool(0.5))
+        if (_random.NextBool(0.5) && _world.Used.FirstOrDefault(each => each != machine) is { } other)
         {
-            var other = _world.Used.First(each => each != machine);
             foreach (var link in (SimLink[])[_world.Links[machine.Number, other.Number], _world.Links[other.Number, machine.Number]])
             {
                 link.IsCut = true;
@@ -265,6 +265,11 @@ internal sealed class FaultInjector
 
     private void RestartSoon(SimMachine machine)
     {
+        if (_world.Machines[^1].Original == machine)
+        {
+            _world.Machines[^1].DeleteCopy();                  // it could rightly take the member's place now, and the checkers know a member by its machine
+        }
+
         machine.Disk.FailAt = long.MaxValue;
         _operator.Look(machine);
         var isLong = _world.Setup.Plan.Faults.HasFlag(FaultKinds.Absences) && !_ended && _random.NextBool(0.3);

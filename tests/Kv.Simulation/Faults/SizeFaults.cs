@@ -9,7 +9,7 @@ namespace Kv.Simulation.Faults;
 /// As many machines run as the cluster shall have members. The others are told to end, and their volumes stay, or are deleted once the member is gone.
 /// <code>
 ///  a member leaves the cluster        only if it was surplus at some time since it joined
-///  another takes its place            only if its volume was deleted
+///  another takes its place            only if its volume was deleted, or its data differ
 /// </code></remarks>
 internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int> count)
 {
@@ -20,30 +20,27 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     /// <summary>Whether the members are those that the cluster shall have, all with a vote.</summary>
     public bool IsDone => world.Members.Count == world.Size && world.Machines.Take(world.Size).All(world.IsMember) && world.Members.All.All(static member => !member.IsLearner);
 
+    private int Voters => world.Members.All.Count(static member => !member.IsLearner);
+
     /// <summary>The cluster shall have another number of members.</summary>
     public void Scale()
     {
-        var size = random.NextInt(1, world.Machines.Count + 1);
-        if (size == world.Size || (size < world.Size && !IsWell(except: null)))
+        var size = random.NextInt(1, world.Setup.Plan.MostMembers + 1);
+        if (size == world.Size || (size < world.Size && !IsWell(except: null)) || (size < 3 && world.Machines.Any(static machine => machine.Differs)))       // of two, nobody knows whose data are right
         {
             return;
         }
 
-        count($"scaled {(size > world.Size ? "up" : "down")}", 0);
-        world.Trace?.Write($"the cluster shall have {size} members in place of {world.Size}");
-        world.Size = size;
-        Note();
-        foreach (var machine in world.Machines)
+        ScaleTo(size);
+    }
+
+    /// <summary>Scales up again if pods have crashed before their members could leave, and the others are no majority: as the manual tells an operator.</summary>
+    public void End()
+    {
+        var gone = world.Machines.Where(machine => machine is { IsUsed: false, Process: null } && world.MemberOn(machine) is { IsLearner: false }).ToList();
+        if (gone.Count > 0 && gone.Count * 2 >= Voters)
         {
-            if (machine.Number > size)
-            {
-                machine.EndForGood();
-            }
-            else if (!machine.IsUsed)
-            {
-                machine.Use(hasNewDisk: world.MemberOn(machine) is null && random.NextBool(0.4));
-                world.Timeline.After(TimeSpan.FromMilliseconds(random.NextInt(5, 3000)), machine.Start);
-            }
+            ScaleTo(gone[^1].Number);
         }
     }
 
@@ -66,7 +63,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
         foreach (var gone in before.All.Where(member => now.Find(member.Id) is null))
         {
             var isReplaced = now.All.Any(member => member.PeerUrls.SequenceEqual(gone.PeerUrls));
-            if (!_surplus.Contains(gone.Id) && !(isReplaced && _lost.Contains(gone.Id)))
+            if (!_surplus.Contains(gone.Id) && !(isReplaced && (_lost.Contains(gone.Id) || world.Machines.Any(machine => machine.Differs && machine.Self == gone.Id))))
             {
                 throw new ViolationException($"member {gone.Id} at {gone.PeerUrls[0]} was {(isReplaced ? "replaced, and its volume is there" : "removed, and was never surplus")}");
             }
@@ -79,8 +76,28 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     /// </summary>
     private bool IsWell(SimMachine? except)
     {
-        var well = world.Machines.Count(machine => machine != except && machine is { IsServing: true, IsPaused: false } && world.IsMember(machine));
-        return well * 2 > world.Members.Count && (except is not null || well == world.Members.Count);
+        var serving = world.Machines.Where(machine => machine != except && machine is { IsServing: true, IsPaused: false } && world.IsMember(machine)).ToList();
+        return serving.Count(machine => !machine.Differs && !world.MemberOn(machine)!.IsLearner) * 2 > Voters && (except is not null || serving.Count == world.Members.Count);
+    }
+
+    private void ScaleTo(int size)
+    {
+        count($"scaled {(size > world.Size ? "up" : "down")}", 0);
+        world.Trace?.Write($"the cluster shall have {size} members in place of {world.Size}");
+        world.Size = size;
+        Note();
+        foreach (var machine in world.Machines.Take(world.Setup.Plan.MostMembers))
+        {
+            if (machine.Number > size)
+            {
+                machine.EndForGood();
+            }
+            else if (!machine.IsUsed)
+            {
+                machine.Use(hasNewDisk: world.MemberOn(machine) is null && random.NextBool(0.4));
+                world.Timeline.After(TimeSpan.FromMilliseconds(random.NextInt(5, 3000)), machine.Start);
+            }
+        }
     }
 
     private void Note()

@@ -23,7 +23,7 @@ internal sealed class SimMachine
     {
         World = world;
         Number = number;
-        Url = SimPeerTransport.UrlOf(number);
+        Url = world.Setup.UrlOf(number);
         _random = random;
         Clock = new SimClock(this);
         Drive = new SimDrive(this, random.Fork());
@@ -201,6 +201,14 @@ internal sealed class SimMachine
         (Disk, Original) = (NewDisk(), original);
         Disk.PutBack(original.Disk.Copy($"/{Name}"), $"/{Name}", asFiles: true);
         Start();
+    }
+
+    /// <summary>The copy that runs here is ended and deleted.</summary>
+    public void DeleteCopy()
+    {
+        World.Trace?.Write($"the copy on n{Number} is deleted");
+        Original = null;
+        Kill();
     }
 
     /// <summary>Its process ends, and no other begins until <see cref="ComeBack"/>.</summary>
@@ -393,7 +401,7 @@ internal sealed class SimMachine
                 Inspect = core => process.Raft = core,
                 Transport = new SimPeerTransport(process),
                 Seed = _random.NextULong(),
-                ReadStatefulSet = (_, _) => Task.FromResult(new WantedMembers(World.SizeFor(this)) { Prefix = "n", First = 1, Pods = World.CountsPods ? World.Machines.Count(static machine => machine.Process is not null || machine.IsUsed) : 0 }),
+                ReadStatefulSet = (_, _) => Task.FromResult(new WantedMembers(World.SizeFor(this)) { Prefix = "n", First = 1, Pods = World.CountsPods ? World.Machines.Count(static machine => machine.Original is null && (machine.Process is not null || machine.IsUsed)) : 0 }),
             });
             process.Node = node;
             Refusal = null;                                    // it has begun anew on what there is: nobody may put the old disk under it now

@@ -9,9 +9,6 @@ namespace Kv.Simulation.Machines;
 /// <summary>A process's connections to other members: messages are encoded, carried by the world's links, and decoded.</summary>
 internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
 {
-    /// <summary>Peer URL of a machine: its number is its port.</summary>
-    public static string UrlOf(int machine) => $"http://10.0.0.{machine}:2380";
-
     /// <summary>Tells all others that a machine's process has ended, behind what it had sent; where the link is cut they do not hear of it.</summary>
     public static void TellOthersOfEnd(SimMachine machine, NodeId member, ulong incarnation)
     {
@@ -89,7 +86,7 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
                 world.Fingerprint.Add(bytes);
                 world.Links.Send(from.Machine.Number, to.Number, bytes.Length, () =>
                 {
-                    if (Hears(sent.From))
+                    if (Hears(sent))
                     {
                         Tell(to, () => PeerWire.Decode(bytes));
                     }
@@ -100,17 +97,27 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
         }
 
         /// <summary>Whether the receiver hears this process, and not another one of the same member; tells this one if not.</summary>
-        private bool Hears(NodeId member)
+        private bool Hears(PeerMessage sent)
         {
-            var now = new MonotonicTime(from.Machine.World.Timeline.Now * 100);
+            var (member, now) = (sent.From, new MonotonicTime(from.Machine.World.Timeline.Now * 100));
             if (member.Value == 0 || from.IsGone || to!.Process is not { } receiver)
             {
                 return true;                                   // one that is gone opens no stream: what is on its way may arrive
             }
 
+            if (sent.To.Value != 0 && receiver.Self.Value != 0 && sent.To != receiver.Self)
+            {
+                return true;                                   // for a member that was there before: refused whoever sends it
+            }
+
             if (receiver.Heard.Instead(member, from.Incarnation, now) is not { } other)
             {
                 receiver.Heard.Spoke(member, from.Incarnation, from.Machine.Url, now);
+                if (HeardProcesses.ShowsDoubt(sent) is { } isInDoubt)
+                {
+                    receiver.Heard.Doubts(member, from.Incarnation, isInDoubt);
+                }
+
                 return true;
             }
 
