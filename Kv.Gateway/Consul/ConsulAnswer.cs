@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Kv.Gateway.Http;
+using Kv.Gateway.Json;
 
 namespace Kv.Gateway.Consul;
 
@@ -117,7 +118,7 @@ internal sealed record ConsulAnswer
         }
 
         response.ContentLength = Body.Length;
-        return Body.IsEmpty ? Task.CompletedTask : response.BodyWriter.WriteAsync(Body, http.RequestAborted).AsTask();
+        return Body.IsEmpty ? Task.CompletedTask : JsonBody.SendCountedAsync(http, Body, isOnly: true);
     }
 
     private static ArrayBufferWriter<byte> Bytes(Action<Utf8JsonWriter> write, in JsonWriterOptions format)

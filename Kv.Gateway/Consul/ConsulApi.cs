@@ -3,6 +3,7 @@ using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Http;
+using Kv.Gateway.Http2;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Consul;
@@ -10,6 +11,9 @@ namespace Kv.Gateway.Consul;
 /// <summary>Consul's HTTP API: finds the route of each request and sends the answer. The parts are listed here.</summary>
 internal sealed class ConsulApi : IAsyncDisposable
 {
+    private static readonly ConsulAnswer _noRoom = ConsulAnswer.Text(
+        StatusCodes.Status429TooManyRequests, "the memory for answers that clients have not read is used up (kv.limits.response-bytes): try again later");
+
     private readonly ConsulStore _store;
     private readonly ConsulPart[] _parts;
     private readonly ConsulRoutes _routes = new();
@@ -113,7 +117,8 @@ internal sealed class ConsulApi : IAsyncDisposable
         try
         {
             var request = new ConsulRequest(http, target, route.Path.Length);
-            return (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
+            var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
+            return HttpMethods.IsGet(method) && http.Features.Get<ClientMemory>()?.HasRoomFor(answer.Body.Length) == false ? _noRoom : answer;          // a change has been made, and is answered
         }
         catch (ConsulRefusal refused)
         {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Json;
 
@@ -18,5 +19,30 @@ internal static class JsonBody
         }
 
         await response.BodyWriter.WriteAsync(document.WrittenMemory, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>The same for any bytes, which count as the client's <see cref="ClientMemory"/> until it has read them.</summary>
+    public static async Task SendCountedAsync(HttpContext http, ReadOnlyMemory<byte> body, bool isOnly)
+    {
+        if (isOnly && !http.Response.HasStarted)
+        {
+            http.Response.ContentLength = body.Length;
+        }
+
+        var memory = http.Features.Get<ClientMemory>();
+        memory?.Hold(body.Length);
+        try
+        {
+            await http.Response.BodyWriter.WriteAsync(body, http.RequestAborted).ConfigureAwait(false);
+        }
+        finally
+        {
+            memory?.Hold(-body.Length);
+        }
+
+        if (!HttpProtocol.IsHttp2(http.Request.Protocol))
+        {
+            memory?.Take(body.Length);                         // an HTTP/2 connection counts what leaves it
+        }
     }
 }

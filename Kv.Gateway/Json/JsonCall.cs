@@ -250,22 +250,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     private async Task SendAsync(ArrayBufferWriter<byte> document, bool isOnly)
     {
         await _json.FlushAsync(http.RequestAborted).ConfigureAwait(false);
-        var bytes = document.WrittenCount;
-        _memory.Hold(bytes);
-        try
-        {
-            await JsonBody.SendAsync(http.Response, document, isOnly, http.RequestAborted).ConfigureAwait(false);
-        }
-        finally
-        {
-            _memory.Hold(-bytes);
-        }
-
-        if (!HttpProtocol.IsHttp2(http.Request.Protocol))
-        {
-            _memory.Take(bytes);                               // an HTTP/2 connection counts what leaves it
-        }
-
+        await JsonBody.SendCountedAsync(http, document.WrittenMemory, isOnly).ConfigureAwait(false);
         document.ResetWrittenCount();
     }
 }

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Model;
 using Kv.Gateway.Grpc;
-using Kv.Gateway.Http2;
 using Kv.Gateway.Json;
 
 namespace Kv.Gateway.Ui;
@@ -118,7 +117,7 @@ internal static class UiAnswer
     }
 
     /// <summary>Sends a document.</summary>
-    public static async Task SendAsync(HttpContext http, ArrayBufferWriter<byte> body)
+    public static Task SendAsync(HttpContext http, ArrayBufferWriter<byte> body)
     {
         http.Response.ContentType = "application/json";
         if (body.WrittenCount is >= PackFrom and <= PackUpTo && UiFiles.TakesGzip(http.Request))
@@ -127,21 +126,7 @@ internal static class UiAnswer
             body = Packed(body);
         }
 
-        var memory = http.Features.Get<ClientMemory>();
-        memory?.Hold(body.WrittenCount);
-        try
-        {
-            await JsonBody.SendAsync(http.Response, body, isOnly: true, http.RequestAborted).ConfigureAwait(false);
-        }
-        finally
-        {
-            memory?.Hold(-body.WrittenCount);
-        }
-
-        if (!HttpProtocol.IsHttp2(http.Request.Protocol))
-        {
-            memory?.Take(body.WrittenCount);                   // an HTTP/2 connection counts what leaves it
-        }
+        return JsonBody.SendCountedAsync(http, body.WrittenMemory, isOnly: true);
     }
 
     private static ArrayBufferWriter<byte> Packed(ArrayBufferWriter<byte> body)
