@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using Kv.Load;
+using Kv.Load.Beside;
 using Kv.Load.Clients;
 using Kv.Load.Consul;
 using Kv.Load.Events;
@@ -126,6 +127,11 @@ var waiting = new Option<int>("--waiting") { Description = "Blocking queries tha
 var consul = new Command("consul", "Measures Consul's API beside Consul: writes, and the time that a change takes to all who wait for it.") { rounds, seconds, dataRoot, waiting };
 consul.SetAction((parsed, _) => new ConsulComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), Writers: 64, parsed.GetValue(waiting)).RunAsync(Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
+var side = new Argument<string>("what") { Description = "What goes on beside the puts." }.AcceptOnlyFromAmong([.. SideWork.All.Keys]);
+var beside = new Command("beside", "Measures puts of 1,000 clients with and without other work of the same server, in turn.") { side, rounds, seconds, gateway, dataRoot, members };
+beside.SetAction((parsed, _) => new SideWorkComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(members))
+    .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!), parsed.GetValue(side)!));
+
 var count = new Option<int>("--events") { Description = "Number of events.", DefaultValueFactory = static _ => 1_000_000 };
 var footprint = new Command("event-footprint", "Measures the memory and the files of a member that holds many events.") { gateway, dataRoot, count };
 footprint.SetAction((parsed, _) => new EventFootprint(parsed.GetValue(count))
@@ -150,7 +156,7 @@ fill.SetAction(async (parsed, _) =>
 var workloads = new Command("workloads", "Lists the workloads.");
 workloads.SetAction(_ => Console.WriteLine(list));
 
-return await new RootCommand($"Load generator for anything that speaks the etcd v3 API.\n\n{list}") { compare, run, clients, consul, events, footprint, fill, workloads }.Parse(args).InvokeAsync();
+return await new RootCommand($"Load generator for anything that speaks the etcd v3 API.\n\n{list}") { compare, run, beside, clients, consul, events, footprint, fill, workloads }.Parse(args).InvokeAsync();
 
 List<Workload> Chosen(ParseResult parsed)
 {

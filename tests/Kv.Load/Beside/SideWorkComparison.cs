@@ -1,0 +1,73 @@
+using Kv.Load.Servers;
+using Kv.Load.Workloads;
+
+namespace Kv.Load.Beside;
+
+/// <summary>Measures what other work costs a server's writes: 1,000 clients put keys without it and with it, in turn.</summary>
+/// <param name="Rounds">Counted runs of each, after one that does not count.</param>
+/// <param name="Time">Longest run.</param>
+/// <param name="Members">Processes of the server.</param>
+internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members)
+{
+    private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Runs both and prints the table.</summary>
+    public async Task RunAsync(ServerKind kind, string dataRoot, string name)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(dataRoot, $"kv-load-beside-{Guid.NewGuid():N}"));
+        try
+        {
+            using var work = SideWork.All[name](folder.FullName);
+
+            // Each run begins with a history as short as the one before.
+            using var server = await StartedServer.StartAsync(kind with { Arguments = [.. kind.Arguments, .. work.Flags, "--auto-compaction-retention=5s"] }, dataRoot, Members);
+            await work.PrepareAsync(server);
+            using var connections = await Connections.OpenAsync(server, 100);
+            var (without, with) = (new List<(double Rate, double P99)>(), new List<(double Rate, double P99)>());
+            for (var round = 0; round <= Rounds; round++)
+            {
+                await work.BeginAsync(server);
+                var on = await PutAsync(server, connections, () => work.IsOn);
+                await work.EndAsync();
+                var off = await PutAsync(server, connections, static () => true);
+                await Console.Error.WriteLineAsync(FormattableString.Invariant($"  round {round}/{Rounds}: {on.Rate:0} puts/s with, {off.Rate:0} without"));
+                if (round > 0)
+                {
+                    with.Add(on);
+                    without.Add(off);
+                }
+            }
+
+            Console.WriteLine($"| 1,000 clients, medians of {Rounds} rounds | beside {name} | without | ratio |\n|---|---|---|---|");
+            Print("puts a second", static run => run.Rate);
+            Print("p99, µs", static run => run.P99);
+
+            void Print(string figure, Func<(double Rate, double P99), double> of)
+            {
+                var (a, b) = (Table.Median([.. with.Select(of)]), Table.Median([.. without.Select(of)]));
+                Console.WriteLine(FormattableString.Invariant($"| {figure} | {a:0} | {b:0} | {a / b:0.00}× |"));
+            }
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    private async Task<(double Rate, double P99)> PutAsync(Target server, Connections connections, Func<bool> goesOn)
+    {
+        var (elapsed, latencies) = (TimeSpan.Zero, new Latencies());
+        do
+        {
+            var first = latencies.Count;
+            var loop = new ClosedLoop("/etcdserverpb.KV/Put", (i, scratch) => KvWorkloads.MakePut(scratch, "put/", (first + i) % 100_000), maxBytes: 1024);
+            var (took, each) = await loop.RunAsync(connections, 1000, _step);
+            loop.ThrowIfFailed(server);
+            elapsed += took;
+            latencies.Add(each);
+        }
+        while (elapsed < Time && goesOn());
+
+        return (latencies.Count / elapsed.TotalSeconds, latencies.Quantile(0.99));
+    }
+}
