@@ -4,6 +4,7 @@ using System.Text;
 namespace Kv.Actors.Events;
 
 /// <summary>Keeps snapshots of persistent actors in the store. One that is too large for a request lies in parts, which are written before the key that names them. Thread-safe.</summary>
+/// <remarks>The saves and deletions of one persistence id are made in the order of the calls.</remarks>
 internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
 {
     private const int PartBytes = 512 * 1024;
@@ -12,30 +13,15 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     /// <summary>The manifest's place for the name of the parts; empty where the snapshot is in one piece.</summary>
     private const char PartsMark = ':';
 
+    private readonly Dictionary<string, Task> _lastChanges = new(StringComparer.Ordinal);       // by persistence id, while one is under way
+
     /// <summary>Saves a snapshot, in place of one with the same sequence number.</summary>
     /// <param name="id">The persistence id.</param>
     /// <param name="sequenceNr">The last event that is in it.</param>
     /// <param name="snapshot">The snapshot.</param>
     /// <param name="name">A text that no other save has, for the parts.</param>
-    public async Task SaveAsync(string id, long sequenceNr, EventRecord snapshot, string name)
-    {
-        var (key, parts) = (EventKeys.Numbered(keys.SnapshotsOf(id), sequenceNr), keys.PartsOf(id, sequenceNr));
-        if (snapshot.Payload.Length <= PartBytes)
-        {
-            await PutAsync(new EventStoreWrite { Puts = { (key, snapshot.Encode()) }, Deletes = { (parts, EventKeys.After(parts)) } }).ConfigureAwait(false);
-            return;
-        }
-
-        var count = 0;
-        byte[] own = [.. parts, .. Encoding.UTF8.GetBytes(name), (byte)'/'];
-        for (var at = 0; at < snapshot.Payload.Length; at += PartBytes)
-        {
-            await PutAsync(new EventStoreWrite { Puts = { (EventKeys.Numbered(own, count++), snapshot.Payload.Slice(at, Math.Min(PartBytes, snapshot.Payload.Length - at))) } }).ConfigureAwait(false);
-        }
-
-        var head = snapshot with { Payload = default, Manifest = string.Create(CultureInfo.InvariantCulture, $"{count}{PartsMark}{name}") };
-        await PutAsync(new EventStoreWrite { Puts = { (key, head.Encode()) }, Deletes = { (parts, own), (EventKeys.After(own), EventKeys.After(parts)) } }).ConfigureAwait(false);
-    }
+    /// <exception cref="EventStoreException">It was not saved, or nobody knows.</exception>
+    public Task SaveAsync(string id, long sequenceNr, EventRecord snapshot, string name) => InOrderAsync(id, () => WriteAsync(id, sequenceNr, snapshot, name));
 
     /// <summary>Loads the newest snapshot within bounds; null if there is none.</summary>
     /// <param name="id">The persistence id.</param>
@@ -43,21 +29,19 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     /// <param name="to">The highest.</param>
     /// <param name="isWanted">Looks at its time.</param>
     /// <param name="cancel">Cancels the read.</param>
+    /// <exception cref="InvalidDataException">Parts of it are gone.</exception>
     public async Task<(long SequenceNr, EventRecord Record)?> LoadAsync(string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel)
     {
-        await foreach (var (number, record) in FindAsync(id, from, to, cancel).ConfigureAwait(false))
+        string? incomplete = null;
+        while (await FindAsync(id, from, to, cancel).FirstOrDefaultAsync(found => isWanted(found.Record), cancel).ConfigureAwait(false) is (var number, { } record))
         {
-            if (!isWanted(record))
-            {
-                continue;
-            }
-
             if (await ReadPartsAsync(id, number, record, cancel).ConfigureAwait(false) is { } whole)
             {
                 return (number, whole);
             }
 
-            return await LoadAsync(id, from, to, isWanted, cancel).ConfigureAwait(false);      // another one was saved in its place meanwhile
+            // Another one may have been saved in its place meanwhile, with parts of another name.
+            incomplete = record.Manifest != incomplete ? record.Manifest : throw new InvalidDataException($"parts of snapshot {number} of {id} are missing in the store: delete that snapshot");
         }
 
         return null;
@@ -65,7 +49,7 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
 
     /// <summary>Deletes the snapshots within bounds.</summary>
     /// <inheritdoc cref="LoadAsync" path="/param"/>
-    public async Task DeleteAsync(string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel)
+    public Task DeleteAsync(string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel) => InOrderAsync(id, async () =>
     {
         await foreach (var (number, record) in FindAsync(id, from, to, cancel).ConfigureAwait(false))
         {
@@ -75,9 +59,68 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
                 await PutAsync(new EventStoreWrite { Deletes = { (EventKeys.Numbered(keys.SnapshotsOf(id), number), null), (parts, EventKeys.After(parts)) } }).ConfigureAwait(false);
             }
         }
+    });
+
+    private async Task InOrderAsync(string id, Func<Task> change)
+    {
+        var done = store.Promise<bool>();
+        Task? before;
+        lock (_lastChanges)
+        {
+            before = _lastChanges.GetValueOrDefault(id);
+            _lastChanges[id] = done.Task;
+        }
+
+        try
+        {
+            await (before ?? Task.CompletedTask).ConfigureAwait(false);
+            await change().ConfigureAwait(false);
+        }
+        finally
+        {
+            lock (_lastChanges)
+            {
+                if (_lastChanges[id] == done.Task)
+                {
+                    _lastChanges.Remove(id);
+                }
+            }
+
+            done.SetResult(true);
+        }
     }
 
-    private async Task PutAsync(EventStoreWrite write) => await store.CommitAsync([write]).ConfigureAwait(false);
+    private async Task WriteAsync(string id, long sequenceNr, EventRecord snapshot, string name)
+    {
+        var (key, parts) = (EventKeys.Numbered(keys.SnapshotsOf(id), sequenceNr), keys.PartsOf(id, sequenceNr));
+        if (snapshot.Payload.Length <= PartBytes)
+        {
+            await PutAsync(new EventStoreWrite { Puts = { (key, snapshot.Encode()) }, Deletes = { (parts, EventKeys.After(parts)) } }).ConfigureAwait(false);
+            return;
+        }
+
+        var (count, begun) = (0, 0L);
+        byte[] own = [.. parts, .. Encoding.UTF8.GetBytes(name), (byte)'/'];
+        for (var at = 0; at < snapshot.Payload.Length; at += PartBytes)
+        {
+            var part = await PutAsync(new EventStoreWrite { Puts = { (EventKeys.Numbered(own, count++), snapshot.Payload.Slice(at, Math.Min(PartBytes, snapshot.Payload.Length - at))) } }).ConfigureAwait(false);
+            begun = at == 0 ? part.Revision : begun;
+        }
+
+        var head = snapshot with { Payload = default, Manifest = string.Create(CultureInfo.InvariantCulture, $"{count}{PartsMark}{name}") };
+        var last = new EventStoreWrite
+        {
+            Conditions = { (EventKeys.Numbered(own, 0), begun) },      // whoever deletes parts deletes this one too
+            Puts = { (key, head.Encode()) },
+            Deletes = { (parts, own), (EventKeys.After(own), EventKeys.After(parts)) },
+        };
+        if (!(await PutAsync(last).ConfigureAwait(false)).Made[0])
+        {
+            throw new EventStoreException(EventStoreFailure.NotDone, $"snapshot {sequenceNr} of {id} was not saved: another process saved or deleted one with that number meanwhile");
+        }
+    }
+
+    private Task<EventStoreCommit> PutAsync(EventStoreWrite write) => store.CommitAsync([write]);
 
     /// <summary>Reads the snapshots within bounds, the newest first, without their parts.</summary>
     private async IAsyncEnumerable<(long SequenceNr, EventRecord Record)> FindAsync(string id, long from, long to, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
