@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Persistence.Journal;
 using AkkaSerialization = Akka.Serialization.Serialization;
@@ -7,16 +9,43 @@ namespace Kv.Actors.Events;
 /// <summary>Turns events and snapshots into records and back, with the serializers that the actor system has for their types.</summary>
 internal sealed class PayloadSerializer(ExtendedActorSystem system)
 {
+    private readonly ConcurrentDictionary<Type, bool> _readable = new();
+
+    /// <summary>How JSON names the types that C# makes of <c>[…]</c>, some of which cannot be created again.</summary>
+    private static ReadOnlySpan<byte> CompilersList => "<>z__"u8;
+
     /// <summary>Serializes an event, which may be <see cref="Tagged"/>, or a snapshot.</summary>
+    /// <remarks>The first of each type is read back, and each with a list of the compiler's: one that cannot be read would keep its actor from ever recovering.</remarks>
+    /// <exception cref="SerializationException">It cannot be read back.</exception>
     public EventRecord Write(object payload, string manifest, string writerGuid, long timestamp)
     {
         var tags = payload is Tagged tagged ? tagged.Tags : null;
         payload = payload is Tagged { Payload: var inner } ? inner : payload;
         var serializer = system.Serialization.FindSerializerFor(payload);
         var bytes = AkkaSerialization.WithTransport(system, (serializer, payload), static one => one.serializer.ToBinary(one.payload));
-        return new EventRecord(writerGuid, timestamp, serializer.Identifier, AkkaSerialization.ManifestFor(serializer, payload) ?? "", manifest, tags is null ? [] : [.. tags.Order(StringComparer.Ordinal)], bytes);
+        var record = new EventRecord(writerGuid, timestamp, serializer.Identifier, AkkaSerialization.ManifestFor(serializer, payload) ?? "", manifest, tags is null ? [] : [.. tags.Order(StringComparer.Ordinal)], bytes);
+        if (!_readable.ContainsKey(payload.GetType()) || bytes.AsSpan().IndexOf(CompilersList) >= 0)
+        {
+            ReadBack(record, payload.GetType());
+        }
+
+        return record;
     }
 
     /// <summary>Reads the payload of a record.</summary>
     public object Read(EventRecord record) => system.Serialization.Deserialize(record.Payload.ToArray(), record.SerializerId, record.PayloadManifest);
+
+    private void ReadBack(EventRecord record, Type type)
+    {
+        try
+        {
+            Read(record);
+            _readable[type] = true;
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            throw new SerializationException(
+                $"{type} is not stored, because it could not be read again: {failure.GetBaseException().Message} Give its lists the type of an array or List<T>, or give it a serializer in akka.actor.serialization-bindings.", failure);
+        }
+    }
 }

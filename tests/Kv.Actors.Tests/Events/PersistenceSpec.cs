@@ -92,6 +92,19 @@ public abstract class PersistenceSpec
         Assert.Equal("5003: apple", await ContentOf(Start(other, "cart")));
     }
 
+    /// <summary>JSON can write what C# makes of a collection expression, but not read it.</summary>
+    [Fact]
+    public async Task An_event_that_could_not_be_read_again_is_rejected()
+    {
+        var (one, other) = await StartAsync();
+        var cart = Start(one, "cart");
+        Assert.StartsWith("rejected 1: ", await cart.Ask<string>(new AddAny(new Listed(["a", "b"])), Patience), StringComparison.Ordinal);
+        await cart.Ask<string>(new Add("apple"), Patience);
+        Assert.Equal("2: apple", await ContentOf(Start(other, "cart")));
+    }
+
+    private sealed record Listed(IReadOnlyList<string> Items);
+
     [Fact]
     public async Task A_snapshot_of_any_size_saves_the_events_before_it()
     {
