@@ -23,6 +23,9 @@ public sealed record HostServices
     /// <summary>Called when the start waits for another process to release the data directory, with the maximum waiting time.</summary>
     public Action<DiskLockedException, TimeSpan>? WaitsForDirectory { get; init; }
 
+    /// <summary>Ends that wait, as the process is told to stop.</summary>
+    internal CancellationToken Stopping { get; init; }
+
     /// <summary>Creates the network that listens on the peer URLs of the settings and connects to other members. Required for a node with peer URLs.</summary>
     public Func<KvSettings, IPeerNetwork>? Network { get; init; }
 

@@ -190,7 +190,7 @@ internal sealed class NodeBootstrapper
             {
                 return DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, _settings.ForceNewCluster);
             }
-            catch (DiskLockedException locked) when (_host.Clock.GetElapsedTime(began) < _settings.DataDirWait)
+            catch (DiskLockedException locked) when (_host.Clock.GetElapsedTime(began) < _settings.DataDirWait && !_host.Stopping.IsCancellationRequested)
             {
                 if (isFirst)
                 {

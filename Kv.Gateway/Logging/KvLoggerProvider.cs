@@ -46,8 +46,8 @@ public sealed class KvLoggerProvider(LogSink sink) : ILoggerProvider
                 }
             }
 
-            var caller = state is IPlacedLine placed ? placed.Caller : eventId.Id == 0 ? _source : $"{_source}:{eventId.Id}";
-            sink.Write(Level(logLevel), caller, formatter(state, exception), System.Runtime.InteropServices.CollectionsMarshal.AsSpan(fields), exception);
+            var (caller, message) = state is IPlacedLine placed ? (placed.Caller, placed.Message) : (eventId.Id == 0 ? _source : $"{_source}:{eventId.Id}", formatter(state, exception));
+            sink.Write(Level(logLevel), caller, message, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(fields), exception);
         }
 
         private static KvLogLevel Level(LogLevel level) => level switch

@@ -87,6 +87,10 @@ public static class Log
     public static void WaitingForDirectory(this ILogger log, DiskLockedException locked, TimeSpan patience) => Write(log, LogLevel.Warning, 18,
         "waiting for another process to leave the data directory", [("reason", locked.Message), ("at-most", patience)]);
 
+    /// <summary>Logs that an application has Akka.Cluster, and neither it nor the member says which nodes belong to it.</summary>
+    public static void AkkaClusterOff(this ILogger log) => Write(log, LogLevel.Warning, 25,
+        "this actor system has Akka.Cluster without seed nodes, and kv.akka.cluster is off: set kv.akka.cluster = on to form a cluster of the members. Until then Akka.Remote listens where its own settings say, without TLS", []);
+
     /// <summary>Logs the ids of the member and its cluster: the line to look for when a member is not where it should be.</summary>
     public static void LocalMember(this ILogger log, NodeId member, ClusterId cluster, int members) => Write(log, LogLevel.Information, 15,
         "started local member", [("local-member-id", member.ToString()), ("cluster-id", cluster.ToString()), ("members", members)]);
@@ -343,7 +347,7 @@ public static class Log
     {
         if (log.IsEnabled(level))
         {
-            log.Log(level, new EventId(id), new Line(message, fields, file, line), exception, static (line, _) => line.Message);
+            log.Log(level, new EventId(id), new Line(message, fields, file, line), exception, static (line, _) => line.Text);
         }
     }
 
@@ -351,6 +355,9 @@ public static class Log
     private sealed class Line(string message, (string Name, object? Value)[] fields, string file, int number) : IReadOnlyList<KeyValuePair<string, object?>>, IPlacedLine
     {
         public string Message => message;
+
+        /// <summary>The message with the fields, for the loggers of an application, most of which print nothing else.</summary>
+        public string Text => ActorLogLine.TextOf(message, fields);
 
         public string Caller => ActorLogLine.PlaceOf(file, number);
 
@@ -373,6 +380,9 @@ public static class Log
 /// <summary>A log line that knows where in the source it was written.</summary>
 internal interface IPlacedLine
 {
+    /// <summary>The text without the fields.</summary>
+    string Message { get; }
+
     /// <summary>File and line: <c>Log.cs:53</c>.</summary>
     string Caller { get; }
 }

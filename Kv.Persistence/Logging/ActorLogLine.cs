@@ -40,19 +40,26 @@ public sealed class ActorLogLine : LogMessage
 
     /// <inheritdoc/>
     public override IEnumerable<object> Parameters() =>
-        _arguments is null ? Fields.Select(static field => field.Value ?? "") : _arguments[..(Array.FindLastIndex(_arguments, static argument => argument is not null) + 1)].Select(static argument => argument ?? "");
+        _arguments is null ? Fields.Select(static field => Plain(field.Value)) : _arguments[..(Array.FindLastIndex(_arguments, static argument => argument is not null) + 1)].Select(static argument => argument ?? "");
 
     /// <summary>The whole line for loggers that know no fields: <c>removed member: removed-remote-peer-id 8e9e05c52164694d</c>.</summary>
-    public override string ToString()
+    public override string ToString() => TextOf(Message, Fields);
+
+    /// <summary>Writes any message with its fields in that form.</summary>
+    public static string TextOf(string message, IReadOnlyList<(string Name, object? Value)> fields)
     {
-        var text = new StringBuilder(Message);
-        for (var i = 0; i < Fields.Count; i++)
+        ArgumentNullException.ThrowIfNull(fields);
+        var text = new StringBuilder(message);
+        for (var i = 0; i < fields.Count; i++)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{(i == 0 ? ": " : " ")}{Fields[i].Name} {Fields[i].Value}");
+            text.Append(CultureInfo.InvariantCulture, $"{(i == 0 ? ": " : " ")}{fields[i].Name} {Plain(fields[i].Value)}");
         }
 
         return text.ToString();
     }
+
+    /// <summary>Returns a field's value for loggers that would print a list as the name of its type.</summary>
+    private static object Plain(object? value) => value is IEnumerable<string> texts ? string.Join(',', texts) : value ?? "";
 
     /// <summary>Creates a template from which loggers of an application that has a member in it know the fields: <c>removed member: id {id}</c>.</summary>
     private static string TemplateOf(string text, (string Name, object? Value)[] fields) =>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Hosting;
@@ -21,6 +22,7 @@ using Kv.Gateway.Peers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -111,11 +113,17 @@ internal sealed class EmbeddedMember
     /// <exception cref="InvalidOperationException">The cluster does not accept the member.</exception>
     public async Task StartAsync(ActorSystem system)
     {
-        var logs = DependencyResolver.For(system).Resolver.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
+        var services = DependencyResolver.For(system).Resolver;
+        var logs = services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
         var log = logs.CreateLogger("Kv.Hosting");
         foreach (var warning in _warnings)
         {
             log.Configuration(warning);
+        }
+
+        if (_cluster is null && system.Settings.HasCluster && Cluster.Get(system).Settings.SeedNodes.IsEmpty)
+        {
+            log.AkkaClusterOff();
         }
 
         _cluster?.Check(system, _settings.Akka.System == KvNode.SystemName ? null : _settings.Akka.System);
@@ -127,6 +135,7 @@ internal sealed class EmbeddedMember
             {
                 Network = settings => PeerNetwork.Create(settings, _options, _handle, _metrics, logs.CreateLogger("Kv.Gateway.peers")),
                 WaitsForDirectory = log.WaitingForDirectory,
+                Stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None,
                 ReadStatefulSet = StatefulSetReader.OfPod.ReadAsync,
             };
             node = _cluster is null

@@ -101,6 +101,18 @@ public sealed class HostingTests : IDisposable
         await host.StopAsync();
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task A_second_start_on_the_same_data_ends_when_the_host_is_told_to_stop()
+    {
+        using var first = Build();
+        await first.StartAsync();
+        using var second = Build();
+        second.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        var starting = Assert.Single(second.Services.GetServices<IHostedService>(), static service => service.GetType().Name == "AkkaHostedService");
+        Assert.Contains("another process is using this directory", (await Assert.ThrowsAnyAsync<IOException>(() => starting.StartAsync(CancellationToken.None))).Message, StringComparison.Ordinal);
+        await first.StopAsync();
+    }
+
     [Fact]
     public async Task A_process_whose_address_is_taken_says_so_in_a_line()
     {
