@@ -3,10 +3,12 @@ using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Consul;
 
-/// <summary>Reads the JSON of requests as Go does: letters' case in names does not matter, unknown fields and what follows the first value are ignored, and null is a field's default.</summary>
+/// <summary>Reads the JSON of requests as Go does: letters' case in names does not matter, unknown fields and what follows the first value are ignored, and null is a field's default, or an object without fields.</summary>
 /// <remarks>Its errors are <see cref="FormatException"/>s in Go's words.</remarks>
 internal static class ConsulJson
 {
+    private static readonly JsonElement _noFields = Parse("{}"u8);
+
     /// <summary>Reads the first value of a text.</summary>
     public static JsonElement Parse(ReadOnlySpan<byte> text)
     {
@@ -30,7 +32,7 @@ internal static class ConsulJson
     public static JsonElement? Find(this JsonElement json, string name)
     {
         JsonElement? found = null;
-        foreach (var field in Object(json, "struct").EnumerateObject())
+        foreach (var field in Fields(json))
         {
             if (string.Equals(field.Name, name, StringComparison.OrdinalIgnoreCase))
             {
@@ -43,7 +45,7 @@ internal static class ConsulJson
 
     /// <summary>Whether a field is there, null or not.</summary>
     public static bool Has(this JsonElement json, string name) =>
-        Object(json, "struct").EnumerateObject().Any(field => string.Equals(field.Name, name, StringComparison.OrdinalIgnoreCase));
+        Fields(json).Any(field => string.Equals(field.Name, name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Reads a text; empty if it is missing.</summary>
     public static string Text(this JsonElement json, string name) => json.Find(name) is not { } value ? "" : AsText(value, name);
@@ -105,8 +107,12 @@ internal static class ConsulJson
         _ => throw Mismatch(value, name, "string"),
     };
 
-    private static JsonElement Object(JsonElement json, string type) =>
-        json.ValueKind == JsonValueKind.Object ? json : throw new FormatException($"json: cannot unmarshal {GoKind(json)} into Go value of type {type}");
+    private static JsonElement.ObjectEnumerator Fields(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Object => json.EnumerateObject(),
+        JsonValueKind.Null => _noFields.EnumerateObject(),
+        _ => throw new FormatException($"json: cannot unmarshal {GoKind(json)} into Go value of type struct"),
+    };
 
     private static FormatException Mismatch(JsonElement value, string name, string type) => new($"json: cannot unmarshal {GoKind(value)} into Go struct field .{name} of type {type}");
 

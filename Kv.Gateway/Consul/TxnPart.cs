@@ -123,6 +123,7 @@ internal sealed class TxnPart(ConsulStore store, LockKeeper locks) : ConsulPart
         ? [.. json.EnumerateArray().Select(static one => one.Find("KV") is { } kv ? Operation.Read(kv)
             : one.Has("Node") || one.Has("Service") || one.Has("Check") ? throw new FormatException("operations on nodes, services and checks are not supported")
             : null)]
+        : json.ValueKind == JsonValueKind.Null ? []
         : throw new FormatException($"json: cannot unmarshal {json.ValueKind.ToString().ToLowerInvariant()} into Go value of type api.TxnOps");
 
     private sealed record Error(int Operation, string Text);

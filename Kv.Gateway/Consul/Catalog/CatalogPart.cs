@@ -18,7 +18,8 @@ internal sealed class CatalogPart(ConsulStore store) : ConsulPart
         routes.Add("/v1/catalog/services", "GET", request => ReadAsync(request, [_services, _plain, _nodes], (catalog, json) =>
             WriteServices(json, Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node)), isFiltered: false));
         routes.Add("/v1/catalog/service/", "GET", request => ReadServiceAsync(request, isHealth: false));
-        routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request));
+        routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNode(node, services)));
+        routes.Add("/v1/catalog/node-services/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNodeServices(node, [.. services])));
         routes.Add("/v1/health/service/", "GET", request => ReadServiceAsync(request, isHealth: true));
         routes.Add("/v1/health/checks/", "GET", request => ReadChecksAsync(request, [.. ServiceRanges(Named(request, "Missing service name"), isHealth: true)], static (catalog, name) =>
             catalog.Service(name)));
@@ -58,10 +59,10 @@ internal sealed class CatalogPart(ConsulStore store) : ConsulPart
         });
     }
 
-    private Task<ConsulAnswer> ReadNodeAsync(ConsulRequest request)
+    private Task<ConsulAnswer> ReadNodeAsync(ConsulRequest request, Action<CatalogWriter, NodeEntry?, IEnumerable<ServiceEntry>> write)
     {
         var name = Named(request, "Missing node name");
-        return ReadAsync(request, NodeRanges(name), (catalog, json) => json.WriteNode(catalog.Node(name), catalog.OfNode(name)), isFiltered: false);
+        return ReadAsync(request, NodeRanges(name), (catalog, json) => write(json, catalog.Node(name), catalog.OfNode(name)), isFiltered: false);
     }
 
     private Task<ConsulAnswer> ReadChecksAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<ServiceCatalog, string, IEnumerable<CheckedEntry>> find) =>

@@ -61,6 +61,33 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteEndObject();
     }
 
+    /// <summary>Writes a node with its instances, as <c>/v1/catalog/node-services</c> has them; either is null if there is none.</summary>
+    public void WriteNodeServices(NodeEntry? node, IReadOnlyList<ServiceEntry> services)
+    {
+        json.WriteStartObject();
+        json.WritePropertyName("Node");
+        if (node is null)
+        {
+            json.WriteNullValue();
+        }
+        else
+        {
+            Write(node);
+        }
+
+        json.WritePropertyName("Services");
+        if (services.Count == 0)
+        {
+            json.WriteNullValue();
+        }
+        else
+        {
+            Array(services, static (json, entry) => json.Write(entry));
+        }
+
+        json.WriteEndObject();
+    }
+
     /// <summary>Writes a node, as <c>/v1/catalog/nodes</c> lists it.</summary>
     public void Write(NodeEntry node)
     {

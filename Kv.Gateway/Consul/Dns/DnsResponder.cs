@@ -143,9 +143,15 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
     private static void WriteSrv(ref DnsWriter writer, IReadOnlyList<DnsInstance> instances, int[] order)
     {
         var targets = new List<(int At, byte[] Address)>(order.Length);
+        var written = new HashSet<DnsInstance>(order.Length, SameEndpoint.Instance);
         foreach (var at in order)
         {
             var instance = instances[at];
+            if (!written.Add(instance))
+            {
+                continue;
+            }
+
             var target = writer.Srv(instance.Port, instance.Weight, instance.Target, instance.Address);
             if (target == 0)
             {
@@ -245,6 +251,16 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         }
 
         return order;
+    }
+
+    /// <summary>Compares instances by machine and port: one that is registered twice has one record.</summary>
+    private sealed class SameEndpoint : IEqualityComparer<DnsInstance>
+    {
+        public static readonly SameEndpoint Instance = new();
+
+        public bool Equals(DnsInstance? one, DnsInstance? other) => one!.Port == other!.Port && one.Target.AsSpan().SequenceEqual(other.Target);
+
+        public int GetHashCode(DnsInstance instance) => ByteComparer.Instance.GetHashCode(instance.Target) ^ instance.Port;
     }
 
     /// <summary>Compares addresses by their bytes.</summary>

@@ -45,6 +45,7 @@ public sealed class ConsulClientTests
     {
         await using var server = await ConsulApiServer.StartAsync();
         using var client = ClientOf(server);
+        Assert.True((await client.Session.Destroy((await client.Session.Create()).Response)).Response);        // its body is null
         await client.KV.Put(new KVPair("watched") { Value = "1"u8.ToArray() });
         var seen = await client.KV.Get("watched");
         var next = client.KV.Get("watched", new QueryOptions { WaitIndex = seen.LastIndex, WaitTime = _patience });

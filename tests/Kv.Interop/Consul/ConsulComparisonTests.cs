@@ -33,7 +33,7 @@ public sealed class ConsulComparisonTests
         "PUT /v1/session/destroy/$2", "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$1 v8", "GET /v1/kv/lock", "PUT /v1/txn [{\"KV\":{\"Verb\":\"lock\",\"Key\":\"lock\",\"Session\":\"$1\"}}]",
         "PUT /v1/kv/free?acquire=$1 v", "PUT /v1/session/destroy/$1", "GET /v1/kv/free", "PUT /v1/session/destroy/$2", "PUT /v1/session/destroy/", "PUT /v1/session/destroy/xx", "GET /v1/session/list",
         "GET /v1/catalog/datacenters",
-        "PUT /v1/txn []", "PUT /v1/txn {", "PUT /v1/txn {}", "PUT /v1/txn", "PUT /v1/txn [{}]", "GET /v1/txn", "PUT /v1/txn [{\"KV\":{\"Verb\":\"foo\",\"Key\":\"a\"}}]",
+        "PUT /v1/txn null", "PUT /v1/txn []", "PUT /v1/txn {", "PUT /v1/txn {}", "PUT /v1/txn", "PUT /v1/txn [{}]", "GET /v1/txn", "PUT /v1/txn [{\"KV\":{\"Verb\":\"foo\",\"Key\":\"a\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"aGk=\",\"Flags\":3}},{\"KV\":{\"Verb\":\"get\",\"Key\":\"t1\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":0}},{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"t\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"*\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"get\",\"Key\":\"none\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":1}},{\"KV\":{\"Verb\":\"delete-cas\",\"Key\":\"t2\",\"Index\":1}},"
@@ -67,10 +67,11 @@ public sealed class ConsulComparisonTests
         "PUT /v1/catalog/register {\"Node\":\"ext\",\"Address\":\"192.0.2.10\",\"NodeMeta\":{\"a\":\"b\"},\"Service\":{\"Service\":\"db\",\"Port\":5432,\"Tags\":[\"main\"]},"
             + "\"Check\":{\"Name\":\"db up\",\"Status\":\"passing\",\"ServiceID\":\"db\"}}",
         "PUT /v1/catalog/register {\"Node\":\"ext2\"}", "PUT /v1/catalog/register {\"Address\":\"1\"}", "PUT /v1/catalog/register {", "PUT /v1/catalog/register {\"Datacenter\":\"dc9\",\"Node\":\"a\",\"Address\":\"1\"}",
+        "PUT /v1/agent/service/register null", "PUT /v1/agent/check/register null", "GET /v1/catalog/node-services/ext", "GET /v1/catalog/node-services/none", "GET /v1/catalog/node-services/",
         "GET /v1/catalog/node/ext", "GET /v1/catalog/service/db", "GET /v1/health/service/db", "GET /v1/health/service/db?passing", "GET /v1/health/service/db?tag=none", "GET /v1/health/checks/db",
         "GET /v1/catalog/nodes?node-meta=a:b", "GET /v1/catalog/services?node-meta=a:b", "GET /v1/health/node/ext", "GET /v1/health/node/none", "GET /v1/catalog/node/none", "GET /v1/catalog/service/none",
         "GET /v1/health/service/none", "GET /v1/health/checks/none", "GET /v1/health/state/odd", "GET /v1/catalog/service/", "GET /v1/health/service/", "GET /v1/health/state/", "GET /v1/catalog/node/",
-        "PUT /v1/catalog/deregister {\"Node\":\"ext\",\"ServiceID\":\"db\"}", "GET /v1/catalog/node/ext", "PUT /v1/catalog/deregister {\"Node\":\"ext\"}", "GET /v1/catalog/node/ext",
+        "PUT /v1/catalog/deregister {\"Node\":\"ext\",\"ServiceID\":\"db\"}", "GET /v1/catalog/node/ext", "GET /v1/catalog/node-services/ext", "PUT /v1/catalog/deregister {\"Node\":\"ext\"}", "GET /v1/catalog/node/ext",
         "PUT /v1/catalog/deregister {\"Node\":\"none\"}", "PUT /v1/catalog/deregister {}",
     ];
 

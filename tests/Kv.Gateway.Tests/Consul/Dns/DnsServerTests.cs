@@ -32,6 +32,7 @@ public sealed class DnsServerTests : IAsyncLifetime
         Assert.Equal("fd00::1", $"{Assert.Single((await client.QueryAsync("web.service.consul", QueryType.AAAA)).Answers.AaaaRecords()).Address}");
         var places = await client.QueryAsync("_web._tcp.service.consul", QueryType.SRV);
         Assert.Equal([80, 81, 82], places.Answers.SrvRecords().Select(static record => (int)record.Port).Order());
+        Assert.Equal([80, 81], (await client.QueryAsync("twice.service.consul", QueryType.SRV)).Answers.SrvRecords().Select(static record => (int)record.Port).Order());
         var second = places.Answers.SrvRecords().Single(static record => record.Port == 81);
         Assert.Equal(("0a000002.addr.dc1.consul.", 7), (second.Target.Value, (int)second.Weight));
         Assert.Equal("10.0.0.2", $"{places.Additionals.ARecords().Single(record => record.DomainName.Equals(second.Target)).Address}");

@@ -14,6 +14,7 @@ internal sealed class FixedNames : IDnsNames
     {
         "web" => [At("10.0.0.1", 80), At("10.0.0.2", 81, "blue", weight: 7), At("fd00::1", 82)],
         "many" => [.. Enumerable.Range(0, 500).Select(static i => At($"10.1.{i / 250}.{i % 250}", i))],
+        "twice" => [At("10.0.0.1", 80), At("10.0.0.1", 80), At("10.0.0.1", 81)],
         "named" => [new([], null, Name("shop.example"), Name("shop.example"), 443, 1)],
         _ => [],
     };
