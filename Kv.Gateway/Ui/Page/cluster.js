@@ -14,6 +14,7 @@ const FIGURES_EVERY = 10_000;
 const roundTrip = {
   head: 'Round trip, worst in a minute',
   numeric: true,
+  isLong: true,
   value: (member) => [member.roundTripMs, slowMembers(state.overview.members).includes(member)],
   cell(member) {
     const time = figure(known(member.roundTripMs, span));
@@ -27,14 +28,14 @@ const memberTable = () => table({
   columns: [
     { head: 'Member', isHead: true, value: (member) => [member.name, member.id === state.overview.servedBy], cell: (member) => [h('strong', member.name || member.id), member.id === state.overview.servedBy ? h('span.quiet', ' serves this page') : null] },
     { head: 'State', value: (member) => member.state, cell: (member) => h(`span.state.${member.state}`, stateText(member)) },
-    { head: 'Disk sync, p99 in a minute', numeric: true, value: (member) => known(member.syncP99Ms, span) },
+    { head: 'Disk sync, p99 in a minute', numeric: true, isLong: true, value: (member) => known(member.syncP99Ms, span) },
     roundTrip,
     { head: 'Behind', numeric: true, value: (member) => known(member.lag, (entries) => [count(entries), entries === 1 ? 'entry' : 'entries']) },
     { head: 'Disk free', numeric: true, value: (member) => known(member.diskFreeBytes, bytes) },
     { head: 'Data', numeric: true, value: (member) => known(member.dbBytes, bytes) },
     { head: 'Memory', numeric: true, value: (member) => known(member.residentBytes, bytes) },
     { head: 'Up for', numeric: true, value: (member) => known(member.startedAt, (at) => span(Math.max(1000, state.now - at))) },
-    { head: 'Version', value: ({ version }) => version, cell: ({ version }) => (version ? h('span', { title: version }, version.replace(/(\+[0-9a-f]{7})[0-9a-f]+$/, '$1')) : figure(null)) },
+    { head: 'Version', isLong: true, value: ({ version }) => version, cell: ({ version }) => (version ? h('span', { title: version }, version.replace(/(\+[0-9a-f]{7})[0-9a-f]+$/, '$1')) : figure(null)) },
   ],
 });
 

@@ -7,7 +7,7 @@ import { say } from './notice.js';
 import { folderLink, heading, linkTo } from './path.js';
 import { poll } from './poll.js';
 import { state } from './state.js';
-import { ago, bytes, clock, count, moment, span, text } from './units.js';
+import { ago, bytes, count, moment, span, text } from './units.js';
 import { valueView } from './value.js';
 
 const LOOK_EVERY = 2500;
@@ -42,11 +42,16 @@ function momentOf(query) {
 /** Lets the visitor choose the moment that he wants to see the key at. */
 function moments(key) {
   const time = h('input', { type: 'datetime-local', step: 1, hidden: true, 'aria-label': 'Day and time' });
+  const zone = h('span.hint', { hidden: true }, Intl.DateTimeFormat().resolvedOptions().timeZone);
   const select = h('select', { 'aria-label': 'What it held' },
     [['', 'now'], [10, '10 minutes ago'], [60, 'an hour ago'], [1440, 'a day ago'], ['time', 'at a time …']].map(([value, label]) => h('option', { value }, label)));
   const go = (at) => { location.hash = linkTo(key, at === null ? {} : { at: Math.round(at) }); };
+  const showTime = (at) => {
+    time.hidden = zone.hidden = at === null;
+    if (at !== null) time.value = new Date(at - new Date(at).getTimezoneOffset() * MINUTE).toISOString().slice(0, 19);
+  };
   select.addEventListener('change', () => {
-    time.hidden = select.value !== 'time';
+    showTime(select.value === 'time' ? state.now : null);
     if (select.value === 'time') time.focus();
     else go(select.value === '' ? null : state.now - select.value * MINUTE);
   });
@@ -54,12 +59,11 @@ function moments(key) {
     if (time.value) go(new Date(time.value).getTime());
   });
   return {
-    element: h('span.moments', h('span', { 'aria-hidden': 'true' }, 'What it held '), select, time),
+    element: h('span.moments', h('span', { 'aria-hidden': 'true' }, 'What it held '), select, time, zone),
     /** Shows the moment that the address names; null is now. */
     show(at) {
-      time.hidden = at === null;
       select.value = at === null ? '' : 'time';
-      if (at !== null) time.value = new Date(at - new Date(at).getTimezoneOffset() * MINUTE).toISOString().slice(0, 19);
+      showTime(at);
     },
   };
 }
@@ -100,9 +104,10 @@ export function entryPanel(key, { changed }) {
     put(meta, parts.filter(Boolean).join(' · '));
   }
 
-  function take(next) {
+  function take(next, isNewest = true) {
     if (entry?.modRevision !== next.modRevision) past = null;
-    [entry, isRead] = [next, true];
+    [entry, isRead] = [next, isNewest];
+    remove.hidden = false;
     leaseEnd = next.lease && next.lease.remaining !== null ? Date.now() + next.lease.remaining * 1000 : null;
     lease.hidden = !next.lease;
     showMeta();
@@ -114,7 +119,7 @@ export function entryPanel(key, { changed }) {
     const { kvs = [] } = await call('kv/range', { key: toBase64(key), keys_only: true }, { signal, quiet: true });
     const revision = kvs.length === 0 ? null : Number(kvs[0].mod_revision);
     if (revision !== (entry?.modRevision ?? null)) {
-      const text = revision === null ? 'The key was deleted.' : entry === null ? 'The key was created.' : `Somebody changed this key at ${clock(Date.now())} (revision ${count(revision)}).`;
+      const text = revision === null ? 'The key was deleted.' : entry === null ? 'The key was created.' : `Somebody changed this key (revision ${count(revision)}).`;
       fill(note, h('p', text, ' ', h('button', { type: 'button', onclick: () => load() }, 'Show it'), entry && revision ? h('a', { href: link({ history: revision }) }, 'See the difference') : null));
     } else if (entry?.lease) {
       const { TTL } = await call('lease/timetolive', { ID: leaseNumber(entry.lease.id) }, { signal, quiet: true });
@@ -126,11 +131,17 @@ export function entryPanel(key, { changed }) {
     fill(body, valueView(entry, { format, chosen: (name) => { format = name; } }));
   }
 
-  function nothing(failure, at) {
-    [entry, isRead] = [null, failure.isMissing && at === null];
+  /** Takes away all that describes a key. */
+  function forget() {
+    entry = null;
     put(meta, '');
+    lease.hidden = remove.hidden = true;
+  }
+
+  function nothing(failure, at) {
+    forget();
+    isRead = failure.isMissing && at === null;
     fill(note);
-    lease.hidden = true;
     const when = at === null ? 'There is no such key' : `The key did not exist ${at}`;
     fill(body, h('p', failure.isMissing ? `${when}.` : failure.isCompacted ? 'A compaction has removed what was there at that time.' : failure.message));
     if (at === null && !failure.isMissing) return;
@@ -154,7 +165,7 @@ export function entryPanel(key, { changed }) {
       }
       const next = await readKey(key, revision);
       if (mine !== turn) return;
-      take(next);
+      take(next, at === null);
       fill(note, at === null ? [] : h('p', `This is what it held ${at}. `, h('a', { href: link() }, 'Back to now')));   // what look has said meanwhile is old
       showValue();
     } catch (failure) {
@@ -215,10 +226,11 @@ export function entryPanel(key, { changed }) {
       query = next;
       looking ??= poll(look, LOOK_EVERY);
       if (mark()) {
-        turn++;
+        const mine = ++turn;
         fill(note);
         const { historyView } = await import('./history.js');
-        if (entry === null) readKey(key).then(take, () => {});
+        if (entry === null || !isRead) await readKey(key).then(take, forget);          // what was shown may be of an earlier time
+        if (mine !== turn) return;
         if (past === null) past = historyView(key, { restore: startEditing });
         if (past.element.parentNode !== body) fill(body, past.element);
         await past.show(query.get('history'));

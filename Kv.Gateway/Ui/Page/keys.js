@@ -14,6 +14,7 @@ export function keysView() {
   const room = h('div.panel');
   const element = h('div.view.keys', side, room);
   const changed = async () => {
+    search.refresh();
     await tree.reload();
     await tree.reveal(shown, true);
   };

@@ -17,6 +17,7 @@ const column = (head, of, show = number) => ({ head, numeric: true, value: (item
 function clients() {
   const writes = column('Writes/min', (client) => client.writesPerMinute);
   return table({
+    className: 'stack',
     keyOf: (client) => `${client.client} ${client.member} ${client.user} ${client.agent}`,
     order: writes,
     empty: 'No client has called in the last minutes.',

@@ -104,13 +104,13 @@ export function membersPart() {
       { head: 'Member', isHead: true, value: nameOf },
       { head: 'Id', value: ({ id }) => id, cell: ({ id }) => h('code', id) },
       { head: 'State', value: stateText },
-      { head: 'Peer URLs', value: ({ peerUrls }) => peerUrls.join(' ') },
-      { head: 'Client URLs', value: ({ clientUrls }) => clientUrls.join(' ') },
+      { head: 'Peer URLs', isLong: true, value: ({ peerUrls }) => peerUrls.join(' ') },
+      { head: 'Client URLs', isLong: true, value: ({ clientUrls }) => clientUrls.join(' ') },
       {
         head: 'Actions', value: (member) => member.state, cell: (member) => h('span.buttons',
+          button('URLs …', move, member), button('Remove …', remove, member),
           member.state === 'learner' ? button('Promote …', promote, member) : null,
-          member.state === 'follower' ? button('Let it lead …', lead, member) : null,
-          button('URLs …', move, member), button('Remove …', remove, member)),
+          member.state === 'follower' ? button('Let it lead …', lead, member) : null),
       },
     ],
   });

@@ -20,7 +20,8 @@ export function searchPanel() {
   const summary = h('p.summary', { role: 'status' });
   const found = h('ol.found');
   const more = h('button', { type: 'button', hidden: true }, 'Go on');
-  const results = h('div.results', { hidden: true }, summary, found, more);
+  const everywhere = h('a', { hidden: true }, 'Search all keys');
+  const results = h('div.results', { hidden: true }, summary, everywhere, found, more);
   let asked = null;
   let folder = '';
   let after = null;
@@ -53,6 +54,8 @@ export function searchPanel() {
       const total = found.childElementCount;
       const place = under === '' ? '' : [' below ', keyText(fromAddress(under))];
       fill(summary, total === 0 ? 'Nothing found' : `${plural(total, 'match', 'matches')}`, place, after === null ? '.' : ` in the first ${count(scanned)} keys, not all.`);
+      everywhere.hidden = under === '';
+      everywhere.href = `#/keys/?${new URLSearchParams({ find: query.get('find'), in: query.get('in') ?? 'both' })}`;
       more.hidden = after === null;
     } catch (failure) {
       if (signal.aborted) return;
@@ -62,8 +65,19 @@ export function searchPanel() {
   }
   more.addEventListener('click', () => load(new URLSearchParams(asked)));
 
+  /** Drops what was found, and searches from the beginning. */
+  function begin() {
+    end.abort();
+    end = new AbortController();
+    after = null;
+    scanned = 0;
+    fill(found);
+    if (asked !== null) load(new URLSearchParams(asked));
+  }
+
   return {
     element: [form, results],
+    refresh: begin,
     focus() {
       text.focus();
       text.select();
@@ -74,17 +88,13 @@ export function searchPanel() {
       if (query.has('find') && find === '') this.focus();
       results.hidden = find === '';
       folder = query.get('under') ?? toAddress(key.subarray(0, key.at(-1) === 0x2f ? key.length : folderLength(key)));
+      text.placeholder = folder === '' ? 'Search' : 'Search this folder';
       const now = find === '' ? null : new URLSearchParams([['find', find], ['in', query.get('in') ?? 'both'], ['under', query.get('under') ?? '']]).toString();
       if (now === asked) return now !== null;
       asked = now;
-      end.abort();
-      end = new AbortController();
       text.value = find;
       where.value = query.get('in') ?? 'both';
-      after = null;
-      scanned = 0;
-      fill(found);
-      if (now !== null) load(new URLSearchParams(now));
+      begin();
       return now !== null;
     },
   };

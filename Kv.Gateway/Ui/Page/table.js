@@ -4,7 +4,7 @@ import { figure } from './units.js';
 
 /**
  * A table. A column is { head, value, cell, numeric, by }: `value` gives a text, a quantity or null; `cell` may turn the item into nodes instead,
- * and is called again only when the value changes. With `by`, which gives a number, visitors can order by the column.
+ * and is called again only when the value changes. With `by`, which gives a number, visitors can order by the column. `isLong` gives it a line of its own on a phone.
  */
 export function table({ caption, columns, keyOf, order = null, className = '', empty = null }) {
   let items = [];
@@ -21,7 +21,7 @@ export function table({ caption, columns, keyOf, order = null, className = '', e
   const element = h('div.wide', grid, nothing);
 
   function row(first) {
-    const cells = columns.map((column) => h(column.isHead ? 'th' : 'td', { scope: column.isHead ? 'row' : null, class: column.numeric ? 'number' : null, 'data-head': column.head }));
+    const cells = columns.map((column) => h(column.isHead ? 'th' : 'td', { scope: column.isHead ? 'row' : null, class: [column.numeric && 'number', column.isLong && 'long'].filter(Boolean).join(' ') || null, 'data-head': column.head }));
     const shown = columns.map(() => undefined);
     const line = h('tr', cells);
     return {

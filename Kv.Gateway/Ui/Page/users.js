@@ -20,7 +20,7 @@ export function usersPart() {
   const users = table({
     className: 'stack',
     keyOf: ({ name }) => name,
-    empty: 'There are no users. Anyone who can connect can do everything.',
+    empty: 'There are no users.',
     columns: [
       { head: 'User', isHead: true, value: ({ name }) => name, cell: ({ name }) => h('bdi', name) },
       { head: 'Roles', value: ({ roles }) => roles.join(', ') || 'none' },

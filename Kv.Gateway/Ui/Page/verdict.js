@@ -60,7 +60,7 @@ function findings(overview) {
     look(`The disk of ${names([member])} is slow.`, `One sync in a hundred takes ${text(span(member.syncP99Ms))} or more. Give its data a faster disk, or find out what else uses this one.`);
   }
   for (const member of slowMembers(members)) {
-    const effect = member.id === overview.leader ? 'It leads, so all writes wait for it: let another member lead (Care, Members).' : 'Clients that are connected to it wait.';
+    const effect = member.id === overview.leader ? 'All writes wait for the leader: let another member lead (Care, Members).' : `The clients of ${names([member])} wait.`;
     look(`${names([member])} answers slowly at times: up to ${text(span(member.roundTripMs))}.`, `${effect} Find out what holds it up: other programs on its machine, a limit on its CPU, too little memory, or the network.`);
   }
   for (const member of members.filter((one) => one.diskFreeBytes !== null && one.diskFreeBytes < LOW_DISK)) {

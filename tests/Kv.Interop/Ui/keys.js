@@ -79,6 +79,9 @@ module.exports = {
     await visitor.open(`#/keys/app/time?rev=${header.revision}`);
     await visitor.see('This is what it held at revision');
     await visitor.see('before');
+    await visitor.link('History').click();
+    await visitor.see('version 2', visitor.page.locator('.meta'));       // not of the time that was shown before
+    await visitor.page.goBack();
     await visitor.link('Back to now').click();
     await visitor.see('after');
     await visitor.open('#/keys/app/time?at=never');
@@ -121,6 +124,8 @@ module.exports = {
     await visitor.see('a needle (.*) in b', page.locator('.value'));
     await page.goBack();
     await visitor.see('1 match below shop/.');
+    await visitor.link('Search all keys').click();
+    await visitor.see('1 match.');
 
     await visitor.open('#/keys/shop/');
     await visitor.button('Live changes').click();
