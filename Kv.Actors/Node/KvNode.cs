@@ -52,7 +52,7 @@ public sealed partial class KvNode : IAsyncDisposable
         _snapshots = new TemporarySnapshots(StorageExtension.For(system).Disk, directory.SnapPath, setup.Shared.Executor);
         _transfer = new LeaderTransfer(setup, actors.Raft);
         _transfer.ServeTo(setup.Handlers);
-        Reads = new LinearizableReader(actors.Raft, Status, PublishedState, Settings.RequestTimeout, setup.Shared.Clock, setup.Shared.Executor, Metrics,
+        Reads = new LinearizableReader(actors.Raft, Status, PublishedState, Settings.RequestTimeout, setup.Shared.Clock, Metrics,
             Akka.Event.Logging.GetLogger(system, nameof(LinearizableReader)), _stopping.Token);
         Leases = new LeaseClient(setup, actors, Reads, _stopping.Token);
         _extensions = new ExtensionHost(system, topLevel, setup, Reads, Leases);

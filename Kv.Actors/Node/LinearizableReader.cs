@@ -10,10 +10,17 @@ namespace Kv.Actors.Node;
 
 /// <summary>Finds the state for a linearizable read: confirms the read index, then returns the published root, without a mailbox where possible.</summary>
 public sealed class LinearizableReader(
-    IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, BackgroundExecutor executor, NodeMetrics metrics,
-    ILoggingAdapter log, CancellationToken stopping)
+    IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
 {
     private long _quietUntil;
+
+    /// <summary>Creates a reader; the executor is not used.</summary>
+    [Obsolete("Leave the executor out.")]
+    public LinearizableReader(
+        IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, BackgroundExecutor executor, NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
+        : this(raft, status, published, timeout, clock, metrics, log, stopping)
+    {
+    }
 
     /// <summary>Returns a root that contains every write acknowledged before this call, or the error.</summary>
     /// <remarks>
@@ -36,7 +43,7 @@ public sealed class LinearizableReader(
     private async ValueTask<Outcome<StoreRoot>> AskAsync(CancellationToken cancel)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, stopping);
-        var waiter = executor.Promise<ReadIndexAnswer>();
+        var waiter = new TaskCompletionSource<ReadIndexAnswer>();              // completed on the pool, with the others of its round
         raft.Tell(new RaftCommand.ReadIndex(waiter));
         try
         {

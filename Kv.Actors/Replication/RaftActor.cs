@@ -38,7 +38,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         (JournalPluginId, SnapshotPluginId) = (setup.JournalId, setup.SnapshotStoreId);
         _core = new RaftCore(setup.Config with { Incarnation = setup.Incarnations.Current.Value }, setup.Random);
         _rollbackDetector = new RollbackDetector(setup.Config.Id, setup.Incarnations, 2 * setup.Config.ElectionTicks) { NeedsAllFounders = setup.NeedsAllFounders };
-        _reads = new ReadIndexBatcher(setup.Incarnations.Current);
+        _reads = new ReadIndexBatcher(setup.Incarnations.Current, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);
         _forwards = new ForwardWindow(setup.Config.MaxInflightBytes, setup.Member.Waiting.Contains);
         _retention = new LogRetention(setup.Limits.CatchUpEntries, setup.Limits.SnapshotLogRetentionBytes);
@@ -160,6 +160,8 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 
         Retry();
         Drain(urgent: true);
+        _schedule.Passed(_setup.Limits.TickInterval);
+        SaveDueCheckpoint();
     }
 
     /// <summary>Logs a late heartbeat, at most one a second: a busy machine has many.</summary>

@@ -15,7 +15,8 @@ namespace Kv.Actors.Replication;
 /// its index is older than what was acknowledged since.
 /// </remarks>
 /// <param name="incarnation">This incarnation of the member.</param>
-internal sealed class ReadIndexBatcher(Incarnation incarnation)
+/// <param name="complete">Gives readers their answer. It must not keep the list.</param>
+internal sealed class ReadIndexBatcher(Incarnation incarnation, Action<List<TaskCompletionSource<ReadIndexAnswer>>, ReadIndexAnswer> complete)
 {
     private List<TaskCompletionSource<ReadIndexAnswer>> _out = [];
     private List<TaskCompletionSource<ReadIndexAnswer>> _next = [];
@@ -80,13 +81,9 @@ internal sealed class ReadIndexBatcher(Incarnation incarnation)
     /// <summary>Removes readers that gave up, so that they do not accumulate while there is no leader.</summary>
     public void DropCompleted() => _next.RemoveAll(static waiter => waiter.Task.IsCompleted);
 
-    private static void Release(List<TaskCompletionSource<ReadIndexAnswer>> waiters, ReadIndexAnswer answer)
+    private void Release(List<TaskCompletionSource<ReadIndexAnswer>> waiters, ReadIndexAnswer answer)
     {
-        foreach (var waiter in waiters)
-        {
-            waiter.TrySetResult(answer);
-        }
-
+        complete(waiters, answer);
         waiters.Clear();
     }
 }

@@ -28,14 +28,23 @@ public enum CheckpointPhase
 /// A request that comes while one is being written waits for the next, as the current one may lack the caller's latest writes.
 /// One that fails is tried again when the log has grown by the policy's minimum, then by twice as much, and so on up to what the policy asks for anyway: the disk may
 /// have been full for a moment only, and may as well stay so.
+/// <para>
+/// The log between the two newest checkpoints is kept, and is as large as the state. So when the store rests after a load, one more checkpoint is written, which lets that log go.
+/// </para>
 /// </remarks>
 /// <param name="policy">By how much the log has to grow.</param>
 internal sealed class CheckpointScheduler(CheckpointPolicy policy)
 {
+    /// <summary>The store rests if its log has grown by less than this part of the policy's minimum within <see cref="Rest"/>.</summary>
+    private const int RestingPart = 64;
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(15);
+
     private readonly List<TaskCompletionSource> _later = [];
     private readonly List<TaskCompletionSource> _served = [];
     private long _entries;
     private long _bytes;
+    private long _keptBytes;                                   // of the log between the two newest checkpoints
+    private (TimeSpan Time, long Bytes) _watched;              // since the last look at whether the store rests
     private int _failures;                                     // since the last that was stored
 
     /// <summary>The current phase.</summary>
@@ -47,11 +56,27 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     /// <param name="stateBytes">Size of the state as of the last one.</param>
     public void Applied(long entries, long bytes, long stateBytes)
     {
-        (_entries, _bytes) = (_entries + entries, _bytes + bytes);
+        (_entries, _bytes, _watched.Bytes) = (_entries + entries, _bytes + bytes, _watched.Bytes + bytes);
         if (Phase == CheckpointPhase.Idle && (policy.IsDue(_bytes, stateBytes, _entries) || (_failures > 0 && _bytes >> (_failures - 1) >= policy.MinLogBytes)))
         {
             Phase = CheckpointPhase.Due;
         }
+    }
+
+    /// <summary>Records that time has passed, which may make a checkpoint due.</summary>
+    public void Passed(TimeSpan time)
+    {
+        if ((_watched.Time += time) < Rest)
+        {
+            return;
+        }
+
+        if (Phase == CheckpointPhase.Idle && _watched.Bytes < policy.MinLogBytes / RestingPart && _keptBytes >= (2 * policy.MinLogBytes) + _bytes)
+        {
+            Phase = CheckpointPhase.Due;
+        }
+
+        _watched = default;
     }
 
     /// <summary>Requests a checkpoint, whatever the policy says.</summary>
@@ -76,7 +101,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         }
 
         Phase = CheckpointPhase.Writing;
-        (_entries, _bytes) = (0, 0);
+        (_keptBytes, _entries, _bytes) = (_bytes, 0, 0);
         _served.AddRange(_later);
         _later.Clear();
     }
@@ -97,7 +122,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         }
 
         _served.Clear();
-        _failures = isStored ? 0 : Math.Min(_failures + 1, 32);
+        (_failures, _keptBytes) = isStored ? (0, _keptBytes) : (Math.Min(_failures + 1, 32), 0);
         Phase = Phase == CheckpointPhase.WritingAndDue ? CheckpointPhase.Due : CheckpointPhase.Idle;
     }
 

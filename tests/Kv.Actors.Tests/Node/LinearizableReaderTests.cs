@@ -5,7 +5,6 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Replication;
 using Kv.Actors.State;
-using Kv.Persistence.Threading;
 using Kv.Testing;
 using Xunit;
 
@@ -22,7 +21,7 @@ public sealed class LinearizableReaderTests : PatientTestKit
     public LinearizableReaderTests() => _gate = Gate(TimeSpan.FromHours(1));
 
     private LinearizableReader Gate(TimeSpan timeout) =>
-        new(TestActor, new NodeStatus(new NodeId(1), new ClusterId(1)), _roots, timeout, TimeProvider.System, BackgroundExecutor.Threads, _metrics, NoLogger.Instance, _stopping.Token);
+        new(TestActor, new NodeStatus(new NodeId(1), new ClusterId(1)), _roots, timeout, TimeProvider.System, _metrics, NoLogger.Instance, _stopping.Token);
 
     [Fact]
     public async Task A_read_that_waits_for_raft_fails_at_once_when_the_node_stops()

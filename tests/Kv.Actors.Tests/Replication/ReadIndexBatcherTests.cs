@@ -6,7 +6,9 @@ namespace Kv.Actors.Tests.Replication;
 
 public sealed class ReadIndexBatcherTests
 {
-    private readonly ReadIndexBatcher _reads = new(new Incarnation(8));
+    private readonly ReadIndexBatcher _reads = new(new Incarnation(8), Complete);
+
+    private static void Complete(List<TaskCompletionSource<ReadIndexAnswer>> waiters, ReadIndexAnswer answer) => waiters.ForEach(waiter => waiter.TrySetResult(answer));
 
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
@@ -38,7 +40,7 @@ public sealed class ReadIndexBatcherTests
     [Fact]
     public async Task An_answer_to_the_run_before_answers_nobody()
     {
-        var before = new ReadIndexBatcher(new Incarnation(7));
+        var before = new ReadIndexBatcher(new Incarnation(7), Complete);
         before.Add(new TaskCompletionSource<ReadIndexAnswer>());
         Assert.True(before.TryBegin(At(0), out var old));
         var read = Read();

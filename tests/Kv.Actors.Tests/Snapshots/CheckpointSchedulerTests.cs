@@ -23,6 +23,29 @@ public sealed class CheckpointSchedulerTests
         Assert.Equal(phase, _schedule.Phase);
     }
 
+    [Theory]
+    [InlineData(1000, 0, CheckpointPhase.Due)]
+    [InlineData(1000, 50, CheckpointPhase.Idle)]               // the load goes on
+    [InlineData(150, 0, CheckpointPhase.Idle)]                 // little to gain
+    public void A_store_that_rests_after_a_load_writes_one_more_so_that_its_log_can_go(int loadedBytes, int laterBytes, CheckpointPhase phase)
+    {
+        _schedule.Applied(1, loadedBytes, stateBytes: 0);
+        _schedule.Begin();
+        _schedule.End(isStored: true);
+        _schedule.Passed(TimeSpan.FromMinutes(1));             // the time of the load
+        Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+        _schedule.Applied(1, laterBytes, stateBytes: 0);
+        _schedule.Passed(TimeSpan.FromMinutes(1));
+        Assert.Equal(phase, _schedule.Phase);
+        if (phase == CheckpointPhase.Due)
+        {
+            _schedule.Begin();
+            _schedule.End(isStored: true);
+            _schedule.Passed(TimeSpan.FromMinutes(1));
+            Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+        }
+    }
+
     [Fact]
     public void What_is_applied_while_one_is_written_counts_for_the_next()
     {
