@@ -127,7 +127,7 @@ internal static class GatewayHost
         limits.MaxRequestBufferSize = null;                    // the windows of HTTP/2 are the bound
         limits.KeepAliveTimeout = TimeSpan.FromDays(365);
         var streams = (uint)Math.Min(options.MaxConcurrentStreams, uint.MaxValue);
-        var http2 = new Http2ConnectionLimits(streams, options.KeepAliveMinTime, options.KeepAliveInterval, options.KeepAliveTimeout, memory);
+        var http2 = new Http2ConnectionLimits(streams, options.KeepAliveMinTime, options.KeepAliveInterval, options.KeepAliveTimeout, memory) { TryQueueHere = AfterTurns.TryQueue };
         Func<ConnectionDelegate, ConnectionDelegate> serveHttp2 = options.UseAspNetCoreGrpc
             ? KestrelHttp2.Use
             : _ => connection => new Http2Connection(connection, dispatcher, http2, TimeProvider.System).RunAsync();

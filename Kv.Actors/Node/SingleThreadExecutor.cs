@@ -8,7 +8,7 @@ namespace Kv.Actors.Node;
 internal sealed class SingleThreadExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
 {
     /// <inheritdoc/>
-    public override ExecutorService Produce(string id) => new SingleThreadExecutor(id, Config.GetBoolean("low-priority", false));
+    public override ExecutorService Produce(string id) => new SingleThreadExecutor(id, Config.GetBoolean("low-priority", false), Config.GetBoolean("gathers-writes", false));
 }
 
 /// <summary>Runs a dispatcher's actors on one dedicated thread, which sleeps while there is nothing to do.</summary>
@@ -19,16 +19,18 @@ internal sealed class SingleThreadExecutor : ExecutorService
     private readonly AutoResetEvent _work = new(initialState: false);
     private Queue<IRunnable> _waiting = new();
     private readonly bool _givesWay;
+    private readonly bool _gathersWrites;
     private bool _isAsleep;
     private bool _isOver;
 
     /// <summary>Starts the thread.</summary>
     /// <param name="id">The dispatcher's, and the thread's name.</param>
     /// <param name="givesWay">Whether other threads come first when the processors are busy.</param>
-    public SingleThreadExecutor(string id, bool givesWay = false)
+    /// <param name="gathersWrites">Whether it takes work for <see cref="AfterTurns"/>.</param>
+    public SingleThreadExecutor(string id, bool givesWay = false, bool gathersWrites = false)
         : base(id)
     {
-        _givesWay = givesWay;
+        (_givesWay, _gathersWrites) = (givesWay, gathersWrites);
         new Thread(Run) { IsBackground = true, Name = id }.Start();
     }
 
@@ -74,6 +76,11 @@ internal sealed class SingleThreadExecutor : ExecutorService
             LowPriority.Enter();
         }
 
+        if (_gathersWrites)
+        {
+            AfterTurns.Allow();
+        }
+
         var turns = new Queue<IRunnable>();
         while (TryTake(ref turns))
         {
@@ -81,6 +88,8 @@ internal sealed class SingleThreadExecutor : ExecutorService
             {
                 turn.Run();
             }
+
+            AfterTurns.Run();
         }
 
         _work.Dispose();

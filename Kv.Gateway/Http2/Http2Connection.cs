@@ -51,7 +51,7 @@ internal sealed partial class Http2Connection
         _input = connection.Transport.Input;
         Memory = new ClientMemory(limits.Memory, clock);
         connection.Features.Set(Memory);
-        Output = new Http2Output(connection.Transport.Output, Memory);
+        Output = new Http2Output(connection.Transport.Output, Memory, limits.TryQueueHere);
         _block = new HeaderBlockReader(Memory, application.KnownFields);
         _pings = new PingLimit(limits.PingMinTime);
         _keepAlive = new KeepAlive(limits.KeepAliveInterval, limits.KeepAliveTimeout, clock);

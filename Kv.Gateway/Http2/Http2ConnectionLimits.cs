@@ -8,6 +8,9 @@ namespace Kv.Gateway.Http2;
 /// <param name="Memory">Counts what all connections hold for slow clients.</param>
 internal sealed record Http2ConnectionLimits(uint MaxStreams, TimeSpan PingMinTime, TimeSpan KeepAliveInterval, TimeSpan KeepAliveTimeout, ResponseMemory Memory)
 {
+    /// <summary>Has the calling thread, which is none of the pool's, do work after what else it has to do now; false if it cannot. Flushes are queued by it.</summary>
+    public Predicate<IThreadPoolWorkItem>? TryQueueHere { get; init; }
+
     /// <summary>Bytes of request data that a client may send on one stream, and on all, before any is taken.</summary>
     public const int StreamWindow = 512 * 1024, ConnectionWindow = 2 * 1024 * 1024;
 

@@ -26,17 +26,21 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
             return;
         }
 
-        if (Volatile.Read(ref _requests) > 1 && Thread.CurrentThread.IsThreadPoolThread)
+        if (Volatile.Read(ref _requests) <= 1)
+        {
+            Flush();
+        }
+        else if (Thread.CurrentThread.IsThreadPoolThread)
         {
             if (!Interlocked.Exchange(ref _isFlushQueued, true))
             {
                 ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
             }
-
-            return;
         }
-
-        Flush();
+        else if (tryQueueHere?.Invoke(this) != true)           // all but the first of these find nothing to send
+        {
+            Flush();
+        }
     }
 
     /// <inheritdoc/>

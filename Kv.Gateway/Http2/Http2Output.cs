@@ -15,7 +15,8 @@ namespace Kv.Gateway.Http2;
 /// </remarks>
 /// <param name="output">Goes to the client.</param>
 /// <param name="memory">Counts what waits for the client.</param>
-internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory)
+/// <param name="tryQueueHere">Queues a flush on a thread that is none of the pool's; null if there is no such thread.</param>
+internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Predicate<IThreadPoolWorkItem>? tryQueueHere)
 {
     /// <summary>With so many bytes ready, further data have to wait with their stream: the client, or its network, is slow.</summary>
     private const int ReadyHighWaterBytes = 64 * 1024;

@@ -52,7 +52,8 @@ public static class WatchBinding
         }
 
         context.SetPayloadLength((int)bytes);
-        WatchWire.Write(context.GetBufferWriter(), frame.Response, frame.Header);
+        var output = context.GetBufferWriter();
+        output.Advance(WatchWire.Write(output.GetSpan((int)bytes), frame.Response, frame.Header));
         context.Complete();
     }
 
