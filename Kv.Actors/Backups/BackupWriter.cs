@@ -56,7 +56,7 @@ internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterI
 
             var state = root();
             var file = new BackupFile(cluster, new DateTime(now.Ticks - (now.Ticks % TimeSpan.TicksPerSecond), DateTimeKind.Utc), state.Kv.CurrentRevision, state.Members.Count > 1 ? "" : log);
-            var bytes = Write(state, $"{_directory}/{file.Name}");
+            var bytes = Write(state, $"{_directory}/{file.Name}", new BackupPace(clock, () => root().AppliedIndex));
             return new BackupResult(file.Taken, file.Name, bytes, Name: file.Name, NotDeleted: DeleteOutdated(now));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
@@ -110,7 +110,7 @@ internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterI
 
     /// <summary>Writes a backup, which gets its name once it has been read back.</summary>
     /// <returns>Its size in bytes.</returns>
-    private long Write(StoreRoot root, string path)
+    private long Write(StoreRoot root, string path, BackupPace pace)
     {
         LogReserve.Check(disk, _directory, root.Kv.Stats.SizeBytes);
         var part = path + BackupFile.PartSuffix;
@@ -119,13 +119,21 @@ internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterI
         try
         {
             var records = 0L;
-            CheckpointFile.WriteDatabase(disk, part, writer =>
-            {
-                isCreated = true;
-                EtcdSchema.Write(root.Kv, metadata, new BoltBucketSink(writer));
-                records = writer.Records;
-            });
-            var bytes = Verify(part, records);
+            CheckpointFile.WriteDatabase(
+                disk,
+                part,
+                writer =>
+                {
+                    isCreated = true;
+                    EtcdSchema.Write(root.Kv, metadata, new BoltBucketSink(writer));
+                    records = writer.Records;
+                },
+                file =>
+                {
+                    file.Sync();
+                    pace.Rest();
+                });
+            var bytes = Verify(part, records, pace);
             disk.Rename(part, path);
             disk.SyncDirectory(_directory);
             return bytes;
@@ -142,7 +150,7 @@ internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterI
     }
 
     /// <summary>Reads a file back from the disk: its checksum, and every record of the database.</summary>
-    private long Verify(string path, long records)
+    private long Verify(string path, long records, BackupPace pace)
     {
         using (var written = disk.Open(path, DiskOpen.Read))
         {
@@ -161,6 +169,7 @@ internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterI
         {
             for (var cursor = reader.Open(reader.Bucket(name)!); cursor.MoveNext(); found++)
             {
+                pace.Rest();
             }
         }
 

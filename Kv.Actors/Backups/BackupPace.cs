@@ -1,0 +1,31 @@
+namespace Kv.Actors.Backups;
+
+/// <summary>Decides how long a backup rests, so that it takes a fifth of a processor and of the disk's time while the store is busy. Otherwise it does not rest.</summary>
+/// <param name="clock">Measures the work.</param>
+/// <param name="appliedIndex">Returns the store's applied index.</param>
+internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
+{
+    private const int RestPerWork = 4, BusyEntriesPerSecond = 2000;
+    private static readonly TimeSpan _shortestWork = TimeSpan.FromMilliseconds(20), _longestRest = TimeSpan.FromSeconds(5);
+
+    private (long Time, ulong Index) _began = (clock.GetTimestamp(), appliedIndex());
+
+    /// <summary>The rest that is due after the work since the last one; zero for none.</summary>
+    public TimeSpan Due()
+    {
+        var worked = clock.GetElapsedTime(_began.Time);
+        return worked >= _shortestWork && appliedIndex() - _began.Index >= BusyEntriesPerSecond * worked.TotalSeconds
+            ? TimeSpan.FromTicks(Math.Min((worked * RestPerWork).Ticks, _longestRest.Ticks))
+            : TimeSpan.Zero;
+    }
+
+    /// <summary>Blocks the calling thread for that long.</summary>
+    public void Rest()
+    {
+        if (clock.GetElapsedTime(_began.Time) >= _shortestWork)
+        {
+            Task.Delay(Due(), clock).GetAwaiter().GetResult();
+            _began = (clock.GetTimestamp(), appliedIndex());
+        }
+    }
+}
