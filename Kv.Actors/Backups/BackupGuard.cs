@@ -27,7 +27,7 @@ internal static class BackupGuard
         {
             throw new InvalidDataException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"this cluster has run before, and its data are not here: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, revision {backup.Revision}. If the data are on a volume that is not mounted, mount it. To go on from the backup, add --restore-from={settings.Directory} on every member. To found an empty cluster instead, give it another --initial-cluster-token"));
+                $"this cluster has run before, and its data are not here: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, revision {backup.Revision}. If the data are on a volume that is not mounted, mount it. If another member still has its data, they may be newer: start it, or run kvactors recover there. To go on from the backup, add --restore-from={settings.Directory} on every member. To found an empty cluster instead, give it another --initial-cluster-token"));
         }
     }
 }

@@ -32,6 +32,11 @@ internal static class MemberBootstrap
     /// <exception cref="InvalidDataException">The list does not fit the member, or the cluster; etcd's words.</exception>
     public static async Task<(MemberIdentity Identity, bool IsLate)> IdentifyAsync(KvSettings settings, bool hasState, bool hasServed, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host)
     {
+        if (settings.ForceNewCluster && !hasState && transport is NoPeerTransport && OthersOf(settings).Count > 0)
+        {
+            throw new DirectoryNotFoundException("this member holds no data");     // the copy that recover reads: it would wait for the others for ever
+        }
+
         if (settings.Size.IsGiven && !hasState && !settings.InitialMembers.Any(member => member.Name == settings.Name))
         {
             return (await RejoinAsync(settings, [], IsNew(settings), system, transport, incarnation, host).ConfigureAwait(false), false);
@@ -112,7 +117,7 @@ internal static class MemberBootstrap
     {
         var log = Logging.GetLogger(system, nameof(MemberBootstrap));
         const string Silence = "no other member answers";
-        var (wait, others) = (Silence, OthersOf(settings));
+        var (wait, others, decided) = (Silence, OthersOf(settings), host.Clock.GetTimestamp());
         if (others.Count == 0)
         {
             others = [.. known.Where(member => !member.PeerUrls.Intersect(settings.AdvertisePeerUrls).Any()).Select(static member => new InitialMember(member.Name, member.PeerUrls))];
@@ -142,6 +147,17 @@ internal static class MemberBootstrap
             else if (wait == Silence)
             {
                 wait = "those that answer do not decide it: there is no leader, or it does not have kv.cluster.manage";
+            }
+
+            if (answer.Wait.Length > 0)
+            {
+                decided = host.Clock.GetTimestamp();
+            }
+            else if (host.Clock.GetElapsedTime(decided) >= JoinTimeout)
+            {
+                decided = host.Clock.GetTimestamp();
+                log.Warning(
+                    "this member waits to be taken in: member {0} has data, but knows no leader with kv.cluster.manage. If the data of a majority are gone for good, stop that member and run kvactors recover there", answer.From);
             }
 
             var here = FindHere(answer, settings);

@@ -24,7 +24,7 @@ internal sealed class MemberAdmission(
     KvSettings settings, MemberState member, ClusterSize size, MembershipService membership, Action<NodeId, ClusterMember> replace, Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> askLeader,
     TimeProvider clock)
 {
-    private const string TooWeak = "the other members are no majority that has been connected for 5 s";
+    private const string TooWeak = "a majority of the other members has to be connected for 5 s first";
     private static readonly TimeSpan _sizeAge = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicTime _started = MonotonicTime.Now(clock);
@@ -78,7 +78,7 @@ internal sealed class MemberAdmission(
 
         if (here is not null)
         {
-            return Replace(here, peerUrls, ReconfigHealthCheck.Settled, $"member {here.Id} was still heard a moment ago at the same URL: if another process runs there, stop it");
+            return Replace(here, peerUrls, ReconfigHealthCheck.Settled, $"member {here.Id}, which was at the same URL, has to be silent for 5 s first. If this stays, another process runs there: stop it");
         }
 
         var url = string.Join(',', peerUrls);

@@ -222,7 +222,7 @@ internal sealed partial class RaftActor
         }
         else if (_rollbackDetector.NeedsAllFounders && _rollbackDetector.Doubt == IncarnationRecord.FirstStart)
         {
-            _log.Info(text + ". A new cluster begins when all its members have started; to begin without one that has no data, start the others with --manage-members=false", _rollbackDetector.Doubt, awaited);
+            _log.Info(text + ". A new cluster begins when all its members have started. If the missing ones never had data, --manage-members=false begins an empty cluster without them", _rollbackDetector.Doubt, awaited);
         }
         else
         {

@@ -44,8 +44,9 @@ internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, 
     private async Task<int> GoOnAloneAsync(MemberRecovery recovery)
     {
         var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
+        var content = await ContentAsync().ConfigureAwait(false);
         await output.WriteLineAsync($"""
-            {options.DataDir} holds {await ContentAsync().ConfigureAwait(false)}.
+            {options.DataDir} holds {content}.{(content.Revision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.")}
 
             If you go on, this member becomes a cluster of its own:
             - {others} are removed for good. Never start them again with their data.
@@ -102,10 +103,10 @@ internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, 
         return 0;
     }
 
-    private Task<string> ContentAsync() => StoppedMember.ReadAsync(options, Path.Combine(options.DataDir, "recover.data"), static node =>
+    private Task<Content> ContentAsync() => StoppedMember.ReadAsync(options, Path.Combine(options.DataDir, "recover.data"), static node =>
     {
         var kv = node.PublishedState.Current.Kv;
-        return Task.FromResult(string.Create(CultureInfo.InvariantCulture, $"revision {kv.CurrentRevision}, {kv.Stats.Keys} keys"));
+        return Task.FromResult(new Content(kv.CurrentRevision, kv.Stats.Keys));
     });
 
     private async Task<bool> IsWantedAsync()
@@ -123,5 +124,10 @@ internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, 
 
         await output.WriteLineAsync($"nothing was changed ({YesFlag} answers the question in scripts)").ConfigureAwait(false);
         return false;
+    }
+
+    private sealed record Content(long Revision, long Keys)
+    {
+        public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"revision {Revision}, {Keys} keys");
     }
 }

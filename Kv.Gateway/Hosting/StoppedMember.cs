@@ -60,7 +60,7 @@ internal static class StoppedMember
         }
         catch (DiskLockedException running)
         {
-            throw new IOException($"{running.Message}; a member that runs is asked for one: etcdctl snapshot save", running);
+            throw new IOException($"{running.Message}; stop the member first. For a snapshot, a member that runs is asked for one: etcdctl snapshot save", running);
         }
     }
 

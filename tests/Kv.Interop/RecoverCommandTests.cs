@@ -31,6 +31,18 @@ public sealed class RecoverCommandTests
         }
     }
 
+    /// <summary>It was started on an empty volume, and has waited for the others: the command waited for them too.</summary>
+    [Fact(Timeout = 60_000)]
+    public async Task A_member_without_data_says_so()
+    {
+        await using var member = KvServer.Prepare("a");
+        string[] flags = ["--manage-members", "--cluster-size=3", $"--initial-cluster=b=http://127.0.0.1:{FreePorts.Next()},a={member.PeerUrl}", "--initial-cluster-state=existing"];
+        member.UseFlags(flags);
+        await Assert.ThrowsAsync<InvalidOperationException>(member.LaunchAsync);
+        var refused = await RecoverAsync("no", [$"--data-dir={member.DataDir}", "--name=a", $"--initial-advertise-peer-urls={member.PeerUrl}", .. flags]);
+        Assert.Contains("nothing was changed: this member holds no data", refused.Output, StringComparison.Ordinal);
+    }
+
     [InteropFact("etcdctl")]
     public async Task A_backup_takes_the_place_of_the_data()
     {
