@@ -128,8 +128,10 @@ var consul = new Command("consul", "Measures Consul's API beside Consul: writes,
 consul.SetAction((parsed, _) => new ConsulComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), Writers: 64, parsed.GetValue(waiting)).RunAsync(Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
 var side = new Argument<string>("what") { Description = "What goes on beside the puts." }.AcceptOnlyFromAmong([.. SideWork.All.Keys]);
-var beside = new Command("beside", "Measures puts of 1,000 clients with and without other work of the same server, in turn.") { side, rounds, seconds, gateway, dataRoot, members };
-beside.SetAction((parsed, _) => new SideWorkComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(members))
+var writers = new Option<int>("--clients") { Description = "Puts at a time.", DefaultValueFactory = static _ => 1000 };
+writers.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
+var beside = new Command("beside", "Measures puts with and without other work of the same server, in turn.") { side, rounds, seconds, gateway, dataRoot, members, writers };
+beside.SetAction((parsed, _) => new SideWorkComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(members), parsed.GetValue(writers))
     .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!), parsed.GetValue(side)!));
 
 var count = new Option<int>("--events") { Description = "Number of events.", DefaultValueFactory = static _ => 1_000_000 };

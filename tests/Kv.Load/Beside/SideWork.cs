@@ -9,6 +9,8 @@ internal abstract class SideWork : IDisposable
     public static IReadOnlyDictionary<string, Func<string, SideWork>> All { get; } = new Dictionary<string, Func<string, SideWork>>
     {
         ["backup"] = static folder => new Backups(folder),
+        ["busy-actor"] = static folder => new BusyActors(folder, 1),
+        ["busy-actors"] = static folder => new BusyActors(folder, 4 * Environment.ProcessorCount),
         ["visitors"] = static _ => new Visitors(),
         ["silent-checks"] = static _ => new SilentChecks(),
     };

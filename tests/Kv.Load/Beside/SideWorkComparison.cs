@@ -3,11 +3,12 @@ using Kv.Load.Workloads;
 
 namespace Kv.Load.Beside;
 
-/// <summary>Measures what other work costs a server's writes: 1,000 clients put keys without it and with it, in turn.</summary>
+/// <summary>Measures what other work costs a server's writes: clients put keys without it and with it, in turn.</summary>
 /// <param name="Rounds">Counted runs of each, after one that does not count.</param>
 /// <param name="Time">Longest run.</param>
 /// <param name="Members">Processes of the server.</param>
-internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members)
+/// <param name="Clients">Puts at a time, ten on each connection.</param>
+internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members, int Clients)
 {
     private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(500);
 
@@ -22,7 +23,7 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
             // Each run begins with a history as short as the one before.
             using var server = await StartedServer.StartAsync(kind with { Arguments = [.. kind.Arguments, .. work.Flags, "--auto-compaction-retention=5s"] }, dataRoot, Members);
             await work.PrepareAsync(server);
-            using var connections = await Connections.OpenAsync(server, 100);
+            using var connections = await Connections.OpenAsync(server, (Clients + 9) / 10);
             var (without, with) = (new List<(double Rate, double P99)>(), new List<(double Rate, double P99)>());
             for (var round = 0; round <= Rounds; round++)
             {
@@ -38,7 +39,7 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
                 }
             }
 
-            Console.WriteLine($"| 1,000 clients, medians of {Rounds} rounds | beside {name} | without | ratio |\n|---|---|---|---|");
+            Console.WriteLine($"| {Clients} clients, medians of {Rounds} rounds | beside {name} | without | ratio |\n|---|---|---|---|");
             Print("puts a second", static run => run.Rate);
             Print("p99, µs", static run => run.P99);
 
@@ -61,7 +62,7 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
         {
             var first = latencies.Count;
             var loop = new ClosedLoop("/etcdserverpb.KV/Put", (i, scratch) => KvWorkloads.MakePut(scratch, "put/", (first + i) % 100_000), maxBytes: 1024);
-            var (took, each) = await loop.RunAsync(connections, 1000, _step);
+            var (took, each) = await loop.RunAsync(connections, Clients, _step);
             loop.ThrowIfFailed(server);
             elapsed += took;
             latencies.Add(each);
