@@ -11,7 +11,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system)
 {
     private readonly ConcurrentDictionary<Type, bool> _readable = new();
 
-    /// <summary>How JSON names the types that C# makes of <c>[…]</c>, some of which cannot be created again.</summary>
+    /// <summary>The mark in JSON of the types that C# makes of <c>[…]</c>, some of which cannot be created again.</summary>
     private static ReadOnlySpan<byte> CompilersList => "<>z__"u8;
 
     /// <summary>Serializes an event, which may be <see cref="Tagged"/>, or a snapshot.</summary>
