@@ -1,8 +1,9 @@
+using Kv.Gateway.Logging;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Gateway.Tests.Logging;
 
-/// <summary>Counts log lines by their text.</summary>
+/// <summary>Counts log lines by their text, whatever their fields are.</summary>
 public sealed class LineCount : ILoggerProvider, ILogger
 {
     private readonly System.Collections.Concurrent.ConcurrentBag<string> _lines = [];
@@ -16,7 +17,8 @@ public sealed class LineCount : ILoggerProvider, ILogger
 
     bool ILogger.IsEnabled(LogLevel logLevel) => true;
 
-    void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) => _lines.Add(formatter(state, exception));
+    void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        _lines.Add(state is IPlacedLine line ? line.Message : formatter(state, exception));
 
     void IDisposable.Dispose()
     {
