@@ -36,8 +36,8 @@ public class FailureOutputTests : KvExtensionTest
     public async Task An_actors_exception_is_in_the_output_of_its_test()
     {
         var kv = await StartNodeAsync();
-        Sys.ActorOf(Props.Create(() => new Thrower(kv)));
         Sys.EventStream.Subscribe(TestActor, typeof(Akka.Event.Error));
+        await Sys.ActorOf(Props.Create(() => new Thrower(kv))).Ask<ActorIdentity>(new Identify(0), TestContext.Current.CancellationToken);   // it has subscribed
         await kv.CommitAsync(new KvTxn().Put("data/a", "1"));
         await ExpectMsgAsync<Akka.Event.Error>();
         await UntilAsync(static () => TestContext.Current.TestOutputHelper!.Output.Contains("the handler fails", StringComparison.Ordinal));

@@ -7,11 +7,13 @@ module.exports = {
   async 'the first view says who leads, and is small'(visitor) {
     const { page, setting } = visitor;
     const answers = [];
-    page.on('requestfinished', (request) => answers.push(request.sizes()));
+    const weigh = (request) => answers.push(request.sizes());
+    page.on('requestfinished', weigh);
     await visitor.open();
     await page.getByRole('heading', { level: 1, name: /^All is well\. \w+ (leads 3 members|runs alone)\.$/ }).waitFor();
     assert.strictEqual(await page.getByRole('table').first().getByRole('row').count(), 1 + setting.members.length);
     await visitor.see('Largest folders');
+    page.off('requestfinished', weigh);                    // or a question is still open when the browser closes
     const bytes = (await Promise.all(answers)).reduce((sum, one) => sum + one.responseBodySize + one.responseHeadersSize, 0);
     const ready = await page.evaluate(() => performance.getEntriesByType('resource').find(({ name }) => name.includes('overview')).responseEnd);
     console.log(`  ${bytes} bytes, and the figures are there after ${Math.round(ready)} ms`);
