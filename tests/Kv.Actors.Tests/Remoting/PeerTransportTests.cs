@@ -118,7 +118,9 @@ public sealed class PeerTransportTests : PatientTestKit
     {
         await using var one = await StartAsync(_one, _oneUrl);
         Assert.Equal("cluster ID mismatch", one.WhyNot(new PeerStreamHead(PeerStreamKind.Prompt, new ClusterId(8), _two, _one)));
-        Assert.StartsWith("to field mismatch: member 5 was called", one.WhyNot(new PeerStreamHead(PeerStreamKind.Bulk, _cluster, _two, new NodeId(5))), StringComparison.Ordinal);
+        Assert.Equal(
+            $"to field mismatch: member 5 was called, and {_one} runs here; this passes by itself if the one has just replaced the other",
+            one.WhyNot(new PeerStreamHead(PeerStreamKind.Bulk, _cluster, _two, new NodeId(5))));
         Assert.Null(one.WhyNot(new PeerStreamHead(PeerStreamKind.Bulk, _cluster, _two, _one)));
         Assert.Null(one.WhyNot(new PeerStreamHead(PeerStreamKind.Prompt, default, default, default)));       // one that joins
         Assert.NotNull(one.WhyNot(new PeerStreamHead(PeerStreamKind.Akka, _cluster, _two, _one)));

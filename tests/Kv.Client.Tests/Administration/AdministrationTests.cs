@@ -13,14 +13,19 @@ public sealed class AdministrationTests
         await using var server = await Server.StartAsync(kind, "--quota-backend-bytes=1048576");
         await using var kv = new KvClient(server.Url);
         Assert.Equal([server.Url], kv.Maintenance.Endpoints);
+        var revision = 0L;
         await Assert.ThrowsAsync<KvNoSpaceException>(async () =>
         {
             while (true)
             {
-                await kv.PutAsync("large", new byte[100_000]);
+                revision = await kv.PutAsync("large", new byte[100_000]);
             }
         });
-        var revision = (await kv.Maintenance.GetStatusAsync()).Revision;   // etcd may have applied the put that it refused
+        if (kind == ServerKind.Etcd && (await kv.Maintenance.GetStatusAsync()).Revision == revision + 1)
+        {
+            revision++;                                        // etcd may apply the put that it refuses
+        }
+
         var member = Assert.Single(await kv.Cluster.ListMembersAsync());
         Assert.Equal([new KvAlarm { MemberId = member.Id, Kind = KvAlarmKind.NoSpace }], await kv.Maintenance.ListAlarmsAsync());
 
