@@ -20,9 +20,11 @@ internal static class ExtensionDispatcher
         """)));
 
     /// <summary>Creates a materializer for an extension's streams: on its dispatcher, unless the operator's settings name one for all streams.</summary>
-    public static ActorMaterializer Materializer(ActorSystem system, string extension)
+    /// <remarks>Their supervisor is a child of <paramref name="parent"/>. A stream would wait for a top-level one to start, on the very thread that the supervisor needs.</remarks>
+    public static ActorMaterializer Materializer(IActorContext parent, string extension)
     {
+        var system = parent.System;
         var settings = ActorMaterializerSettings.Create(system);
-        return ActorMaterializer.Create(system, string.IsNullOrEmpty(system.Settings.Config.GetString("akka.stream.materializer.dispatcher")) ? settings.WithDispatcher(IdOf(extension)) : settings);
+        return ActorMaterializer.Create(parent, string.IsNullOrEmpty(system.Settings.Config.GetString("akka.stream.materializer.dispatcher")) ? settings.WithDispatcher(IdOf(extension)) : settings);
     }
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Akka.Streams;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Replication;
@@ -160,9 +161,10 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
 
     private void Start(RunningExtension extension)
     {
-        var (type, self, system, start) = (extension.Type, Self, Context.System, extension.Starts + 1);
+        var (type, self, start) = (extension.Type, Self, extension.Starts + 1);
+        var streams = new Lazy<ActorMaterializer>(ExtensionDispatcher.Materializer(Context, type.Name));
         var context = new KvContext(
-            _services, self, $"extension {type.Name}", extension.Requests, () => ExtensionDispatcher.Materializer(system, type.Name), failure => self.Tell(new ExtensionsCommand.Failed(type.Name, start, failure), ActorRefs.NoSender));
+            _services, self, $"extension {type.Name}", extension.Requests, streams, failure => self.Tell(new ExtensionsCommand.Failed(type.Name, start, failure), ActorRefs.NoSender));
         var props = Props.Create(type.Actor, type.TakesContext ? [context] : []).WithDispatcher(ExtensionDispatcher.IdOf(type.Name));
         extension.Started(Context.ActorOf(props, type.Name), context, MonotonicTime.Now(_services.Clock));
         Context.Watch(extension.Actor);

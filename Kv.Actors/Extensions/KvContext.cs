@@ -44,10 +44,10 @@ public sealed class KvContext
     /// <param name="extensions">The <see cref="ExtensionsActor"/>.</param>
     /// <param name="name">The actor's name in log lines.</param>
     /// <param name="requests">Limits its writes.</param>
-    /// <param name="materializer">Creates a materializer on the extension's dispatcher.</param>
+    /// <param name="materializer">Runs its streams; shut down when the context ends.</param>
     /// <param name="fail">Called when one of its streams has failed.</param>
-    internal KvContext(ExtensionServices services, IActorRef extensions, string name, RequestLimiter requests, Func<ActorMaterializer> materializer, Action<Exception> fail) =>
-        (_services, _extensions, _name, _requests, _materializer, _fail) = (services, extensions, name, requests, new Lazy<ActorMaterializer>(materializer), fail);
+    internal KvContext(ExtensionServices services, IActorRef extensions, string name, RequestLimiter requests, Lazy<ActorMaterializer> materializer, Action<Exception> fail) =>
+        (_services, _extensions, _name, _requests, _materializer, _fail) = (services, extensions, name, requests, materializer, fail);
 
     /// <summary>The newest state on this member, which may be slightly behind the leader's. Reading it costs nothing.</summary>
     public KvState State => new(_services.PublishedState.Current.Kv);

@@ -47,7 +47,7 @@ internal sealed class ExtensionHost
             return actors.Start(ActorProps.Of(() => new ExtensionsActor(services, types)), "extensions");
         });
         _context = new(() => new KvContext(
-            services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), () => system.Materializer(), failure => Logging.GetLogger(system, nameof(KvContext)).Error(failure, "a stream of changes failed: {0}", failure.Message)));
+            services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), new Lazy<ActorMaterializer>(() => system.Materializer()), failure => Logging.GetLogger(system, nameof(KvContext)).Error(failure, "a stream of changes failed: {0}", failure.Message)));
     }
 
     /// <summary>The parts of the node that extensions reach.</summary>

@@ -132,7 +132,7 @@ internal sealed class NodeBootstrapper
         var transport = _host.Transport ?? _transport ?? (IPeerTransport)new NoPeerTransport();
         transport.Attach(_system);   // first, as a simulation needs the system to notice its end
         await listening.ConfigureAwait(false);
-        _ = _system.Materializer();  // its supervisor starts in a turn of its own, and the first watch would hold up its thread for that
+        _ = _system.Materializer();  // its supervisor starts in a turn of its own, and the first stream would hold up its thread for that
         ConnectStorage(_system);
         (identity, var incarnations, var incarnationFile) = await IdentifyAsync(_system, transport, identity).ConfigureAwait(false);
         transport.Identify(identity.Cluster, identity.Member, incarnations.Current);

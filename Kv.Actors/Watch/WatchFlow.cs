@@ -21,8 +21,9 @@ internal static class WatchFlow
     /// <param name="ended">Called when nothing is being written any more, with why a write failed or null; in the flow's turn, so that
     /// no thread has to be woken for it. Not called when the actor system ends under the flow.</param>
     /// <param name="materializer">Runs the stream.</param>
-    public static void Run(WatchDemand demand, Func<WatchResponseBatch, Task> write, Action<Exception?> ended, IMaterializer materializer) =>
-        Source.FromGraph(new Input(demand)).RunWith(Sink.FromGraph(new Output(write, ended)), materializer);
+    /// <param name="dispatcher">Id of the dispatcher that it runs on.</param>
+    public static void Run(WatchDemand demand, Func<WatchResponseBatch, Task> write, Action<Exception?> ended, IMaterializer materializer, string dispatcher) =>
+        Source.FromGraph(new Input(demand)).To(Sink.FromGraph(new Output(write, ended))).WithAttributes(ActorAttributes.CreateDispatcher(dispatcher)).Run(materializer);
 
     /// <summary>Passes the client's demand to the watch stream, and its batches on.</summary>
     private sealed class Input(WatchDemand demand) : GraphStage<SourceShape<WatchResponseBatch>>

@@ -49,7 +49,9 @@ internal sealed class WatchHubActor : HandlerActor
         _executor = executor;
         _dispatcher = dispatcher;
         _audience = audience;
-        _flows = Context.System.Materializer(ActorMaterializerSettings.Create(Context.System).WithDispatcher(dispatcher));
+
+        // The flows' supervisor stays off their dispatcher: the first flow may have to wait there until it has started.
+        _flows = Context.System.Materializer(ActorMaterializerSettings.Create(Context.System));
         _metrics?.Events.From(() => _counters.Sent);
         _metrics?.PendingEvents.From(() => _counters.Pending);
         var self = Self;

@@ -136,7 +136,8 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
                     self.Tell(new WatchStreamCommand.FlowEnded(failure), ActorRefs.NoSender);
                 }
             },
-            _setup.Flows);
+            _setup.Flows,
+            Context.Props.Dispatcher);
         _flowing = true;
     }
 

@@ -60,6 +60,18 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
+    public async Task An_extensions_first_stream_waits_for_no_top_level_actor()
+    {
+        // Akka waits for a top-level supervisor of streams to start, and that one needed the very thread that waited.
+        await using var node = await KvNodeTests.StartAsync(_dir, Hocon("LateStreamer") + BusyGuardian.Hocon);
+        await UntilAsync(() => Metric(node, "kvactors_extension_running", "LateStreamer") == "1");
+        using var busy = await BusyGuardian.HoldAsync(node.System);
+        await KvNodeTests.PutAsync(node, "go", "1");
+        await UntilAsync(() => Get(node, "ran") is not null || Metric(node, "kvactors_extension_failures_total", "LateStreamer") != "0");
+        Assert.Equal("1", Get(node, "ran"));
+    }
+
+    [Fact]
     public async Task An_extension_that_blocks_holds_up_nobody_else_and_is_named()
     {
         Blocker.Release.Reset();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Streams.Dsl;
 using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Xunit;
@@ -37,6 +38,20 @@ public sealed class Thrower : ReceiveActor
     {
         kv.Changes(KeyRange.One("bad"u8.ToArray())).RunForeach(static _ => throw new InvalidOperationException("bad is bad"), kv.Materializer);
         Starts.Enqueue(Self.Path.ToString());                  // last: a test writes the key once it sees this
+    }
+}
+
+/// <summary>Runs its first stream when <c>go</c> changes, and writes <c>ran</c> after that.</summary>
+public sealed class LateStreamer : ReceiveActor
+{
+    public LateStreamer(KvContext kv)
+    {
+        ReceiveAsync<KvChanges>(async _ =>
+        {
+            await kv.Changes(KeyRange.One("go"u8.ToArray()), from: 1).Take(1).RunWith(Sink.Ignore<KvUpdate>(), kv.Materializer);
+            await kv.CommitAsync(new KvTxn().Put("ran", "1"));
+        });
+        kv.Subscribe(Self, KeyRange.One("go"u8.ToArray()), from: 1);
     }
 }
 

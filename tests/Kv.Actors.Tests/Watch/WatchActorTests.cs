@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor;
+using Kv.Actors.Tests.Node;
 using Kv.Actors.Watch;
 using Kv.Testing;
 using Xunit;
@@ -20,7 +21,7 @@ public sealed class WatchActorTests : PatientTestKit
     private readonly Lock _gate = new();
 
     public WatchActorTests()
-        : base(Thread)
+        : base(Thread + BusyGuardian.Hocon)
     {
     }
 
@@ -166,6 +167,26 @@ public sealed class WatchActorTests : PatientTestKit
         await client.Stream.CreateAsync(Spec("a", start: 2)).WaitAsync(Patience);
         await client.Until(root.CurrentRevision);
         Assert.InRange(await other.Ask<int>("most", Patience), 1, Scan * 10);      // each change is looked at a few times
+    }
+
+    [Fact]
+    public async Task A_watch_that_opens_before_the_supervisor_of_flows_has_started_is_served_on_the_watches_thread()
+    {
+        // Akka waits for that supervisor, which must therefore not need the thread that waits.
+        var dispatcher = Sys.Dispatchers.Lookup("one-thread");
+        var found = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var writer = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var busy = await BusyGuardian.HoldAsync(Sys);
+        var hub = ((ExtendedActorSystem)Sys).SystemActorOf(WatchHubActor.Props(new WatchLimits(), Published, dispatcher: "one-thread").WithDispatcher("one-thread"), "hub");
+        dispatcher.Schedule(() => found.SetResult(System.Threading.Thread.CurrentThread));
+        var stream = await WatchHubActor.OpenAsync(hub, _ => Task.FromResult(writer.TrySetResult(System.Threading.Thread.CurrentThread))).WaitAsync(Patience);
+        var thread = await found.Task.WaitAsync(Patience);
+        await TestCluster.UntilAsync(() => thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
+        busy.Dispose();
+
+        await stream.CreateAsync(Spec("a")).WaitAsync(Patience);
+        Assert.Same(writer.Task, await Task.WhenAny(writer.Task, stream.Ended).WaitAsync(Patience));
+        Assert.Same(thread, await writer.Task);
     }
 
     [Fact]
