@@ -23,6 +23,12 @@ internal sealed class FencedDequeMailbox(Akka.Actor.Settings settings, Config co
 /// <summary>A queue behind a <see cref="ClusterFence"/>.</summary>
 internal class FencedQueue(IMessageQueue queue, ClusterFence fence, IActorRef owner) : IMessageQueue, IUnboundedMessageQueueSemantics
 {
+    /// <summary>The actor.</summary>
+    public IActorRef Owner => owner;
+
+    /// <summary>The actor's turns, where they are paced.</summary>
+    public PacedTurns? Turns { get; set; }
+
     /// <inheritdoc/>
     public bool HasMessages => queue.HasMessages && fence.LetsPass(owner);
 
@@ -44,9 +50,10 @@ internal class FencedQueue(IMessageQueue queue, ClusterFence fence, IActorRef ow
     /// <inheritdoc/>
     public bool TryDequeue(out Envelope envelope)
     {
-        if (fence.LetsPass(owner))
+        if (Turns is not { IsOver: true } && fence.LetsPass(owner) && queue.TryDequeue(out envelope))
         {
-            return queue.TryDequeue(out envelope);
+            Turns?.CountMessage();
+            return true;
         }
 
         envelope = default;

@@ -19,6 +19,9 @@ internal sealed class JudgeActorSetup(TimeSpan lease, TimeProvider clock) : Setu
     /// <summary>Holds up the node's actors when its lease may have ended.</summary>
     public ClusterFence Fence { get; } = new();
 
+    /// <summary>Holds back busy actors for the store in this process; null while there is none, or where it is turned off.</summary>
+    public ActorPacer? Pacer { get; set; }
+
     /// <summary>The store. The node joins no cluster before it is set, which is done after the start of the actor system.</summary>
     public TaskCompletionSource<IClusterStore> Store { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

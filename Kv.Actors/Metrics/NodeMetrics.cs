@@ -111,6 +111,12 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_backup_failures_total</c>: Backups that could not be written or verified.</summary>
     public Counter BackupFailures { get; }
 
+    /// <summary><c>kvactors_akka_held_turns_total</c>: Turns of busy actors in the Akka cluster that waited for the store.</summary>
+    public Counter HeldTurns { get; }
+
+    /// <summary>Requests that this member has served or applied, for which busy actors give way: all but the Akka cluster's own. Not published.</summary>
+    public Counter Served { get; } = new();
+
     /// <summary><c>etcd_disk_wal_write_bytes_total</c>: Total number of bytes written in WAL.</summary>
     public Gauge WalWriteBytes { get; }
 
@@ -296,6 +302,7 @@ public sealed class NodeMetrics
         BackupInterval = registry.Gauge("kvactors_backup_interval_seconds", "Seconds between two scheduled backups; 0 without any.");
         NewestBackup = registry.Gauge("kvactors_backup_newest_timestamp_seconds", "Unix time of the cluster's newest backup in this member's directory; 0 while there is none.");
         BackupFailures = registry.Counter("kvactors_backup_failures_total", "Scheduled backups that could not be written or verified.");
+        HeldTurns = registry.Counter("kvactors_akka_held_turns_total", "Turns of busy actors in the Akka cluster that waited because the store needed the processors.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Seconds that writing a checkpoint took.", 0.1, 2, 10);
         CheckpointFsyncDuration = registry.Histogram("etcd_snap_db_fsync_duration_seconds", "Seconds that syncing a checkpoint took.", 0.001, 2, 14);
         SnapshotDuration = registry.Histogram("etcd_disk_backend_snapshot_duration_seconds", "Seconds that streaming a snapshot took.", .01, 2, 17);

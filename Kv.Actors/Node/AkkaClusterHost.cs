@@ -17,7 +17,7 @@ namespace Kv.Actors.Node;
 internal sealed record AkkaClusterParts(string Name, Config Config, MemberAkkaStreams Streams, int MaxBytes, TimeSpan Lease);
 
 /// <summary>Runs the member's actor system in the Akka cluster, apart from the node's own. When it has to leave the cluster, a new one takes its place; Raft notices none of that.</summary>
-internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore store, TimeProvider clock, ILoggingAdapter log)
+internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore store, ActorPacer? pacer, TimeProvider clock, ILoggingAdapter log)
 {
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(30);
@@ -66,7 +66,7 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
     /// <summary>Runs one actor system until it ends, or the member stops.</summary>
     private async Task RunOnceAsync(Action<ActorSystem> started)
     {
-        var judge = new JudgeActorSetup(parts.Lease, clock);
+        var judge = new JudgeActorSetup(parts.Lease, clock) { Pacer = pacer };
         var system = new ActorSystemImpl(parts.Name, parts.Config, ActorSystemSetup.Create(new AkkaTransportSetup(parts.Streams, parts.MaxBytes), judge));
         system.Start();
         try

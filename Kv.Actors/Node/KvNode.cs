@@ -57,8 +57,9 @@ public sealed partial class KvNode : IAsyncDisposable
         Leases = new LeaseClient(setup, actors, Reads, _stopping.Token);
         _extensions = new ExtensionHost(system, topLevel, setup, Reads, Leases);
         _akka = RuntimeBuild.LoadsCode && setup.AkkaCluster is { } parts
-            ? new AkkaClusterHost(parts, new MemberClusterStore(_extensions.Services), setup.Shared.Clock, Akka.Event.Logging.GetLogger(system, nameof(AkkaClusterHost)))
+            ? new AkkaClusterHost(parts, new MemberClusterStore(_extensions.Services), MemberPacer.Create(setup, system), setup.Shared.Clock, Akka.Event.Logging.GetLogger(system, nameof(AkkaClusterHost)))
             : null;
+        setup.Host.Akka?.Judge.Pacer = MemberPacer.Create(setup, system);
         LeaseForwarder.ServeTo(setup.Handlers, Leases, setup.Member, setup.Shared.Clock);
         var dependencies = new MembershipDependencies(
             setup.Proposer.ProposeConfChangeAsync,

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Dispatch;
+using Kv.Actors.Clustering;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Node;
@@ -8,7 +9,8 @@ namespace Kv.Actors.Node;
 internal sealed class SingleThreadExecutorConfigurator(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
 {
     /// <inheritdoc/>
-    public override ExecutorService Produce(string id) => new SingleThreadExecutor(id, Config.GetBoolean("low-priority", false), Config.GetBoolean("gathers-writes", false));
+    public override ExecutorService Produce(string id) =>
+        PacedExecutor.Around(new SingleThreadExecutor(id, Config.GetBoolean("low-priority", false), Config.GetBoolean("gathers-writes", false)), Prerequisites);
 }
 
 /// <summary>Runs a dispatcher's actors on one dedicated thread, which sleeps while there is nothing to do.</summary>

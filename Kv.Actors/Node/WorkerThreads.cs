@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Dispatch;
+using Kv.Actors.Clustering;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Node;
@@ -8,7 +9,7 @@ namespace Kv.Actors.Node;
 internal sealed class WorkerThreadsConfigurator(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
 {
     /// <inheritdoc/>
-    public override ExecutorService Produce(string id) => new WorkerThreads(id);
+    public override ExecutorService Produce(string id) => PacedExecutor.Around(new WorkerThreads(id), Prerequisites);
 }
 
 /// <summary>Runs a dispatcher's actors on threads of their own, apart from the process's thread pool, and gives way to the store. There are as many as processors.</summary>

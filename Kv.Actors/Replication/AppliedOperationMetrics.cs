@@ -22,6 +22,11 @@ public static class AppliedOperationMetrics
     {
         ArgumentNullException.ThrowIfNull(metrics);
         ArgumentNullException.ThrowIfNull(request);
+        if (!IsOfAkka(request))
+        {
+            metrics.Served.Add();
+        }
+
         if (applied.Error != KvError.None)
         {
             return;
@@ -63,7 +68,14 @@ public static class AppliedOperationMetrics
         var done = default(Done);
         done.Txn(request, response, ref done);
         done.AddTo(metrics);
+        metrics.Served.Add();
     }
+
+    /// <summary>Whether a request writes events, snapshots or nodes of the Akka cluster, going by its first operation.</summary>
+    private static bool IsOfAkka(InternalRaftRequest request) => request.Txn is { } txn && IsOfAkka(txn);
+
+    private static bool IsOfAkka(TxnRequest txn) => txn.Success is [var first, ..]
+        && (first.RequestTxn is { } inner ? IsOfAkka(inner) : first.RequestPut is { } put && put.Key.Span.StartsWith("akka/"u8));
 
     /// <summary>The operations of one store transaction.</summary>
     private struct Done

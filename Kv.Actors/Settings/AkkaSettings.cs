@@ -23,6 +23,9 @@ public sealed partial record AkkaSettings
     /// <summary>Time after its last sign of life at which the others take a node for gone. It has stopped by then.</summary>
     public required TimeSpan Lease { get; init; }
 
+    /// <summary>Time for which busy actors leave a processor to the store each time that one was in its way; zero for never.</summary>
+    public required TimeSpan BusyActorRest { get; init; }
+
     [GeneratedRegex("^[a-zA-Z0-9][a-zA-Z0-9_-]*$")]
     private static partial Regex SystemName { get; }
 
@@ -33,6 +36,7 @@ public sealed partial record AkkaSettings
             ? name
             : throw new ConfigurationException($"kv.akka.system is \"{name}\": it must consist of letters, digits, - and _"),
         Nodes = [.. Strings(config, "kv.akka.nodes").Select(Parse)],
+        BusyActorRest = AtMost(config, "kv.akka.busy-actor-rest", TimeSpan.FromSeconds(1)),
         Lease = TimeSpan.FromSeconds(Math.Ceiling(3 * electionTimeout.TotalSeconds)) is var lease && lease > _shortestLease ? lease : _shortestLease,
     };
 

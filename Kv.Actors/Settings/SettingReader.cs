@@ -68,6 +68,9 @@ public static class SettingReader
     /// <summary>Reads a time of at least <paramref name="least"/>.</summary>
     public static TimeSpan Time(Config config, string key, TimeSpan least) => Time(config, key) is var value && value >= least ? value : throw Refuse(key, value, $"at least {least}");
 
+    /// <summary>Reads a time from zero to <paramref name="most"/>.</summary>
+    public static TimeSpan AtMost(Config config, string key, TimeSpan most) => NotNegative(config, key) is var value && value <= most ? value : throw Refuse(key, value, $"at most {most}");
+
     private static TimeSpan Time(Config config, string key) => Read(config, key, static (config, key) => config.GetTimeSpan(key), "a time, such as 10s");
 
     /// <summary>Akka's own failures name neither the key nor, at times, the value.</summary>

@@ -62,6 +62,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         }
 
         node.Metrics.Ranges.Add();
+        node.Metrics.Served.Add();
         var pager = RangePager.Begin(root.Kv, query, node.Settings.MaxRequestBytes).OrThrow();
         while (true)
         {
@@ -161,6 +162,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var took = Stopwatch.GetElapsedTime(started);
         (result.Ok ? _succeeded : _failed).Record(took.TotalSeconds);
         node.Metrics.Ranges.Add();
+        node.Metrics.Served.Add();
         if (asked != 0)
         {
             took = Stopwatch.GetElapsedTime(asked);

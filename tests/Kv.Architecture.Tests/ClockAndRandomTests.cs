@@ -20,6 +20,7 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Io/StorageExceptions.cs"] = (["File"], "a property of that name"),
         ["Kv.Persistence/Threading/BackgroundExecutor.cs"] = (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),
         ["Kv.Persistence/GarbageCollection/FullCollection.cs"] = (["Thread"], "finds the collector's thread among those of the process"),
+        ["Kv.Persistence/Threading/ThreadUsage.cs"] = (["Thread"], "the one place where a thread yields its processor, so that a test can take it over"),
         ["Kv.Persistence/Threading/KeptThreads.cs"] = (["Thread"], "the threads of long pieces of work, which the executor above hands out"),
         ["Kv.Persistence/Plugins/CheckpointCompression.cs"] = (["Thread", "Task.Delay"], "compresses at low priority, with pauses, which no shared thread should"),
         ["Kv.Persistence/Wal/WalWriter.cs"] = (["Thread"], "the log's own thread: a sync blocks it and nobody else"),

@@ -37,4 +37,29 @@ public sealed class HarmTests
             put.EnsureSuccessStatusCode();
         }
     }
+
+    [Fact]
+    public async Task An_actor_in_the_akka_cluster_that_never_rests_gives_way_to_clients_and_is_named()
+    {
+        var hocon = Path.Combine(Directory.CreateTempSubdirectory("kv-harm-").FullName, "busy.conf");
+        await File.WriteAllTextAsync(hocon, $"""
+            kv.extensions = ["{typeof(Restless).FullName}, {typeof(Restless).Assembly.GetName().Name}"]
+            kv.extension-dir = "{AppContext.BaseDirectory}"
+            """);
+        var processor = File.ReadLines("/proc/self/status").Single(static line => line.StartsWith("Cpus_allowed_list:", StringComparison.Ordinal)).Split('\t', '-', ',')[1];
+        await using var server = await KvServer.StartUnderAsync(["taskset", "--cpu-list", processor], "--akka-cluster", "--hocon", hocon);
+        using var client = new HttpClient { BaseAddress = new Uri(server.Url) };
+        var named = server.LogHasAsync("/user/extensions/Restless computes all the time, and gives way to the store");
+        while (!named.IsCompleted)
+        {
+            using var put = await client.PostAsync("/v3/kv/put", new StringContent("{\"key\":\"YQ==\",\"value\":\"YQ==\"}"));
+            put.EnsureSuccessStatusCode();
+        }
+
+        await named;
+        Assert.Matches("\nkvactors_akka_held_turns_total [1-9]", await client.GetStringAsync("/metrics"));
+        Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
+        Assert.DoesNotContain("does not stop", server.Log, StringComparison.Ordinal);
+        Directory.Delete(Path.GetDirectoryName(hocon)!, recursive: true);
+    }
 }

@@ -49,3 +49,13 @@ public sealed class Endless : ReceiveActor
 {
     public Endless() => Thread.Sleep(Timeout.Infinite);
 }
+
+/// <summary>Always has another message to handle.</summary>
+public sealed class Restless : ReceiveActor
+{
+    public Restless()
+    {
+        Receive<long>(count => Self.Tell(count + 1));
+        Self.Tell(0L);
+    }
+}

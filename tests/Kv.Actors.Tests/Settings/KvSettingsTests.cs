@@ -40,6 +40,7 @@ public class KvSettingsTests
     [InlineData("kv.peer.extension-paths = [audit]", "kv.peer.extension-paths")]
     [InlineData("kv.akka.system = \"my shop\"", "kv.akka.system")]
     [InlineData("kv.akka.nodes = [shop-1]", "kv.akka.nodes")]
+    [InlineData("kv.akka.busy-actor-rest = 2s", "kv.akka.busy-actor-rest")]
     [InlineData("kv.akka.cluster = maybe", "kv.akka.cluster")]
     [InlineData("kv.watch.progress-notify-interval = 50ms", "kv.watch.progress-notify-interval")]
     public void A_setting_out_of_bounds_is_refused_by_name(string hocon, string key)
