@@ -1,13 +1,15 @@
 using System.Diagnostics;
+using System.Globalization;
 using Akka.Actor;
 using Kv.Load.Servers;
 
 namespace Kv.Load.Beside;
 
 /// <summary>Actors in the members' Akka cluster whose mailboxes never run empty. For a build with a .NET runtime.</summary>
-/// <param name="folder">Gets their settings, and the file that turns them on.</param>
+/// <param name="folder">Gets their settings, the file that turns them on, and their counts of messages.</param>
 /// <param name="count">Number of actors in each member.</param>
-internal sealed class BusyActors(string folder, int count) : SideWork
+/// <param name="message">Time for which each computes for a message.</param>
+internal sealed class BusyActors(string folder, int count, TimeSpan message) : SideWork
 {
     private string Switch => Path.Combine(folder, "busy");
 
@@ -19,11 +21,14 @@ internal sealed class BusyActors(string folder, int count) : SideWork
             var settings = Path.Combine(folder, "busy.conf");
             File.WriteAllText(settings, $$"""
                 kv { akka.cluster = on, extension-dir = "{{AppContext.BaseDirectory}}", extensions = ["{{typeof(BusyExtension).FullName}}, Kv.Load"] }
-                busy { switch = "{{Switch}}", count = {{count}} }
+                busy { switch = "{{Switch}}", count = {{count}}, message-ticks = {{message.Ticks}} }
                 """);
             return [$"--hocon={settings}"];
         }
     }
+
+    /// <inheritdoc/>
+    public override long? Messages => Directory.EnumerateFiles(folder, "busy-*").Sum(static file => File.ReadLines(file).Sum(static line => long.Parse(line, CultureInfo.InvariantCulture)));
 
     /// <inheritdoc/>
     public override Task BeginAsync(Target server) => File.WriteAllTextAsync(Switch, "");
@@ -45,27 +50,36 @@ public sealed class BusyExtension : ReceiveActor
         var settings = Context.System.Settings.Config.GetConfig("busy");
         for (var i = 0; i < settings.GetInt("count"); i++)
         {
-            Context.ActorOf(Props.Create(() => new Worker(settings.GetString("switch", "")))).Tell(true);
+            Context.ActorOf(Props.Create(() => new Worker(settings.GetString("switch", ""), new TimeSpan(settings.GetLong("message-ticks", 0))))).Tell(true);
         }
     }
 
     private sealed class Worker : ReceiveActor, IWithTimers
     {
-        private static readonly TimeSpan _message = TimeSpan.FromMilliseconds(1), _pause = TimeSpan.FromMilliseconds(50);
+        private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
 
-        public Worker(string path) => Receive<bool>(next =>
+        private long _handled;
+
+        public Worker(string path, TimeSpan message) => Receive<bool>(next =>
         {
             if (!File.Exists(path))
             {
+                if (_handled > 0)
+                {
+                    File.AppendAllText($"{path}-{Environment.ProcessId}-{Self.Path.Uid}", FormattableString.Invariant($"{_handled}\n"));
+                    _handled = 0;
+                }
+
                 Timers!.StartSingleTimer(next, next, _pause);
                 return;
             }
 
-            for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < _message;)
+            for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < message;)
             {
                 // It computes.
             }
 
+            _handled++;
             Self.Tell(next);
         });
 

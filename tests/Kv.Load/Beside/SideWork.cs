@@ -9,8 +9,11 @@ internal abstract class SideWork : IDisposable
     public static IReadOnlyDictionary<string, Func<string, SideWork>> All { get; } = new Dictionary<string, Func<string, SideWork>>
     {
         ["backup"] = static folder => new Backups(folder),
-        ["busy-actor"] = static folder => new BusyActors(folder, 1),
-        ["busy-actors"] = static folder => new BusyActors(folder, 4 * Environment.ProcessorCount),
+        ["busy-actor"] = static folder => new BusyActors(folder, 1, TimeSpan.FromMilliseconds(1)),
+        ["busy-actors"] = static folder => new BusyActors(folder, 4 * Environment.ProcessorCount, TimeSpan.FromMilliseconds(1)),
+        ["quick-actor"] = static folder => new BusyActors(folder, 1, TimeSpan.Zero),
+        ["slow-actor"] = static folder => new BusyActors(folder, 1, TimeSpan.FromMilliseconds(100)),
+        ["busy-crowd"] = static folder => new BusyActors(folder, 100, TimeSpan.FromMilliseconds(1)),
         ["visitors"] = static _ => new Visitors(),
         ["silent-checks"] = static _ => new SilentChecks(),
     };
@@ -20,6 +23,9 @@ internal abstract class SideWork : IDisposable
 
     /// <summary>Whether it still goes on, where it ends by itself.</summary>
     public virtual bool IsOn => true;
+
+    /// <summary>Number of messages that its actors have handled in all rounds; null if it has none.</summary>
+    public virtual long? Messages => null;
 
     /// <summary>Fills the server, once.</summary>
     public virtual Task PrepareAsync(Target server) => Task.CompletedTask;

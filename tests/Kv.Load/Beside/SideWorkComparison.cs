@@ -42,6 +42,10 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
             Console.WriteLine($"| {Clients} clients, medians of {Rounds} rounds | beside {name} | without | ratio |\n|---|---|---|---|");
             Print("puts a second", static run => run.Rate);
             Print("p99, µs", static run => run.P99);
+            if (work.Messages is { } messages)
+            {
+                Console.WriteLine(FormattableString.Invariant($"| messages of the actors a second | {messages / ((Rounds + 1) * Time.TotalSeconds):0} | | |"));
+            }
 
             void Print(string figure, Func<(double Rate, double P99), double> of)
             {
