@@ -105,16 +105,16 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
         }
 
         _excessPreemptions = Math.Clamp(_excessPreemptions + preemptions - (HarmlessPreemptionsPerRequest * requests), 0, 2 * CrowdedFrom);
-        if (preemptions == 0)
-        {
-            return;
-        }
 
-        var until = now.Plus(TimeSpan.FromTicks(Math.Min(rest.Ticks * preemptions, LongestWait.Ticks)));
-        _leftUntil.Enqueue(until, until);
-        if (_leftUntil.Count > processors)
+        // What a long turn owes beyond the longest wait is taken from further processors.
+        for (var owed = Math.Min(rest.Ticks * preemptions, LongestWait.Ticks * processors); owed > 0; owed -= LongestWait.Ticks)
         {
-            _leftUntil.Dequeue();
+            var until = now.Plus(TimeSpan.FromTicks(Math.Min(owed, LongestWait.Ticks)));
+            _leftUntil.Enqueue(until, until);
+            if (_leftUntil.Count > processors)
+            {
+                _leftUntil.Dequeue();
+            }
         }
     }
 }

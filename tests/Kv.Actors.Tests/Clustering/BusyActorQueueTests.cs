@@ -44,12 +44,13 @@ public sealed class BusyActorQueueTests
         Assert.All(Turns(processors: 2, actors: 100, requests: static _ => 2, preemptions: static _ => 1), static turns => Assert.InRange(turns, 10, 11));
 
     [Theory]
-    [InlineData(1, 200)]
-    [InlineData(3, 600)]
-    [InlineData(100, 1000)]
-    public void A_long_turn_is_followed_by_a_rest_for_each_preemption(int preemptions, int until)
+    [InlineData(1, 1, 200)]
+    [InlineData(1, 3, 600)]
+    [InlineData(1, 100, 1000)]
+    [InlineData(2, 7, 400)]                                    // a second of one processor, and the remainder of the other
+    public void A_long_turn_is_followed_by_a_rest_for_each_preemption(int processors, int preemptions, int until)
     {
-        var queue = new BusyActorQueue<string>(processors: 1, _rest);
+        var queue = new BusyActorQueue<string>(processors, _rest);
         queue.Add("a", At(0));
         Assert.True(queue.TryBegin(At(0), out _));
         queue.SeesWork(1, At(0));
