@@ -9,6 +9,7 @@ internal abstract class SideWork : IDisposable
     public static IReadOnlyDictionary<string, Func<string, SideWork>> All { get; } = new Dictionary<string, Func<string, SideWork>>
     {
         ["backup"] = static folder => new Backups(folder),
+        ["no-actor"] = static folder => new BusyActors(folder, 0, TimeSpan.Zero),
         ["busy-actor"] = static folder => new BusyActors(folder, 1, TimeSpan.FromMilliseconds(1)),
         ["busy-actors"] = static folder => new BusyActors(folder, 4 * Environment.ProcessorCount, TimeSpan.FromMilliseconds(1)),
         ["quick-actor"] = static folder => new BusyActors(folder, 1, TimeSpan.Zero),
