@@ -53,12 +53,9 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
         log.Info("actor {0} computes all the time, and gives way to the store: there are too few processors for both", actor.Path);
     }
 
-    /// <summary>Reads the counts that <see cref="End"/> needs, on the thread of a busy actor's turn.</summary>
-    public (long Preemptions, long Requests) Begin() => (usage.Preemptions(), requests());
-
     /// <summary>Ends a busy actor's turn, on its thread.</summary>
-    /// <param name="before">The counts when the turn began.</param>
-    public void End((long Preemptions, long Requests) before)
+    /// <param name="preemptionsBefore">The thread's preemptions when the turn began.</param>
+    public void End(long preemptionsBefore)
     {
         bool isAtWork;
         lock (_gate)
@@ -71,11 +68,11 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
             usage.Yield();                                     // a thread that waits behind this one would go unnoticed until the kernel's next tick
         }
 
-        var (preemptions, now) = (isAtWork ? usage.Preemptions() - before.Preemptions : 0, MonotonicTime.Now(clock));
+        var (preemptions, now) = (isAtWork ? usage.Preemptions() - preemptionsBefore : 0, MonotonicTime.Now(clock));
         lock (_gate)
         {
             SeesWork(now);
-            queue.End(preemptions, requests() - before.Requests, now);
+            queue.End(preemptions, now);
             StartTurns(now);
         }
     }

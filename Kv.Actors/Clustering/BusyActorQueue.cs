@@ -6,7 +6,7 @@ namespace Kv.Actors.Clustering;
 /// <summary>Decides when busy actors get their turns: they leave the store as many processors as it turns out to need.</summary>
 /// <remarks>
 /// A turn that stood in another thread's way while the store was at work takes one processor from all busy actors for a while. Where processors are to spare, that
-/// hardly happens and some are always left. The last one is taken only from 1,000 requests a second on, or if turns are in the way of nearly every request.
+/// hardly happens and some are always left. The last one is taken only from 400 requests a second on.
 /// With two processors and a rest of 200 ms:
 /// <code>
 ///   0 ms   a turn is in the way     one busy actor at a time
@@ -21,13 +21,8 @@ namespace Kv.Actors.Clustering;
 /// <param name="rest">How long a processor is left to the store, for each time that a turn was in the way.</param>
 internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
 {
-    private const int LoadedRequestsPerSecond = 1000;
-
-    /// <summary>A request preempts an actor that shares the store's processor about four times, and one with a processor of its own mostly less than once.</summary>
-    private const int HarmlessPreemptionsPerRequest = 3;
-
-    /// <summary>Preemptions beyond the harmless ones from which on the machine counts as crowded. A single unlucky request has fewer.</summary>
-    private const int CrowdedFrom = 20;
+    /// <summary>Below what a lone client reaches while busy actors slow it down (<c>beside busy-actor --members 3 --clients 1</c>).</summary>
+    private const int LoadedRequestsPerSecond = 400;
 
     /// <summary>Time over which the store's requests are counted. Without any, it is idle.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromMilliseconds(10);
@@ -42,7 +37,6 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
     private (long Requests, MonotonicTime Time) _windowBegan;
     private long _requests;
     private bool _isLoaded;
-    private long _excessPreemptions;
     private int _running;
 
     /// <summary>Number of actors that wait.</summary>
@@ -79,8 +73,7 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
             _unlimitedFrom = until.Plus(rest);
         }
 
-        var needsAll = _isLoaded || (_excessPreemptions >= CrowdedFrom && now < _idleFrom);
-        var usable = _leftUntil.Count == 0 && now >= _unlimitedFrom ? int.MaxValue : Math.Max(processors - _leftUntil.Count, needsAll ? 0 : 1);
+        var usable = _leftUntil.Count == 0 && now >= _unlimitedFrom ? int.MaxValue : Math.Max(processors - _leftUntil.Count, _isLoaded ? 0 : 1);
         if (!_waiting.TryPeek(out var first) || (_running >= usable && now < first.Until))
         {
             actor = default;
@@ -94,17 +87,14 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
 
     /// <summary>Notes the end of a turn.</summary>
     /// <param name="preemptions">How often another thread needed its processor.</param>
-    /// <param name="requests">Number of requests that the store served during the turn.</param>
     /// <param name="now">The time.</param>
-    public void End(long preemptions, long requests, MonotonicTime now)
+    public void End(long preemptions, MonotonicTime now)
     {
         _running--;
         if (now >= _idleFrom)
         {
             return;
         }
-
-        _excessPreemptions = Math.Clamp(_excessPreemptions + preemptions - (HarmlessPreemptionsPerRequest * requests), 0, 2 * CrowdedFrom);
 
         // What a long turn owes beyond the longest wait is taken from further processors.
         for (var owed = Math.Min(rest.Ticks * preemptions, LongestWait.Ticks * processors); owed > 0; owed -= LongestWait.Ticks)

@@ -71,7 +71,7 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
             _reading = (_began, pacer.Usage.Time());
         }
 
-        var before = _backlog is null ? default : pacer.Begin();
+        var preemptionsBefore = _backlog is null ? 0 : pacer.Usage.Preemptions();
         _messages = 0;
         try
         {
@@ -88,7 +88,7 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
             Measure();
             if (_backlog is not null)
             {
-                pacer.End(before);
+                pacer.End(preemptionsBefore);
             }
 
             if (Interlocked.Decrement(ref _asked) > 0)

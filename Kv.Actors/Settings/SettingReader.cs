@@ -69,7 +69,12 @@ public static class SettingReader
     public static TimeSpan Time(Config config, string key, TimeSpan least) => Time(config, key) is var value && value >= least ? value : throw Refuse(key, value, $"at least {least}");
 
     /// <summary>Reads a time from zero to <paramref name="most"/>.</summary>
-    public static TimeSpan AtMost(Config config, string key, TimeSpan most) => NotNegative(config, key) is var value && value <= most ? value : throw Refuse(key, value, $"at most {most}");
+    public static TimeSpan AtMost(Config config, string key, TimeSpan most)
+    {
+        var what = FormattableString.Invariant($"a time from 0s to {most.TotalSeconds}s");
+        var value = Read(config, key, static (config, key) => config.GetTimeSpan(key), what);
+        return value >= TimeSpan.Zero && value <= most ? value : throw Refuse(key, config.GetString(key), what);
+    }
 
     private static TimeSpan Time(Config config, string key) => Read(config, key, static (config, key) => config.GetTimeSpan(key), "a time, such as 10s");
 

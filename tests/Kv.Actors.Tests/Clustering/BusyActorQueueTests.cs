@@ -32,12 +32,8 @@ public sealed class BusyActorQueueTests
     }
 
     [Fact]
-    public void A_store_with_500_requests_a_second_leaves_the_actors_one_processor() =>
-        Assert.InRange(Turns(processors: 2, actors: 8, requests: static now => now % 2, preemptions: static _ => 1).Sum(), 10_000, 10_010);
-
-    [Fact]
-    public void Actors_that_are_in_the_way_of_every_request_leave_it_the_last_processor_too() =>
-        Assert.InRange(Turns(processors: 2, actors: 8, requests: static now => now % 2, preemptions: static _ => 2).Sum(), 50, 150);
+    public void A_store_with_300_requests_a_second_leaves_the_actors_one_processor_however_often_they_are_in_its_way() =>
+        Assert.InRange(Turns(processors: 2, actors: 8, requests: static now => now % 10 < 3 ? 1 : 0, preemptions: static _ => 5).Sum(), 9_900, 10_100);
 
     [Fact]
     public void No_actor_waits_for_more_than_a_second() =>
@@ -54,7 +50,7 @@ public sealed class BusyActorQueueTests
         queue.Add("a", At(0));
         Assert.True(queue.TryBegin(At(0), out _));
         queue.SeesWork(1, At(0));
-        queue.End(preemptions, requests: 1, At(0));
+        queue.End(preemptions, At(0));
         queue.Add("a", At(100));
         queue.SeesWork(10_000, At(until - 1));
         Assert.False(queue.TryBegin(At(until - 1), out _));
@@ -76,7 +72,7 @@ public sealed class BusyActorQueueTests
             queue.SeesWork(served += requests(now), At(now));
             foreach (var actor in running)
             {
-                queue.End(preemptions(now), requests(now), At(now));
+                queue.End(preemptions(now), At(now));
                 queue.Add(actor, At(now));
             }
 
