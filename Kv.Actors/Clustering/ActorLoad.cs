@@ -8,7 +8,7 @@ namespace Kv.Actors.Clustering;
 internal struct ActorLoad
 {
     /// <summary>An actor that mostly blocks, and computes for less than this part of its turns, is not busy either.</summary>
-    private const int HarmlessPart = 50;
+    private const int LeastComputingPart = 50;
 
     private static readonly TimeSpan _busyFrom = TimeSpan.FromMilliseconds(50);
 
@@ -23,7 +23,7 @@ internal struct ActorLoad
     /// <param name="took">The time from its beginning to its end.</param>
     public void Ran(TimeSpan computed, TimeSpan took)
     {
-        _balanceTicks = Math.Max(0, Math.Min(_balanceTicks, _busyFrom.Ticks) + computed.Ticks - (took.Ticks / HarmlessPart));
+        _balanceTicks = Math.Max(0, Math.Min(_balanceTicks, _busyFrom.Ticks) + computed.Ticks - (took.Ticks / LeastComputingPart));
         _catchUpTicks = Math.Max(0, _catchUpTicks - computed.Ticks);
     }
 

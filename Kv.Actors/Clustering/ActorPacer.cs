@@ -60,7 +60,7 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
         bool isAtWork;
         lock (_gate)
         {
-            isAtWork = SeesWork(MonotonicTime.Now(clock));
+            isAtWork = NoteRequests(MonotonicTime.Now(clock));
         }
 
         if (isAtWork)
@@ -71,7 +71,7 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
         var (preemptions, now) = (isAtWork ? usage.Preemptions() - preemptionsBefore : 0, MonotonicTime.Now(clock));
         lock (_gate)
         {
-            SeesWork(now);
+            NoteRequests(now);
             queue.End(preemptions, now);
             StartTurns(now);
         }
@@ -90,11 +90,11 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
         }
     }
 
-    private bool SeesWork(MonotonicTime now) => queue.SeesWork(requests(), now);
+    private bool NoteRequests(MonotonicTime now) => queue.NoteRequests(requests(), now);
 
     private void StartTurns(MonotonicTime now)
     {
-        SeesWork(now);
+        NoteRequests(now);
         while (queue.TryBegin(now, out var actor))
         {
             actor.Start();

@@ -31,7 +31,7 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
     private readonly Queue<(T Actor, MonotonicTime Until)> _waiting = new();
-    private readonly PriorityQueue<MonotonicTime, MonotonicTime> _leftUntil = new();
+    private readonly PriorityQueue<MonotonicTime, MonotonicTime> _restEnds = new();
     private MonotonicTime _idleFrom = new(long.MinValue);
     private MonotonicTime _unlimitedFrom = new(long.MinValue);
     private (long Requests, MonotonicTime Time) _windowBegan;
@@ -42,10 +42,10 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
     /// <summary>Number of actors that wait.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>Looks whether the store is at work.</summary>
+    /// <summary>Notes how many requests the store has served, and returns whether it had any within the last window.</summary>
     /// <param name="requests">Number of requests that it has served so far.</param>
     /// <param name="now">The time.</param>
-    public bool SeesWork(long requests, MonotonicTime now)
+    public bool NoteRequests(long requests, MonotonicTime now)
     {
         if (requests != _requests)
         {
@@ -67,13 +67,13 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
     /// <summary>Takes the first actor if it may have its turn. <see cref="End"/> must follow that turn.</summary>
     public bool TryBegin(MonotonicTime now, [MaybeNullWhen(false)] out T actor)
     {
-        while (_leftUntil.TryPeek(out var until, out _) && until <= now)
+        while (_restEnds.TryPeek(out var until, out _) && until <= now)
         {
-            _leftUntil.Dequeue();
+            _restEnds.Dequeue();
             _unlimitedFrom = until.Plus(rest);
         }
 
-        var usable = _leftUntil.Count == 0 && now >= _unlimitedFrom ? int.MaxValue : Math.Max(processors - _leftUntil.Count, _isLoaded ? 0 : 1);
+        var usable = _restEnds.Count == 0 && now >= _unlimitedFrom ? int.MaxValue : Math.Max(processors - _restEnds.Count, _isLoaded ? 0 : 1);
         if (!_waiting.TryPeek(out var first) || (_running >= usable && now < first.Until))
         {
             actor = default;
@@ -100,10 +100,10 @@ internal sealed class BusyActorQueue<T>(int processors, TimeSpan rest)
         for (var owed = Math.Min(rest.Ticks * preemptions, LongestWait.Ticks * processors); owed > 0; owed -= LongestWait.Ticks)
         {
             var until = now.Plus(TimeSpan.FromTicks(Math.Min(owed, LongestWait.Ticks)));
-            _leftUntil.Enqueue(until, until);
-            if (_leftUntil.Count > processors)
+            _restEnds.Enqueue(until, until);
+            if (_restEnds.Count > processors)
             {
-                _leftUntil.Dequeue();
+                _restEnds.Dequeue();
             }
         }
     }

@@ -28,7 +28,7 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
     private TimeSpan _computedSincePaced;
 
     /// <summary>The length of the mailbox when the pacer was asked for this turn; null for a turn that it was not asked for.</summary>
-    private int? _backlog;
+    private int? _backlogWhenPaced;
 
     /// <summary>Turns that were asked for and have not ended. A mailbox asks for its next one before its current one has returned.</summary>
     private int _asked;
@@ -60,7 +60,7 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
     {
         var clock = pacer.Clock;
         _began = clock.GetTimestamp();
-        if (_backlog is { } backlog)
+        if (_backlogWhenPaced is { } backlog)
         {
             var arrived = Math.Max(0, mailbox.MessageQueue.Count - backlog);
             _load.Waited(clock.GetElapsedTime(_ended, _began), _computed * arrived / Math.Max(1, _messages));
@@ -71,14 +71,14 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
             _reading = (_began, pacer.Usage.Time());
         }
 
-        var preemptionsBefore = _backlog is null ? 0 : pacer.Usage.Preemptions();
+        var preemptionsBefore = _backlogWhenPaced is null ? 0 : pacer.Usage.Preemptions();
         _messages = 0;
         try
         {
             mailbox.Run();
 
             // A turn that the pacer gave is used up, however few messages the dispatcher hands out at a time.
-            while (_backlog is not null && clock.GetElapsedTime(_began) < _longestTurn && Interlocked.CompareExchange(ref _asked, 1, 2) == 2)
+            while (_backlogWhenPaced is not null && clock.GetElapsedTime(_began) < _longestTurn && Interlocked.CompareExchange(ref _asked, 1, 2) == 2)
             {
                 mailbox.Run();
             }
@@ -86,7 +86,7 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
         finally
         {
             Measure();
-            if (_backlog is not null)
+            if (_backlogWhenPaced is not null)
             {
                 pacer.End(preemptionsBefore);
             }
@@ -120,12 +120,12 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
     {
         if (_load.IsBusy && _computedSincePaced >= _longestTurn / 2 && mailbox.MessageQueue.HasMessages)       // system messages alone never wait
         {
-            (_backlog, _computedSincePaced) = (mailbox.MessageQueue.Count, TimeSpan.Zero);
+            (_backlogWhenPaced, _computedSincePaced) = (mailbox.MessageQueue.Count, TimeSpan.Zero);
             pacer.Ask(this);
         }
         else
         {
-            _backlog = null;
+            _backlogWhenPaced = null;
             Start();
         }
     }

@@ -115,7 +115,7 @@ public sealed class NodeMetrics
     public Counter HeldTurns { get; }
 
     /// <summary>Requests that this member has served or applied, for which busy actors give way: all but the Akka cluster's own. Not published.</summary>
-    public Counter Served { get; } = new();
+    public Counter ServedRequests { get; } = new();
 
     /// <summary><c>etcd_disk_wal_write_bytes_total</c>: Total number of bytes written in WAL.</summary>
     public Gauge WalWriteBytes { get; }

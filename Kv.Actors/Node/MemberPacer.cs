@@ -20,6 +20,6 @@ internal static class MemberPacer
         }
 
         var queue = new BusyActorQueue<PacedTurns>(Environment.ProcessorCount, rest);
-        return new ActorPacer(queue, () => metrics.Served.Value, usage, setup.Shared.Clock, metrics.HeldTurns, Logging.GetLogger(system, nameof(ActorPacer)));
+        return new ActorPacer(queue, () => metrics.ServedRequests.Value, usage, setup.Shared.Clock, metrics.HeldTurns, Logging.GetLogger(system, nameof(ActorPacer)));
     }
 }

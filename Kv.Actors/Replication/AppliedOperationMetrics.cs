@@ -22,9 +22,9 @@ public static class AppliedOperationMetrics
     {
         ArgumentNullException.ThrowIfNull(metrics);
         ArgumentNullException.ThrowIfNull(request);
-        if (!IsOfAkka(request))
+        if (!IsFromAkkaCluster(request))
         {
-            metrics.Served.Add();
+            metrics.ServedRequests.Add();
         }
 
         if (applied.Error != KvError.None)
@@ -68,14 +68,14 @@ public static class AppliedOperationMetrics
         var done = default(Done);
         done.Txn(request, response, ref done);
         done.AddTo(metrics);
-        metrics.Served.Add();
+        metrics.ServedRequests.Add();
     }
 
     /// <summary>Whether a request writes events, snapshots or nodes of the Akka cluster, going by its first operation.</summary>
-    private static bool IsOfAkka(InternalRaftRequest request) => request.Txn is { } txn && IsOfAkka(txn);
+    private static bool IsFromAkkaCluster(InternalRaftRequest request) => request.Txn is { } txn && IsFromAkkaCluster(txn);
 
-    private static bool IsOfAkka(TxnRequest txn) => txn.Success is [var first, ..]
-        && (first.RequestTxn is { } inner ? IsOfAkka(inner) : first.RequestPut is { } put && put.Key.Span.StartsWith("akka/"u8));
+    private static bool IsFromAkkaCluster(TxnRequest txn) => txn.Success is [var first, ..]
+        && (first.RequestTxn is { } inner ? IsFromAkkaCluster(inner) : first.RequestPut is { } put && put.Key.Span.StartsWith("akka/"u8));
 
     /// <summary>The operations of one store transaction.</summary>
     private struct Done

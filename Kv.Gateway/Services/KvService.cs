@@ -62,7 +62,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         }
 
         node.Metrics.Ranges.Add();
-        node.Metrics.Served.Add();
+        node.Metrics.ServedRequests.Add();
         var pager = RangePager.Begin(root.Kv, query, node.Settings.MaxRequestBytes).OrThrow();
         while (true)
         {
@@ -162,7 +162,7 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
         var took = Stopwatch.GetElapsedTime(started);
         (result.Ok ? _succeeded : _failed).Record(took.TotalSeconds);
         node.Metrics.Ranges.Add();
-        node.Metrics.Served.Add();
+        node.Metrics.ServedRequests.Add();
         if (asked != 0)
         {
             took = Stopwatch.GetElapsedTime(asked);

@@ -47,7 +47,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
             await CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease))).ConfigureAwait(false);
             // The revision is read before the renewal, so it is never above the revision at renewal (docs/semantics/lease.md §4).
             var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
-            node.Metrics.Served.Add();
+            node.Metrics.ServedRequests.Add();
             var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);
             if (kept.Error != KvError.None)
             {

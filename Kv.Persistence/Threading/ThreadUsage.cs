@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 namespace Kv.Persistence.Threading;
 
 /// <summary>The calling thread's use of the processors, as Linux counts it. Tests put their own figures in its place.</summary>
+/// <remarks>A figure that the kernel refuses, as in some sandboxes, is zero: then nobody is held back.</remarks>
 public partial class ThreadUsage
 {
     private const int ThreadClock = 3, ThisThread = 1;         // CLOCK_THREAD_CPUTIME_ID, RUSAGE_THREAD

@@ -49,10 +49,10 @@ public sealed class BusyActorQueueTests
         var queue = new BusyActorQueue<string>(processors, _rest);
         queue.Add("a", At(0));
         Assert.True(queue.TryBegin(At(0), out _));
-        queue.SeesWork(1, At(0));
+        queue.NoteRequests(1, At(0));
         queue.End(preemptions, At(0));
         queue.Add("a", At(100));
-        queue.SeesWork(10_000, At(until - 1));
+        queue.NoteRequests(10_000, At(until - 1));
         Assert.False(queue.TryBegin(At(until - 1), out _));
         Assert.True(queue.TryBegin(At(until), out _));
     }
@@ -69,7 +69,7 @@ public sealed class BusyActorQueueTests
 
         for (var now = 0; now < 10_000; now++)
         {
-            queue.SeesWork(served += requests(now), At(now));
+            queue.NoteRequests(served += requests(now), At(now));
             foreach (var actor in running)
             {
                 queue.End(preemptions(now), At(now));

@@ -23,6 +23,6 @@ public sealed class AppliedOperationMetricsTests
         var request = new InternalRaftRequest { Txn = isNested ? new TxnRequest { Success = { new RequestOp { RequestTxn = txn } } } : txn };
         var metrics = new NodeMetrics(new MetricsRegistry());
         AppliedOperationMetrics.Add(metrics, request, new ApplyResult(null, KvError.None), revokedKeys: 0);
-        Assert.Equal(served, metrics.Served.Value);
+        Assert.Equal(served, metrics.ServedRequests.Value);
     }
 }

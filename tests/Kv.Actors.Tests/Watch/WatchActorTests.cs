@@ -176,7 +176,7 @@ public sealed class WatchActorTests : PatientTestKit
         var dispatcher = Sys.Dispatchers.Lookup("one-thread");
         var found = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
         var writer = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var busy = await BusyGuardian.HoldAsync(Sys);
+        using var busy = await BusyGuardian.HoldAsync(Sys);
         var hub = ((ExtendedActorSystem)Sys).SystemActorOf(WatchHubActor.Props(new WatchLimits(), Published, dispatcher: "one-thread").WithDispatcher("one-thread"), "hub");
         dispatcher.Schedule(() => found.SetResult(System.Threading.Thread.CurrentThread));
         var stream = await WatchHubActor.OpenAsync(hub, _ => Task.FromResult(writer.TrySetResult(System.Threading.Thread.CurrentThread))).WaitAsync(Patience);
