@@ -33,6 +33,7 @@ internal sealed class StateMachine
     private string? _clusterVersion;
     private string? _downgradeTarget;
     private int _dataVersion = 1;
+    private Lineage _lineage = Lineage.None;
     private ConfState _conf = ConfState.Empty;
     private TermHistory _terms = TermHistory.Empty;
     private readonly TakeoverApplier _takeover;
@@ -220,7 +221,16 @@ internal sealed class StateMachine
     /// <summary>Publishes everything applied so far to readers.</summary>
     public StoreRoot Publish(ulong appliedIndex, ulong appliedTerm)
     {
-        Root = new StoreRoot(Store.Publish(), _leases.View(), _alarms, _members, _clusterVersion, appliedIndex, appliedTerm, _conf) { LeaseKeys = _leases, Terms = _terms, Auth = _auth, DowngradeTarget = _downgradeTarget, DataVersion = _dataVersion, Takeover = _takeover.State };
+        Root = new StoreRoot(Store.Publish(), _leases.View(), _alarms, _members, _clusterVersion, appliedIndex, appliedTerm, _conf)
+        {
+            LeaseKeys = _leases,
+            Terms = _terms,
+            Auth = _auth,
+            DowngradeTarget = _downgradeTarget,
+            DataVersion = _dataVersion,
+            Lineage = _lineage,
+            Takeover = _takeover.State,
+        };
         return Root;
     }
 
@@ -255,6 +265,7 @@ internal sealed class StateMachine
         _clusterVersion = metadata.ClusterVersion.Length == 0 ? null : metadata.ClusterVersion;
         _downgradeTarget = EtcdMetadataMapper.DowngradeTargetOf(metadata);
         _dataVersion = DataVersion.Check(metadata.DataVersion);
+        _lineage = metadata.Lineage;
         _conf = meta.ConfState;
         _terms = meta.Terms.Before(meta.Index + 1);
         return Publish(meta.Index, meta.Term);

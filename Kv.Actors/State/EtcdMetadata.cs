@@ -1,4 +1,5 @@
 using Kv.Actors.Lease;
+using Kv.Actors.Membership;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 
@@ -33,6 +34,9 @@ public sealed record EtcdMetadata
 
     /// <summary>The version of data that all members know. etcd passes over it.</summary>
     public int DataVersion { get; init; } = 1;
+
+    /// <summary>The history that the data belongs to. etcd ignores it.</summary>
+    internal Lineage Lineage { get; init; } = Lineage.None;
 
     /// <summary>Stage of taking over from another cluster, in JSON; empty when there is nothing of the kind. etcd passes over it.</summary>
     public string TakeoverJson { get; init; } = "";

@@ -24,6 +24,7 @@ public static class EtcdMetadataMapper
             ClusterVersion = root.ClusterVersion ?? "",
             DowngradeJson = root.DowngradeTarget is null ? "" : $"{{\"target-version\":\"{root.DowngradeTarget}\",\"enabled\":true}}",
             DataVersion = root.DataVersion,
+            Lineage = root.Lineage,
             TakeoverJson = root.Takeover.ToJson(),
             AuthEnabled = root.Auth.IsEnabled,
             AuthRevision = root.Auth.Revision,

@@ -2,8 +2,10 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using Google.Protobuf;
 using Kv.Actors.Lease;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Authpb;
@@ -20,6 +22,7 @@ namespace Kv.Actors.State;
 ///  authRoles        name                       →  Role message
 ///  authUsers        name                       →  User message
 ///  cluster          clusterVersion, downgrade  →  text; JSON
+///                   kvactorsLineage            →  JSON: <see cref="LineageJson"/>
 ///                   kvactorsTakeover           →  JSON, in checkpoints of a cluster that takes over from another
 ///  key              main 8 _ sub 8 [t]         →  KeyValue message; for a delete (t) its key alone
 ///  lease            id, 8 bytes big-endian     →  message { 1 id  2 ttl  3 remaining ttl }
@@ -60,6 +63,7 @@ public static class EtcdSchema
             ("clusterVersion", metadata.ClusterVersion),
             ("downgrade", metadata.DowngradeJson),
             ("kvactorsDataVersion", metadata.DataVersion == 1 ? "" : metadata.DataVersion.ToString(CultureInfo.InvariantCulture)),
+            ("kvactorsLineage", metadata.Lineage.ToJson()),
             ("kvactorsTakeover", metadata.TakeoverJson)));
         WriteKeys(records ?? root.Records(), sink);
         WriteBucket(sink, "lease"u8, metadata.Leases.Select(lease => (BigEndian((ulong)lease.Id.Value), LeaseMessage(lease))));
@@ -111,6 +115,7 @@ public static class EtcdSchema
             ClusterVersion = Text(cluster, "clusterVersion"),
             DowngradeJson = Text(cluster, "downgrade"),
             DataVersion = DataVersionOf(cluster),
+            Lineage = LineageOf(cluster),
             TakeoverJson = Text(cluster, "kvactorsTakeover"),
             AuthEnabled = auth.TryGetValue("authEnabled", out var enabled) && enabled is [1],
             AuthRevision = auth.TryGetValue("authRevision", out var revision) ? Number("auth", revision) : 0,
@@ -353,6 +358,18 @@ public static class EtcdSchema
         !cluster.TryGetValue("kvactorsDataVersion", out var text) ? 1
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version
         : throw Bad("cluster", text);
+
+    private static Lineage LineageOf(Dictionary<string, byte[]> cluster)
+    {
+        try
+        {
+            return LineageJson.Parse(Text(cluster, "kvactorsLineage"));
+        }
+        catch (JsonException e)
+        {
+            throw Bad("cluster", cluster["kvactorsLineage"], e);
+        }
+    }
 
     private static ulong Number(string bucket, byte[] bytes) =>
         bytes.Length == 8 ? BinaryPrimitives.ReadUInt64BigEndian(bytes) : throw Bad(bucket, bytes);

@@ -38,6 +38,9 @@ public sealed record StoreRoot(
     /// <summary>The version of data that all members know: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
+    /// <summary>The history that this state belongs to; <see cref="Lineage.None"/> until its members have agreed on one.</summary>
+    internal Lineage Lineage { get; init; } = Lineage.None;
+
     /// <summary>The stage of taking over from another cluster.</summary>
     public TakeoverState Takeover { get; init; } = TakeoverState.None;
 

@@ -1,0 +1,106 @@
+using System.Collections.Immutable;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Membership;
+
+/// <summary>How a lineage began. The numbers are stored and never change.</summary>
+internal enum LineageOrigin
+{
+    /// <summary>Data of a release without lineages, which gets one when all members are updated.</summary>
+    Update = 0,
+
+    /// <summary>An empty cluster was bootstrapped.</summary>
+    Bootstrap = 1,
+
+    /// <summary>Members that started without data restored the backup in their settings.</summary>
+    RestoreAtStart = 2,
+
+    /// <summary>An operator restored a backup with <c>kvactors recover</c> or <c>etcdutl snapshot restore</c>.</summary>
+    Restore = 3,
+
+    /// <summary>An operator forced a new cluster from one member's data.</summary>
+    Forced = 4,
+}
+
+/// <summary>One history of a cluster. Every bootstrap, restore and forced new cluster starts a new one, although cluster and member ids may stay the same.</summary>
+/// <remarks>
+/// A new lineage is pending until its first leader commits it with a random id. From then on it is part of the replicated state, and so of checkpoints and backups.
+/// <code>
+///  bootstrap                 id 5c…  ancestors ()
+///  restore of its backup     id 9e…  ancestors (5c…)
+///  forced new cluster        id 31…  ancestors (9e… 5c…)
+/// </code>
+/// </remarks>
+/// <param name="Id">Random; 0 while the lineage is pending, and for data that has none.</param>
+/// <param name="Origin">How it began.</param>
+/// <param name="Basis">See <see cref="LineageTag.Basis"/>.</param>
+internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
+{
+    /// <summary>Number of ancestors that a lineage remembers.</summary>
+    public const int MaxAncestors = 64;
+
+    /// <summary>The lineage of data that has none yet: that of releases up to 0.1.0, and of etcd.</summary>
+    public static Lineage None { get; } = new(0, LineageOrigin.Update, LineageTag.ReleasedBasis);
+
+    /// <summary>The pending lineage of a member that bootstraps an empty cluster.</summary>
+    public static Lineage Empty { get; } = new(0, LineageOrigin.Bootstrap, LineageTag.EmptyBasis);
+
+    /// <summary>Ids of the lineages that this one replaces, nearest first.</summary>
+    public ImmutableArray<ulong> Ancestors { get; init; } = [];
+
+    /// <summary>The revision that the store is raised to and compacted at when the lineage begins; 0 leaves the store as it is.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>When the id was drawn, in Unix milliseconds by that member's clock, which may have been wrong.</summary>
+    public long CreatedAt { get; init; }
+
+    /// <summary>The cluster token that the member ids were computed with. Members that were added later do not have it in their flags.</summary>
+    public string Token { get; init; } = "";
+
+    /// <summary>The part that messages carry.</summary>
+    public LineageTag Tag => new(Id, Basis);
+
+    /// <summary>Whether this is a new lineage whose members have not agreed on an id yet.</summary>
+    public bool IsPending => Id == 0 && Origin != LineageOrigin.Update;
+
+    /// <summary>Whether it began on empty data directories, without a command of an operator.</summary>
+    public bool StartedEmpty => Origin is LineageOrigin.Bootstrap or LineageOrigin.RestoreAtStart;
+
+    /// <summary>Whether this lineage is known to have replaced another. Any restore or forced new cluster replaces data that has no lineage.</summary>
+    public bool Replaces(Lineage other) =>
+        other.Id == 0 ? !other.IsPending && Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap) : Ancestors.Contains(other.Id);
+
+    /// <summary>Returns this lineage with others, and their ancestors, among its ancestors.</summary>
+    public Lineage Replacing(params IReadOnlyList<Lineage> others) => this with
+    {
+        Ancestors =
+        [
+            .. others.Select(static other => other.Id).Concat(Ancestors).Concat(others.SelectMany(static other => other.Ancestors))
+                .Where(static id => id != 0).Distinct().Take(MaxAncestors),
+        ],
+    };
+
+    /// <summary>Whether a member with this tag may belong to this lineage. It does if both have the same id; before that, if both began with the same state.</summary>
+    public bool Matches(LineageTag other)
+    {
+        if (Id != 0 && other.Id != 0)
+        {
+            return Id == other.Id;
+        }
+
+        // Members of a release without lineages may take part in a bootstrap. Such a cluster gets its lineage when they are updated.
+        var isMixedBootstrap = (Tag == Empty.Tag && other.Basis == LineageTag.ReleasedBasis) || (other == Empty.Tag && Basis == LineageTag.ReleasedBasis);
+        return isMixedBootstrap || (Basis == other.Basis && !Ancestors.Contains(other.Id));
+    }
+
+    /// <inheritdoc/>
+    public bool Equals(Lineage? other) =>
+        other is not null && (Id, Origin, Basis, Revision, CreatedAt, Token) == (other.Id, other.Origin, other.Basis, other.Revision, other.CreatedAt, other.Token)
+        && Ancestors.SequenceEqual(other.Ancestors);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Id, Basis);
+
+    /// <summary>Formats the id as 16 hex digits; <c>pending</c> or <c>none</c> without one.</summary>
+    public override string ToString() => Id != 0 ? $"{Id:x16}" : IsPending ? "pending" : "none";
+}

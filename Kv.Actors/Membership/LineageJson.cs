@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+
+namespace Kv.Actors.Membership;
+
+/// <summary>Converts a <see cref="Lineage"/> to JSON and back: its form in log entries, checkpoints, backups, the identity file and member lists.</summary>
+/// <remarks><code>
+///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"revision":1000000042,"createdAt":1798257600000,"token":"etcd-cluster"}
+/// </code></remarks>
+internal static class LineageJson
+{
+    /// <summary>Writes a lineage; <see cref="Lineage.None"/> is the empty text.</summary>
+    public static string ToJson(this Lineage lineage) => lineage == Lineage.None ? "" : Encoding.UTF8.GetString(MemberJson.Bytes(json => Write(json, lineage)));
+
+    /// <summary>Reads the text of <see cref="ToJson"/>.</summary>
+    /// <exception cref="JsonException">It is not a lineage.</exception>
+    public static Lineage Parse(string json) => json.Length == 0 ? Lineage.None : Read(MemberJson.Parse(Encoding.UTF8.GetBytes(json)));
+
+    /// <summary>Writes a lineage as an object.</summary>
+    public static void Write(Utf8JsonWriter json, Lineage lineage)
+    {
+        json.WriteStartObject();
+        json.WriteString("id", Hex(lineage.Id));
+        json.WriteNumber("origin", (int)lineage.Origin);
+        json.WriteString("basis", Hex(lineage.Basis));
+        json.WriteStartArray("ancestors");
+        foreach (var ancestor in lineage.Ancestors)
+        {
+            json.WriteStringValue(Hex(ancestor));
+        }
+
+        json.WriteEndArray();
+        json.WriteNumber("revision", lineage.Revision);
+        json.WriteNumber("createdAt", lineage.CreatedAt);
+        json.WriteString("token", lineage.Token);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Reads an object.</summary>
+    /// <exception cref="JsonException">It is not a lineage.</exception>
+    public static Lineage Read(JsonElement json)
+    {
+        var origin = Number(json, "origin");
+        return new Lineage(
+            Id(MemberJson.Field(json, "id", JsonValueKind.String)),
+            origin <= (long)LineageOrigin.Forced ? (LineageOrigin)origin : throw new JsonException($"{origin} is not the origin of a lineage."),
+            Id(MemberJson.Field(json, "basis", JsonValueKind.String)))
+        {
+            Ancestors = MemberJson.Field(json, "ancestors", JsonValueKind.Array) is { } ancestors ? [.. ancestors.EnumerateArray().Select(static id => Id(id))] : [],
+            Revision = Number(json, "revision"),
+            CreatedAt = Number(json, "createdAt"),
+            Token = MemberJson.Text(MemberJson.Field(json, "token", JsonValueKind.String)) ?? "",
+        };
+    }
+
+    private static string Hex(ulong id) => id.ToString("x16", CultureInfo.InvariantCulture);
+
+    private static ulong Id(JsonElement? text) =>
+        text is { ValueKind: JsonValueKind.String } && ulong.TryParse(MemberJson.Text(text), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+            ? id
+            : throw new JsonException("A lineage has an id that is not a hex number.");
+
+    private static long Number(JsonElement json, string name) =>
+        MemberJson.Field(json, name, JsonValueKind.Number) is { } field && field.TryGetInt64(out var number) && number >= 0
+            ? number
+            : throw new JsonException($"The {name} of a lineage is not a number of 0 or more.");
+}
