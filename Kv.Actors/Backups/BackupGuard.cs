@@ -1,33 +1,46 @@
 using System.Globalization;
-using Kv.Actors.Model;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>Keeps a member from founding an empty cluster in the place of one whose data are lost: its backups know that cluster's id.</summary>
+/// <summary>Keeps a member from bootstrapping an empty cluster in place of one whose data is lost, which its backups prove.</summary>
 internal static class BackupGuard
 {
-    /// <summary>Returns the newest backup of a cluster; null for none.</summary>
+    /// <summary>Returns the name of the member's newest backup; null if it has none. A damaged file counts too: it shows that the cluster has run.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">Name the directory, which may be missing.</param>
-    /// <param name="cluster">The cluster's id.</param>
-    public static BackupFile? Find(IDisk disk, BackupSettings settings, ClusterId cluster) => settings.Directory.Length == 0 || !disk.DirectoryExists(settings.Directory)
-        ? null
-        : BackupFile.List(disk, settings.Directory).Where(backup => backup.Cluster == cluster).Select(static backup => (BackupFile?)backup).FirstOrDefault();
+    /// <param name="owner">The member.</param>
+    public static BackupFile? Find(IDisk disk, BackupSettings settings, BackupOwner owner)
+    {
+        if (settings.Directory.Length == 0 || !disk.DirectoryExists(settings.Directory))
+        {
+            return null;
+        }
 
-    /// <summary>Refuses a founding if there are backups of this cluster.</summary>
+        var catalog = new BackupCatalog(disk, settings.Directory);
+        catalog.Refresh();
+        return BackupHistory.Of(catalog.Usable.Where(owner.Owns)) is [var history, ..]
+            ? history.Newest.Name
+            : catalog.Entries.Where(entry => entry.BelongsTo(owner)).MaxBy(static entry => entry.Name.Revision)?.Name;
+    }
+
+    /// <summary>Refuses a bootstrap if the member has backups.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">Name the directory; without one nothing is refused.</param>
-    /// <param name="cluster">The id of the cluster that would be founded.</param>
-    /// <exception cref="InvalidDataException">There are; the message names the newest and the ways on.</exception>
-    public static void Check(IDisk disk, BackupSettings settings, ClusterId cluster)
+    /// <param name="owner">The member, with the id of the cluster that it would bootstrap.</param>
+    /// <exception cref="InvalidDataException">It has backups; the message names the newest and says what to do.</exception>
+    public static void Check(IDisk disk, BackupSettings settings, BackupOwner owner)
     {
-        if (Find(disk, settings, cluster) is { } backup)
+        if (Find(disk, settings, owner) is { } backup)
         {
             throw new InvalidDataException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"this cluster has run before, and its data are not here: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, revision {backup.Revision}. If the data are on a volume that is not mounted, mount it. If another member still has its data, they may be newer: start it, or run kvactors recover there. To go on from the backup, add --restore-from={settings.Directory} on every member. To found an empty cluster instead, give it another --initial-cluster-token"));
+                $"this cluster has run before, but this member has no data: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, "
+                + $"revision {backup.Revision}. If the data is on a volume that is not mounted, mount it. "
+                + $"If another member still has its data, which may be newer, start that member or run \"kvactors recover\" there. "
+                + $"To restore the backup, add --restore-from={settings.Directory} on every member. "
+                + $"To start an empty cluster instead, give it a new --initial-cluster-token or another --backup-dir"));
         }
     }
 }

@@ -40,7 +40,7 @@ internal sealed class FoundingWait(KvSettings settings, MemberIdentity founder, 
             return (await AskAsync(Timeout.InfiniteTimeSpan, static _ => false).ConfigureAwait(false), null);
         }
 
-        var hasBackups = settings.RestoreFrom.Length == 0 && BackupGuard.Find(host.Disk, settings.Backup, founder.Cluster) is not null;        // which then refuse the founding
+        var hasBackups = settings.RestoreFrom.Length == 0 && BackupGuard.Find(host.Disk, settings.Backup, BackupOwner.Of(settings, founder.Cluster)) is not null;        // which then refuse the founding
         var patience = hasServed || hasBackups ? MemberBootstrap.JoinTimeout : settings.ElectionTimeout;
         return _size.HasNames && !hasBackups ? await CallPodsAsync(patience).ConfigureAwait(false) : (await AskAsync(patience, static _ => false).ConfigureAwait(false), founder);
     }

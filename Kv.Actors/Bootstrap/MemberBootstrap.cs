@@ -78,7 +78,7 @@ internal static class MemberBootstrap
 
         if (settings.RestoreFrom.Length == 0 && !hasState)
         {
-            BackupGuard.Check(host.Disk, settings.Backup, founder.Cluster);
+            BackupGuard.Check(host.Disk, settings.Backup, BackupOwner.Of(settings, founder.Cluster));
         }
 
         return (founder, false);

@@ -1,7 +1,5 @@
-using System.Globalization;
 using Kv.Actors.Backups;
 using Kv.Actors.Membership;
-using Kv.Actors.Model;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
@@ -63,7 +61,8 @@ internal sealed class RestoredBackup
     /// <exception cref="InvalidDataException">There is no backup, or it cannot be used; the message says why.</exception>
     public static RestoredBackup Read(IDisk disk, string from, MemberIdentity founder)
     {
-        var (path, damaged) = Find(disk, from, founder.Cluster);
+        var owner = new BackupOwner(founder.Cluster, [.. founder.Founders.Where(member => member.Id == founder.Member).SelectMany(static member => member.PeerUrls)]);
+        var ((path, _, _, _), damaged) = BackupSearch.Find(disk, from, owner);
         try
         {
             using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
@@ -81,60 +80,4 @@ internal sealed class RestoredBackup
     public void Save(IDisk disk, string directory, TimeProvider clock) => _checkpoint.Save(disk, directory, clock);
 
     private static string NoteIn(DataDirectory directory) => $"{directory.Root}/member/kvactors-restoring";
-
-    /// <summary>Finds the backup: the file itself, or the newest undamaged one of a directory.</summary>
-    private static (string Path, IReadOnlyList<string> Damaged) Find(IDisk disk, string from, ClusterId cluster)
-    {
-        if (disk.FileExists(from))
-        {
-            return CheckpointFile.IsWhole(disk, from) ? (from, []) : throw new InvalidDataException(
-                $"{from} cannot be restored: it is damaged, or no file of \"etcdctl snapshot save\" (the SHA-256 at its end does not fit). A database that was copied from a data directory has none: use \"etcdutl snapshot restore --skip-hash-check\"");
-        }
-
-        if (!disk.DirectoryExists(from))
-        {
-            throw new InvalidDataException($"there is no backup to restore: {from} does not exist");
-        }
-
-        var backups = BackupFile.List(disk, from);
-        var clusters = backups.Select(static backup => backup.Cluster).Distinct().ToList();
-        if (clusters.Count > 1 && !clusters.Contains(cluster))
-        {
-            throw new InvalidDataException($"{from} has backups of {clusters.Count} clusters, none of them with the id {cluster} that the flags give: name the file to restore. The newest is {backups[0].Name}");
-        }
-
-        backups.RemoveAll(backup => clusters.Count > 1 && backup.Cluster != cluster);
-        if (HaveTwoWriters(backups))
-        {
-            throw new InvalidDataException($"{from} has backups of several single members, which had the same URLs: name the file to restore. The newest is {backups[0].Name}");
-        }
-
-        var damaged = new List<string>();
-        foreach (var backup in backups)
-        {
-            var path = $"{from.TrimEnd('/')}/{backup.Name}";
-            if (CheckpointFile.IsWhole(disk, path))
-            {
-                return (path, damaged);
-            }
-
-            damaged.Add(backup.Name);
-        }
-
-        throw new InvalidDataException(damaged.Count == 0
-            ? $"there is no backup to restore: {from} has no file that kv.backup has written. Name the file itself"
-            : string.Create(CultureInfo.InvariantCulture, $"there is no backup to restore: all {damaged.Count} in {from} are damaged"));
-    }
-
-    /// <summary>Whether two single members wrote backups at the same time. One after the other are the same member, before and after its data were lost.</summary>
-    private static bool HaveTwoWriters(List<BackupFile> newestFirst)
-    {
-        if (newestFirst is not [{ Log.Length: > 0 } newest, ..])
-        {
-            return false;
-        }
-
-        var since = newestFirst.FindLast(backup => backup.Log == newest.Log).Taken;
-        return newestFirst.Exists(backup => backup.Log.Length > 0 && backup.Log != newest.Log && backup.Taken >= since);
-    }
 }

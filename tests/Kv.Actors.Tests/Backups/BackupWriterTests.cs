@@ -135,11 +135,11 @@ public sealed class BackupWriterTests
     public void A_lost_cluster_is_not_founded_again_by_mistake()
     {
         var settings = new BackupSettings { Directory = Directory };
-        BackupGuard.Check(_disk, settings, new ClusterId(7));
+        BackupGuard.Check(_disk, settings, new BackupOwner(new ClusterId(7), []));
         Run();
-        BackupGuard.Check(_disk, settings, new ClusterId(8));
-        BackupGuard.Check(_disk, BackupSettings.None, new ClusterId(7));
-        var refused = Assert.Throws<InvalidDataException>(() => BackupGuard.Check(_disk, settings, new ClusterId(7)));
+        BackupGuard.Check(_disk, settings, new BackupOwner(new ClusterId(8), []));
+        BackupGuard.Check(_disk, BackupSettings.None, new BackupOwner(new ClusterId(7), []));
+        var refused = Assert.Throws<InvalidDataException>(() => BackupGuard.Check(_disk, settings, new BackupOwner(new ClusterId(7), [])));
         Assert.Contains("has a backup of 2026-12-24 12:00 UTC, revision 1", refused.Message, StringComparison.Ordinal);
         Assert.Contains("--restore-from=/backup", refused.Message, StringComparison.Ordinal);
     }

@@ -1,0 +1,174 @@
+using System.Globalization;
+using Kv.Actors.Membership;
+using Kv.Persistence.Checkpoint;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Backups;
+
+/// <summary>Chooses the backup to restore, by lineage and revision. It refuses to choose between histories that are not related.</summary>
+internal static class BackupSearch
+{
+    /// <summary>Finds and verifies the backup to restore.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="from">A file of any name, or a directory of scheduled backups.</param>
+    /// <param name="owner">The member. A directory without backups of it is used if all its backups have one cluster id.</param>
+    /// <returns>The backup, and the names of damaged files that may be newer.</returns>
+    /// <exception cref="InvalidDataException">There is no good backup, or the choice is ambiguous; the message says why.</exception>
+    public static (StoredBackup Backup, IReadOnlyList<string> Damaged) Find(IDisk disk, string from, BackupOwner owner)
+    {
+        try
+        {
+            if (disk.FileExists(from))
+            {
+                return CheckpointFile.IsWhole(disk, from) ? (BackupReader.Describe(disk, from), []) : throw new InvalidDataException(
+                    $"{from} cannot be restored: it is damaged, or is not a file of \"etcdctl snapshot save\" (the SHA-256 at its end does not match). "
+                    + "A database that was copied from a data directory has no checksum: use \"etcdutl snapshot restore --skip-hash-check\"");
+            }
+
+            if (!disk.DirectoryExists(from))
+            {
+                throw new InvalidDataException($"there is no backup to restore: {from} does not exist");
+            }
+
+            var catalog = new BackupCatalog(disk, from);
+            catalog.Refresh();
+            return Choose(catalog, owner);
+        }
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        {
+            throw new InvalidDataException($"{from} cannot be restored: {unreadable.Message}", unreadable);
+        }
+    }
+
+    /// <summary>Does what <see cref="Find"/> does for a directory that was listed.</summary>
+    public static (StoredBackup Backup, IReadOnlyList<string> Damaged) Choose(BackupCatalog catalog, BackupOwner owner)
+    {
+        var from = catalog.Directory;
+        var paths = Candidates(catalog, owner).Select(static entry => entry.Path).ToHashSet();
+        IEnumerable<BackupCatalog.Entry> Entries() => catalog.Entries.Where(entry => paths.Contains(entry.Path));
+        List<StoredBackup> usable;
+        List<BackupHistory> latest;
+        do
+        {
+            // Damage can change the lineage that a file claims, so the choice is made again without each damaged file.
+            usable = [.. catalog.Usable.Where(backup => paths.Contains(backup.Path))];
+            var histories = BackupHistory.Of(usable);
+            latest = histories.FindAll(history => !histories.Exists(other => other.Follows(history)));
+        }
+        while (latest.Exists(history => catalog.Verify(history.Newest) is null));
+
+        RefuseDenied(Entries());
+        if (latest.Count == 0)
+        {
+            throw new InvalidDataException(string.Create(CultureInfo.InvariantCulture, $"there is no backup to restore: all {paths.Count} in {from} are damaged"));
+        }
+
+        if (Ambiguity(latest, usable) is { } ambiguity)
+        {
+            throw new InvalidDataException($"{from} has {ambiguity}. Run \"kvactors backups {from}\" to compare them, and name the file to restore");
+        }
+
+        var chosen = latest[0].Newest;
+        return (chosen, [.. Entries().Where(entry => entry.Problem is not null && MayBeNewer(entry, chosen)).Select(static entry => entry.FileName).Reverse()]);
+    }
+
+    /// <summary>
+    /// Lists the member's good backups that hold later data than <paramref name="backup"/>: a higher revision of its lineage, a lineage that replaces it,
+    /// or an unrelated history that has data. Reads each of them in full.
+    /// </summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="directory">The directory of scheduled backups; if it is empty text or missing, there are none.</param>
+    /// <param name="backup">The backup that is about to be restored.</param>
+    /// <param name="owner">The member.</param>
+    /// <returns>Newest first.</returns>
+    /// <exception cref="InvalidDataException">This user may not read one of the member's backups.</exception>
+    public static IReadOnlyList<StoredBackup> NewerThan(IDisk disk, string directory, StoredBackup backup, BackupOwner owner)
+    {
+        if (directory.Length == 0 || !disk.DirectoryExists(directory))
+        {
+            return [];
+        }
+
+        var catalog = new BackupCatalog(disk, directory);
+        catalog.Refresh();
+        RefuseDenied(catalog.Entries.Where(entry => entry.BelongsTo(owner)));
+        return
+        [
+            .. BackupHistory.Of(catalog.Usable.Where(other => owner.Owns(other) && IsLater(other, backup)))
+                .SelectMany(static history => history.Backups).Where(other => catalog.Verify(other) is not null),
+        ];
+    }
+
+    private static bool IsLater(StoredBackup other, StoredBackup backup) => BackupHistory.AreOne(other.Lineage, backup.Lineage)
+        ? other.Revision > backup.Revision
+        : other.Lineage.Replaces(backup.Lineage) || (!backup.Lineage.Replaces(other.Lineage) && other.HasData);
+
+    private static bool MayBeNewer(BackupCatalog.Entry damaged, StoredBackup chosen) =>
+        (damaged.Backup is { } described && IsLater(described, chosen)) || damaged.Name.Revision > chosen.Revision || damaged.Name.Taken > chosen.Name.Taken;
+
+    private static List<BackupCatalog.Entry> Candidates(BackupCatalog catalog, BackupOwner owner)
+    {
+        var all = catalog.Entries.ToList();
+        if (all.Count == 0)
+        {
+            throw new InvalidDataException($"there is no backup to restore: {catalog.Directory} has no file that kv.backup has written. Name the file itself");
+        }
+
+        // A file that is too damaged to list its members is known by the cluster id that it shares with the member's other backups.
+        var clusters = all.Where(entry => entry.BelongsTo(owner)).Select(static entry => entry.Name.Cluster).ToHashSet();
+        if (clusters.Count > 0)
+        {
+            return all.FindAll(entry => clusters.Contains(entry.Name.Cluster));
+        }
+
+        var count = all.DistinctBy(static entry => entry.Name.Cluster).Count();
+        return count == 1 ? all : throw new InvalidDataException(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{catalog.Directory} has backups of {count} clusters, and none has this member's cluster id or peer URL. "
+            + $"Run \"kvactors backups {catalog.Directory}\" to compare them, and name the file to restore"));
+    }
+
+    /// <summary>A file that this user may not read is not damaged: taking an older one instead would lose data for no reason.</summary>
+    private static void RefuseDenied(IEnumerable<BackupCatalog.Entry> entries)
+    {
+        if (entries.FirstOrDefault(static entry => entry.IsDenied) is { } denied)
+        {
+            throw new InvalidDataException($"this user may not read {denied.Path}, which may be the newest backup: change the owner of the file");
+        }
+    }
+
+    /// <returns>Why no backup can be called the newest; null if one can.</returns>
+    private static string? Ambiguity(List<BackupHistory> latest, List<StoredBackup> usable)
+    {
+        if (latest.Count > 1)
+        {
+            return $"backups of unrelated histories, for example of a cluster that was started empty beside the real ones. The newest are {string.Join(" and ", latest)}";
+        }
+
+        // Release 0.1.0 recorded no lineage, so only the names show that its backups come from more than one history.
+        var newest = latest[0].Newest;
+        var byDate = usable.Where(static backup => backup.Lineage.Origin == LineageOrigin.Update).OrderByDescending(static backup => (backup.Name.Taken, backup.Position)).ToList();
+        if (newest.Lineage.Origin == LineageOrigin.Update && HaveTwoWriters(byDate))
+        {
+            return $"backups of several single members that had the same URLs. The last one written is {byDate[0].FileName}";
+        }
+
+        return newest.Lineage.Id == 0 && byDate[0].Revision < newest.Revision
+            ? $"backups without a lineage whose revision went back, after a restore or under a wrong clock: {newest.FileName} has the highest revision, "
+                + $"and {byDate[0].FileName} the latest date"
+            : null;
+    }
+
+    /// <summary>Whether two single members wrote backups during the same period. One after the other, they are one member before and after a restore.</summary>
+    private static bool HaveTwoWriters(List<StoredBackup> byDate)
+    {
+        if (byDate is not [{ Name.Log.Length: > 0 } last, ..])
+        {
+            return false;
+        }
+
+        var since = byDate.FindLast(backup => backup.Name.Log == last.Name.Log)!.Name.Taken;
+        return byDate.Exists(backup =>
+            backup.Name.Log.Length > 0 && backup.Name.Log != last.Name.Log && backup.Name.Taken >= since && (backup.Lineage.Id == 0 || backup.Lineage.Id != last.Lineage.Id));
+    }
+}
