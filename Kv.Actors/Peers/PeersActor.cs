@@ -212,6 +212,10 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
         {
             _log.Info("peer became active", [("peer-id", message.From)]);
             _setup.Shared.Metrics.Peers.Active.With(_self, message.From.ToString()).Set(1);
+            if (message is not PeerMessage.Removed)            // Bitnami's container takes this line as proof of membership
+            {
+                _log.Info("established TCP streaming connection with remote peer", [("local-member-id", _self), ("remote-peer-id", message.From)]);
+            }
         }
 
         Handle(message, peer);

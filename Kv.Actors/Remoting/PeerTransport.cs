@@ -46,6 +46,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     private readonly ITimer _checking;
     private readonly ConcurrentDictionary<PeerConnection, bool> _connections = new();
     private readonly ConcurrentDictionary<InboundStream, bool> _inbound = new();
+    private readonly ConcurrentDictionary<NodeId, bool> _ofOtherCluster = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, int> _streamsFrom = [];
     private readonly UnreachableMembers _unreachable = new();
@@ -230,12 +231,24 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
                 [("round-tripper-name", "ROUND_TRIPPER_RAFT_MESSAGE"), ("remote-peer-id", member), ("remote-peer-urls", urls), ("rtt", "0s"), ("error", reason.Message)]);
         }
 
+        // Bitnami's container waits for this error field. Logged once, until the member is reached again.
+        if (member.Value != 0 && reason.Message.EndsWith("cluster ID mismatch", StringComparison.Ordinal) && _ofOtherCluster.TryAdd(member, true))
+        {
+            _log.Warning(
+                "request sent was ignored by remote peer due to cluster ID mismatch",
+                [("remote-peer-id", member), ("remote-peer-urls", urls), ("local-member-cluster-id", Identity.Cluster), ("error", "cluster ID mismatch")]);
+        }
+
         _log.Debug("member {0} is not reached at {1}: {2}", member, urls, reason.Message);
         TellIfGone(member);
     }
 
     /// <summary>Reports that a stream to a member is open.</summary>
-    internal void Reached(NodeId member) => _unreachable.Reached(member);
+    internal void Reached(NodeId member)
+    {
+        _unreachable.Reached(member);
+        _ofOtherCluster.TryRemove(member, out _);
+    }
 
     internal void Closed(PeerConnection connection) => _connections.TryRemove(connection, out _);
 
@@ -390,7 +403,11 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
 
         foreach (var inbound in _inbound.Keys)
         {
-            if (inbound.CheckTimeouts())
+            if (Identity.Cluster is { Value: not 0 } own && inbound.Head.Cluster.Value != 0 && inbound.Head.Cluster != own)
+            {
+                inbound.End();                                 // accepted before this member knew its cluster: the next attempt is refused, with the reason
+            }
+            else if (inbound.CheckTimeouts())
             {
                 Spoke(inbound);
             }
