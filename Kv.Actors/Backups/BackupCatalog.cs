@@ -81,7 +81,8 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
             }
 
             var backup = BackupReader.Describe(disk, path);
-            return entry with { Backup = backup, Problem = backup.IsSuspect ? "it was written while the CORRUPT alarm was raised" : null, IsDamaged = backup.IsSuspect };
+            var problem = backup.IsSuspect ? "it was written while the CORRUPT alarm was raised" : null;
+            return entry with { Backup = backup, Problem = problem, IsDamaged = backup.IsSuspect };
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -117,7 +118,12 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         public bool BelongsTo(BackupOwner owner) => Backup is null ? owner.Owns(Name) : owner.Owns(Backup);
 
         /// <summary>Returns this entry after a read has failed.</summary>
-        public Entry Failed(Exception failure) =>
-            this with { Keys = null, Problem = failure.Message, IsDamaged = failure is DamagedFileException, IsDenied = failure is UnauthorizedAccessException };
+        public Entry Failed(Exception failure) => this with
+        {
+            Keys = null,
+            Problem = failure.Message,
+            IsDamaged = failure is DamagedFileException,
+            IsDenied = failure is UnauthorizedAccessException,
+        };
     }
 }

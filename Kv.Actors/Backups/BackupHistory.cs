@@ -29,7 +29,8 @@ internal sealed record BackupHistory(IReadOnlyList<StoredBackup> Backups)
     public bool Follows(BackupHistory other) =>
         Lineage.Id != other.Lineage.Id
         && (Lineage.Replaces(other.Lineage)
-            || (other.Lineage.Id == 0 && AreOne(Lineage, other.Lineage) && Newest.Name.Cluster == other.Newest.Name.Cluster && Newest.Revision >= other.Newest.Revision));
+            || (other.Lineage.Id == 0 && AreOne(Lineage, other.Lineage)
+                && Newest.Name.Cluster == other.Newest.Name.Cluster && Newest.Revision >= other.Newest.Revision));
 
     /// <summary>Names the newest backup for a message.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Newest.FileName} (lineage {Lineage}, revision {Newest.Revision})");

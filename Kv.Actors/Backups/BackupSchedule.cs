@@ -2,51 +2,101 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>Decides when a backup is due, and which old ones go.</summary>
+/// <summary>Decides when a backup is due, and knows the age of the newest one even if the date is wrong.</summary>
 /// <remarks>
-/// Members do not talk about backups: they look at what the directory holds. The leader writes as soon as one is due, the others only if it has not done so for a
-/// while. So members that share a directory write one backup, and each member that has a directory of its own writes there.
+/// Members do not talk about backups: they poll the directory. The leader writes as soon as a backup is due, the others only if it has not done so for a while.
+/// So members that share a directory write one backup, and each member that has a directory of its own writes there.
 /// <code>
 ///  interval 24h   00:00 UTC        00:10
 ///                 leader writes    another member, if there is still none since 00:00
-/// </code></remarks>
-internal sealed class BackupSchedule(BackupSettings settings)
+/// </code>
+/// The date of a backup is read once, when the file is first seen. From then on its age is measured with the monotonic clock, as all delays are.
+/// </remarks>
+/// <param name="settings">The interval.</param>
+/// <param name="clock">The member's clock.</param>
+internal sealed class BackupSchedule(BackupSettings settings, TimeProvider clock)
 {
-    private static readonly TimeSpan _longestDelay = TimeSpan.FromMinutes(10), _shortestRetry = TimeSpan.FromSeconds(10);
-    private DateTime? _dueSince, _failedAt;
+    /// <summary>Ends a loop in which each new backup is damaged or removed at once.</summary>
+    private const int MaxWritesPerInterval = 3;
+
+    private static readonly TimeSpan _longestDelay = TimeSpan.FromMinutes(10), _shortDelay = TimeSpan.FromSeconds(10);
+
+    private HashSet<string> _seen = [];
+    private Recent? _recent;
+    private long? _dueSince, _failedAt;
+    private (long Interval, int Count) _writes;
 
     /// <summary>Time that the leader has before another member writes.</summary>
     public TimeSpan Delay { get; } = settings.Interval / 10 < _longestDelay ? settings.Interval / 10 : _longestDelay;
 
-    /// <summary>Whether this member has to write a backup now.</summary>
-    /// <param name="backups">The cluster's backups that are there.</param>
-    /// <param name="now">UTC.</param>
-    /// <param name="isLeader">Whether this member is the leader.</param>
-    public bool IsDue(IReadOnlyList<BackupFile> backups, DateTime now, bool isLeader)
+    /// <summary>Time between a failed attempt and the next one.</summary>
+    public TimeSpan Retry => Delay > _shortDelay ? Delay : _shortDelay;
+
+    /// <summary>Time since the newest backup was begun; null if there is none, or only backups that are dated in the future.</summary>
+    public TimeSpan? Age => _recent is null ? null : _recent.Age + clock.GetElapsedTime(_recent.SeenAt);
+
+    /// <summary>Takes note of the directory's content.</summary>
+    /// <param name="backups">The good backups of the member's lineage.</param>
+    /// <param name="latest">Those of them that hold the latest state. The date of an older state says nothing: the clock may have been set back since.</param>
+    public void Observe(IReadOnlyList<StoredBackup> backups, IEnumerable<StoredBackup> latest)
     {
-        // One from the future, written before a clock was set back, counts for the interval that it names and not for this one.
-        var begin = new DateTime(now.Ticks - (now.Ticks % settings.Interval.Ticks), DateTimeKind.Utc);
-        foreach (var backup in backups)
+        if (_recent is { } recent && !backups.Any(backup => backup.Path == recent.Backup.Path))
         {
-            if (backup.Taken >= begin && backup.Taken < begin + settings.Interval)
+            // If a member with another date has replaced the file, writing it again would start a loop between the two.
+            var successor = backups.FirstOrDefault(backup => !_seen.Contains(backup.Path) && backup.Position.CompareTo(recent.Backup.Position) >= 0);
+            _recent = successor is null ? null : recent with { Backup = successor };
+        }
+
+        var now = clock.GetUtcNow().UtcDateTime;
+        var known = _recent is null ? [] : _seen;
+        foreach (var backup in latest.Where(backup => !known.Contains(backup.Path) && backup.Name.Taken - now <= Delay))
+        {
+            var age = now > backup.Name.Taken ? now - backup.Name.Taken : TimeSpan.Zero;
+            if (_recent is null || age < Age)
             {
-                _dueSince = _failedAt = null;
-                return false;
+                _recent = new Recent(backup, IntervalOf(backup.Name.Taken), age, clock.GetTimestamp());
             }
         }
 
-        _dueSince ??= now;
-        return (isLeader || now - _dueSince >= Delay) && !(now - _failedAt < Retry && now >= _failedAt);
+        _seen = [.. backups.Select(static backup => backup.Path)];
+    }
+
+    /// <summary>Whether this member has to write a backup now.</summary>
+    /// <param name="isLeader">Whether this member is the leader.</param>
+    public bool IsDue(bool isLeader)
+    {
+        var now = clock.GetUtcNow().UtcDateTime;
+        if (_recent is { } recent && recent.Interval >= IntervalOf(now) && recent.Interval <= IntervalOf(now + Delay))
+        {
+            _dueSince = _failedAt = null;
+            return false;
+        }
+
+        _dueSince ??= clock.GetTimestamp();
+        var delay = _seen.Count == 0 && Delay > _shortDelay ? _shortDelay : Delay;
+        return (isLeader || clock.GetElapsedTime(_dueSince.Value) >= delay)
+            && (_failedAt is null || clock.GetElapsedTime(_failedAt.Value) >= Retry)
+            && _writes != (IntervalOf(now), MaxWritesPerInterval);
+    }
+
+    /// <summary>Takes note of a backup that this member has written.</summary>
+    /// <param name="backup">The backup.</param>
+    /// <param name="begun">When it was begun, UTC.</param>
+    /// <param name="took">How long that took.</param>
+    public void Written(StoredBackup backup, DateTime begun, TimeSpan took)
+    {
+        var interval = IntervalOf(begun);
+        _recent = new Recent(backup, interval, took, clock.GetTimestamp());
+        _writes = (interval, _writes.Interval == interval ? _writes.Count + 1 : 1);
+        _dueSince = _failedAt = null;
+        _seen.Add(backup.Path);
     }
 
     /// <summary>Puts off the next attempt after one that failed.</summary>
-    public void Failed(DateTime now) => _failedAt = now;
+    public void Failed() => _failedAt = clock.GetTimestamp();
 
-    /// <summary>Selects the backups to delete: too many or too old, and never the newest.</summary>
-    /// <param name="backups">The cluster's backups, newest first.</param>
-    /// <param name="now">UTC.</param>
-    public IEnumerable<BackupFile> Outdated(IReadOnlyList<BackupFile> backups, DateTime now) =>
-        backups.Skip(1).Where((backup, i) => (settings.Keep > 0 && i + 1 >= settings.Keep) || (settings.KeepFor > TimeSpan.Zero && now - backup.Taken > settings.KeepFor));
+    private long IntervalOf(DateTime time) => time.Ticks / settings.Interval.Ticks;
 
-    private TimeSpan Retry => Delay > _shortestRetry ? Delay : _shortestRetry;
+    /// <summary>The most recent backup, the number of the interval that it covers, and its age at the timestamp <paramref name="SeenAt"/>.</summary>
+    private sealed record Recent(StoredBackup Backup, long Interval, TimeSpan Age, long SeenAt);
 }

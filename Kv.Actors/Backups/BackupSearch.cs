@@ -69,7 +69,8 @@ internal static class BackupSearch
         }
 
         var chosen = latest[0].Newest;
-        return (chosen, [.. Entries().Where(entry => entry.Problem is not null && MayBeNewer(entry, chosen)).Select(static entry => entry.FileName).Reverse()]);
+        var damaged = Entries().Where(entry => entry.Problem is not null && MayBeNewer(entry, chosen));
+        return (chosen, [.. damaged.Select(static entry => entry.FileName).Reverse()]);
     }
 
     /// <summary>
@@ -142,12 +143,14 @@ internal static class BackupSearch
     {
         if (latest.Count > 1)
         {
-            return $"backups of unrelated histories, for example of a cluster that was started empty beside the real ones. The newest are {string.Join(" and ", latest)}";
+            return "backups of unrelated histories, for example because a cluster was started empty by mistake. "
+                + $"The newest are {string.Join(" and ", latest)}";
         }
 
         // Release 0.1.0 recorded no lineage, so only the names show that its backups come from more than one history.
         var newest = latest[0].Newest;
-        var byDate = usable.Where(static backup => backup.Lineage.Origin == LineageOrigin.Update).OrderByDescending(static backup => (backup.Name.Taken, backup.Position)).ToList();
+        var byDate = usable.Where(static backup => backup.Lineage.Origin == LineageOrigin.Update)
+            .OrderByDescending(static backup => (backup.Name.Taken, backup.Position)).ToList();
         if (newest.Lineage.Origin == LineageOrigin.Update && HaveTwoWriters(byDate))
         {
             return $"backups of several single members that had the same URLs. The last one written is {byDate[0].FileName}";
@@ -169,6 +172,7 @@ internal static class BackupSearch
 
         var since = byDate.FindLast(backup => backup.Name.Log == last.Name.Log)!.Name.Taken;
         return byDate.Exists(backup =>
-            backup.Name.Log.Length > 0 && backup.Name.Log != last.Name.Log && backup.Name.Taken >= since && (backup.Lineage.Id == 0 || backup.Lineage.Id != last.Lineage.Id));
+            backup.Name.Log.Length > 0 && backup.Name.Log != last.Name.Log && backup.Name.Taken >= since
+            && (backup.Lineage.Id == 0 || backup.Lineage.Id != last.Lineage.Id));
     }
 }

@@ -1,131 +1,148 @@
 using System.Globalization;
-using Kv.Actors.Model;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
-using Kv.Persistence.Bolt;
 using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>The result of a look at the directory for backups.</summary>
-/// <param name="Newest">When the newest backup of the cluster was taken; null without any.</param>
-/// <param name="Written">The backup that was written now; null for none.</param>
-/// <param name="Bytes">Size of the newest; null when it is not known.</param>
-/// <param name="Failure">Why none could be written, or the directory not be read; null for no failure.</param>
-/// <param name="Name">Name of the newest; null without any.</param>
-/// <param name="NotDeleted">Why outdated backups are still there after one was written; null if they are not.</param>
-internal sealed record BackupResult(DateTime? Newest, string? Written = null, long? Bytes = null, string? Failure = null, string? Name = null, string? NotDeleted = null);
-
-/// <summary>Writes, verifies and deletes the backups of one cluster in a directory. One call at a time, on a thread that may block.</summary>
-/// <param name="disk">The disk.</param>
-/// <param name="settings">Directory, interval, and how many to keep.</param>
-/// <param name="cluster">The cluster's id.</param>
-/// <param name="clock">Dates them.</param>
-/// <param name="log">Names the backups of a member that is alone in its cluster: <see cref="BackupFile.LogOf"/>.</param>
-internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterId cluster, TimeProvider clock, string log = "")
+/// <summary>Writes, verifies and deletes the backups of one member in a directory. One call at a time, on a thread that may block.</summary>
+internal sealed class BackupWriter
 {
-    /// <summary>A file that nobody has written to for so long is a crashed member's. A large one takes minutes to be read back.</summary>
-    private static readonly TimeSpan _abandoned = TimeSpan.FromMinutes(10);
+    private const string AlarmFailure = "the CORRUPT alarm is raised: no backup is written or deleted until it is cleared";
 
-    private readonly BackupSchedule _schedule = new(settings);
-    private readonly string _directory = settings.Directory.Length > 1 ? settings.Directory.TrimEnd('/') : settings.Directory;
+    private readonly IDisk _disk;
+    private readonly BackupSettings _settings;
+    private readonly BackupOwner _owner;
+    private readonly TimeProvider _clock;
+    private readonly string _log;
+    private readonly BackupSchedule _schedule;
+    private readonly BackupCatalog _catalog;
+    private readonly PartialBackups _parts;
 
-    /// <summary>Writes a backup if one is due and no other member is at it.</summary>
-    /// <param name="root">Returns the state.</param>
+    /// <summary>Creates a writer.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="settings">Directory, interval, and how many to keep.</param>
+    /// <param name="owner">The member, with its cluster's id.</param>
+    /// <param name="clock">Dates the backups.</param>
+    /// <param name="log">Names the backups of a member that is alone in its cluster: <see cref="BackupFile.LogOf"/>.</param>
+    public BackupWriter(IDisk disk, BackupSettings settings, BackupOwner owner, TimeProvider clock, string log = "")
+    {
+        (_disk, _settings, _owner, _clock, _log) = (disk, settings, owner, clock, log);
+        _schedule = new BackupSchedule(settings, clock);
+        _catalog = new BackupCatalog(disk, settings.Directory);
+        _parts = new PartialBackups(disk, _catalog.Directory, clock);
+    }
+
+    private DateTime Now => _clock.GetUtcNow().UtcDateTime;
+
+    /// <summary>Polls the directory, and writes a backup if one is due and no other member is writing it.</summary>
+    /// <param name="root">Returns the current state.</param>
     /// <param name="isLeader">Whether this member is the leader.</param>
     public BackupResult Run(Func<StoreRoot> root, bool isLeader)
     {
-        var now = clock.GetUtcNow().UtcDateTime;
-        BackupResult last = new(null);
+        var result = new BackupResult();
         try
         {
-            if (!disk.DirectoryExists(_directory))
+            if (!_disk.DirectoryExists(_catalog.Directory))
             {
-                _schedule.Failed(now);
-                return new BackupResult(null, Failure: $"{_directory} does not exist: mount or create it");
+                return result with { Failure = $"{_catalog.Directory} does not exist: mount or create it" };
             }
 
-            var backups = Own();
-            last = backups.Count > 0 ? new BackupResult(backups[0].Taken, Bytes: SizeOf(backups[0].Name), Name: backups[0].Name) : last;
-            if (!_schedule.IsDue(backups, now, isLeader) || IsBeingWritten(now))
+            _catalog.Refresh();
+            var pace = new BackupPace(_clock, () => root().AppliedIndex);
+            result = Inspect(root(), isLeader, pace);
+            if (!_schedule.IsDue(isLeader) || _parts.IsAnyInProgress(IsOwnName, _schedule.Retry))
             {
-                return last;
+                return result;
             }
 
             var state = root();
-            var file = new BackupFile(cluster, new DateTime(now.Ticks - (now.Ticks % TimeSpan.TicksPerSecond), DateTimeKind.Utc), state.Kv.CurrentRevision, state.Members.Count > 1 ? "" : log);
-            var bytes = Write(state, $"{_directory}/{file.Name}", new BackupPace(clock, () => root().AppliedIndex));
-            return new BackupResult(file.Taken, file.Name, bytes, Name: file.Name, NotDeleted: DeleteOutdated(now));
+            if (Obstacle(state, result.Newest, isLeader) is { } obstacle)
+            {
+                return result with { Failure = obstacle };
+            }
+
+            return Write(state, root, pace) is { } written
+                ? result with { Newest = written, Age = _schedule.Age, Written = written, NotDeleted = DeleteOutdated(state, written, root, pace) }
+                : result;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            _schedule.Failed(now);
-            return last with { Failure = failure.Message };
+            _schedule.Failed();
+            return result with { Failure = failure.Message };
         }
     }
 
-    private long? SizeOf(string name)
+    /// <returns>Why this state must not be backed up; null if it may.</returns>
+    private static string? Obstacle(StoreRoot state, StoredBackup? newest, bool isLeader)
     {
-        try
+        if (state.Alarms.HasCorrupt)
         {
-            using var file = disk.Open($"{_directory}/{name}", DiskOpen.Read);
-            return file.Length;
+            return AlarmFailure;
         }
-        catch (IOException)
-        {
-            return null;                                       // another member has deleted it just now
-        }
+
+        // A leader that is behind a backup has lost writes, because disks were rolled back. Its new writes need backups all the same.
+        return !isLeader && newest?.Revision > state.Kv.CurrentRevision
+            ? string.Create(CultureInfo.InvariantCulture, $"this member is at revision {state.Kv.CurrentRevision}, behind the backup {newest.FileName}")
+            : null;
     }
 
-    private List<BackupFile> Own() => BackupFile.List(disk, _directory).FindAll(IsOwn);
+    private bool IsOwnName(BackupFile name) => _owner.Owns(name) && (name.Log.Length == 0 || name.Log == _log);
 
-    private bool IsOwn(BackupFile file) => file.Cluster == cluster && (file.Log.Length == 0 || file.Log == log);
+    private BackupSurvey Survey(StoreRoot state) => BackupSurvey.Of(_catalog.Usable, _owner, _log, state.Lineage, state.Kv.CurrentRevision, Now);
 
-    /// <summary>Whether another member is writing. What a crash has left is deleted.</summary>
-    private bool IsBeingWritten(DateTime now)
+    /// <summary>Finds the newest good backups, and tells the schedule. Each file that the result relies on is verified once.</summary>
+    private BackupResult Inspect(StoreRoot state, bool isLeader, BackupPace pace)
     {
-        var isWritten = false;
-        foreach (var name in disk.List(_directory))
+        var damaged = _catalog.Entries.Where(entry => entry.IsDamaged && entry.BelongsTo(_owner)).ToList();
+        bool IsGood(StoredBackup backup) => _catalog.Verify(backup, pace.Rest) is not null;
+        while (true)
         {
-            if (!name.EndsWith(BackupFile.PartSuffix, StringComparison.Ordinal) || !BackupFile.TryParse(name[..^BackupFile.PartSuffix.Length], out var part) || !IsOwn(part))
+            var survey = Survey(state);
+            var own = survey.Own.Where(backup => backup.Lineage.Id == state.Lineage.Id).ToList();
+            var ahead = own.FindAll(backup => backup.Revision > state.Kv.CurrentRevision);
+            var reached = own[ahead.Count..];
+            var latest = ahead.Take(isLeader ? 0 : 1).Concat(LatestOf(reached)).ToList();
+            List<BackupHistory> unrelated = [.. survey.Unrelated, .. BackupHistory.Of(isLeader ? ahead : [])];
+            if (latest.TrueForAll(IsGood) && unrelated.TrueForAll(history => IsGood(history.Newest)))
             {
-                continue;
-            }
-
-            var path = $"{_directory}/{name}";
-            if (now.Ticks - disk.CreatedAt(path) < _abandoned.Ticks)       // on Linux the time of the last write
-            {
-                isWritten = true;
-            }
-            else
-            {
-                disk.Delete(path);
+                _schedule.Observe(isLeader ? reached : own, latest);
+                return new BackupResult { Newest = latest.FirstOrDefault(), Age = _schedule.Age, Unrelated = unrelated, Damaged = damaged };
             }
         }
-
-        return isWritten;
     }
+
+    /// <summary>Returns a backup of the latest state. An idle cluster has many: then the last one that is not dated in the future.</summary>
+    private IEnumerable<StoredBackup> LatestOf(List<StoredBackup> newestFirst) =>
+        newestFirst.TakeWhile(backup => backup.Position == newestFirst[0].Position).OrderBy(backup => backup.Name.Taken - Now > _schedule.Delay).Take(1);
 
     /// <summary>Writes a backup, which gets its name once it has been read back.</summary>
-    /// <returns>Its size in bytes.</returns>
-    private long Write(StoreRoot root, string path, BackupPace pace)
+    /// <returns>Null if another member has begun the same file.</returns>
+    private StoredBackup? Write(StoreRoot state, Func<StoreRoot> root, BackupPace pace)
     {
-        LogReserve.Check(disk, _directory, root.Kv.Stats.SizeBytes);
+        var (begun, start) = (Now, _clock.GetTimestamp());
+        var path = FreePath(state, begun);
         var part = path + BackupFile.PartSuffix;
-        var metadata = EtcdMetadataMapper.From(root);
+        LogReserve.Check(_disk, _catalog.Directory, state.Kv.Stats.SizeBytes);
+        using var claim = _parts.TryClaim(part);
+        if (claim is null)
+        {
+            return null;
+        }
+
         var isCreated = false;
         try
         {
             var records = 0L;
             CheckpointFile.WriteDatabase(
-                disk,
+                _disk,
                 part,
                 writer =>
                 {
                     isCreated = true;
-                    EtcdSchema.Write(root.Kv, metadata, new BoltBucketSink(writer));
+                    EtcdSchema.Write(state.Kv, EtcdMetadataMapper.From(state), new BoltBucketSink(writer));
                     records = writer.Records;
                 },
                 file =>
@@ -133,72 +150,72 @@ internal sealed class BackupWriter(IDisk disk, BackupSettings settings, ClusterI
                     file.Sync();
                     pace.Rest();
                 });
-            var bytes = Verify(part, records, pace);
-            disk.Rename(part, path);
-            disk.SyncDirectory(_directory);
-            return bytes;
+            var (found, keys) = BackupReader.Verify(_disk, part, pace.Rest);
+            if (found != records)
+            {
+                throw new DamagedFileException(part, 0, string.Create(CultureInfo.InvariantCulture, $"it holds {found} of {records} records"));
+            }
+
+            if (root().Alarms.HasCorrupt)
+            {
+                throw new InvalidDataException(AlarmFailure);
+            }
+
+            _disk.Rename(part, path);
+            _disk.SyncDirectory(_catalog.Directory);
+            var written = _catalog.AddVerified(path, keys);
+            _schedule.Written(written, begun, _clock.GetElapsedTime(start));
+            return written;
         }
         catch
         {
-            if (isCreated && disk.FileExists(part))            // otherwise it is another member's, of the same second
+            if (isCreated && _disk.FileExists(part))           // otherwise it is another member's, of the same second
             {
-                disk.Delete(part);
+                _disk.Delete(part);
             }
 
             throw;
         }
     }
 
-    /// <summary>Reads a file back from the disk: its checksum, and every record of the database.</summary>
-    private long Verify(string path, long records, BackupPace pace)
+    /// <summary>Names a new backup. Names do not contain the lineage, so a name that is taken may be that of another history.</summary>
+    private string FreePath(StoreRoot state, DateTime now)
     {
-        using (var written = disk.Open(path, DiskOpen.Read))
+        var second = now.AddTicks(-(now.Ticks % TimeSpan.TicksPerSecond));
+        var name = new BackupFile(_owner.Cluster, second, state.Kv.CurrentRevision, state.Members.Count > 1 ? "" : _log);
+        while (_disk.FileExists($"{_catalog.Directory}/{name.Name}"))
         {
-            written.DropCache();
+            name = name with { Taken = name.Taken.AddSeconds(1) };
         }
 
-        if (!CheckpointFile.IsWhole(disk, path))
-        {
-            throw new DamagedFileException(path, 0, "the disk does not return what was written");
-        }
-
-        var file = disk.Open(path, DiskOpen.Read);
-        using var reader = new BoltReader(BoltSource.From(file));
-        var found = 0L;
-        foreach (var name in reader.BucketNames())
-        {
-            for (var cursor = reader.Open(reader.Bucket(name)!); cursor.MoveNext(); found++)
-            {
-                pace.Rest();
-            }
-        }
-
-        if (found != records)
-        {
-            throw new DamagedFileException(path, 0, string.Create(CultureInfo.InvariantCulture, $"it holds {found} of {records} records"));
-        }
-
-        var bytes = file.Length;
-        file.DropCache();
-        return bytes;
+        return $"{_catalog.Directory}/{name.Name}";
     }
 
     /// <returns>Why that failed, which takes nothing from the new backup; null if it did not.</returns>
-    private string? DeleteOutdated(DateTime now)
+    private string? DeleteOutdated(StoreRoot state, StoredBackup written, Func<StoreRoot> root, BackupPace pace)
     {
         try
         {
-            var outdated = _schedule.Outdated(Own(), now).ToList();
-            foreach (var file in outdated)
+            _catalog.Refresh();
+            var retention = new BackupRetention(
+                _settings, backup => _catalog.Verify(backup, pace.Rest), backup => _catalog.Verify(backup, pace.Rest, again: true) is not null);
+            var outdated = retention.Outdated(Survey(state), written, Now);
+            if (outdated.Count == 0)
             {
-                disk.Delete($"{_directory}/{file.Name}");
+                return null;
             }
 
-            if (outdated.Count > 0)
+            if (root().Alarms.HasCorrupt)
             {
-                disk.SyncDirectory(_directory);
+                return AlarmFailure;
             }
 
+            foreach (var backup in outdated.Where(backup => _disk.FileExists(backup.Path)))
+            {
+                _disk.Delete(backup.Path);
+            }
+
+            _disk.SyncDirectory(_catalog.Directory);
             return null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -105,8 +105,14 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_backup_interval_seconds</c>: Time between two scheduled backups; 0 without any.</summary>
     public Gauge BackupInterval { get; }
 
-    /// <summary><c>kvactors_backup_newest_timestamp_seconds</c>: Unix time of the cluster's newest backup in the directory; 0 while there is none.</summary>
+    /// <summary><c>kvactors_backup_newest_timestamp_seconds</c>: Unix time of the lineage's newest good backup in the directory; 0 while there is none.</summary>
     public Gauge NewestBackup { get; }
+
+    /// <summary><c>kvactors_backup_age_seconds</c>: Age of that backup by the monotonic clock; the time since 1970 while there is none.</summary>
+    public Gauge BackupAge { get; }
+
+    /// <summary><c>kvactors_backup_unrelated_histories</c>: Histories of this cluster in the backup directory that this member does not descend from.</summary>
+    public Gauge UnrelatedBackupHistories { get; }
 
     /// <summary><c>kvactors_backup_failures_total</c>: Backups that could not be written or verified.</summary>
     public Counter BackupFailures { get; }
@@ -300,7 +306,11 @@ public sealed class NodeMetrics
         DiskSize = registry.Gauges("kvactors_disk_size_bytes", "Size in bytes of the disk that holds the data, or the log.", "directory");
         CertificateEnd = registry.Gauges("kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's certificate for clients, or for other members, ends.", "use");
         BackupInterval = registry.Gauge("kvactors_backup_interval_seconds", "Seconds between two scheduled backups; 0 without any.");
-        NewestBackup = registry.Gauge("kvactors_backup_newest_timestamp_seconds", "Unix time of the cluster's newest backup in this member's directory; 0 while there is none.");
+        NewestBackup = registry.Gauge(
+            "kvactors_backup_newest_timestamp_seconds", "Unix time of the lineage's newest good backup in this member's directory; 0 while there is none.");
+        BackupAge = registry.Gauge("kvactors_backup_age_seconds", "Age of the newest backup by the monotonic clock; the time since 1970 while there is none.");
+        UnrelatedBackupHistories = registry.Gauge(
+            "kvactors_backup_unrelated_histories", "Histories of this cluster in the backup directory that this member's data does not descend from.");
         BackupFailures = registry.Counter("kvactors_backup_failures_total", "Scheduled backups that could not be written or verified.");
         HeldTurns = registry.Counter("kvactors_akka_held_turns_total", "Turns of busy actors in the Akka cluster that waited because the store needed the processors.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Seconds that writing a checkpoint took.", 0.1, 2, 10);

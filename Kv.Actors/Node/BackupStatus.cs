@@ -1,7 +1,7 @@
 namespace Kv.Actors.Node;
 
-/// <summary>The state of scheduled backups after a look at their directory.</summary>
-/// <param name="At">When the cluster's newest backup was taken; null while there is none.</param>
+/// <summary>The state of scheduled backups after a poll of their directory.</summary>
+/// <param name="At">When the newest good backup of the cluster's lineage was taken, by this member's clock as it is now; null while there is none.</param>
 /// <param name="Name">Its name.</param>
 /// <param name="Bytes">Its size; null when it is not known.</param>
 /// <param name="Error">Why no further one could be written; null when all is well.</param>

@@ -101,7 +101,7 @@ public sealed partial class KvNode : IAsyncDisposable
 
         if (Settings.Backup is { Directory.Length: > 0 } backup)
         {
-            var writer = new BackupWriter(setup.Host.Disk, backup, Status.Cluster, setup.Shared.Clock, BackupFile.LogOf(setup.Identity.Log));
+            var writer = new BackupWriter(setup.Host.Disk, backup, BackupOwner.Of(Settings, Status.Cluster), setup.Shared.Clock, BackupFile.LogOf(setup.Identity.Log));
             var (member, shared) = (setup.Member, setup.Shared);
             topLevel.Start(ActorProps.Of(() => new BackupActor(backup, writer, member, shared, status => setup.Backup = status)), "backup");
         }

@@ -231,7 +231,7 @@ public static class EtcdFlags
             Yes("backup-dir", Text, Backups, "kv.backup.directory", "Directory that gets scheduled backups of all data, in the format of 'etcdctl snapshot save'. Members may share one. Empty means none."),
             Yes("backup-interval", Duration, Backups, "kv.backup.interval", "Time between two backups. At least 1s."),
             Yes("backup-keep", Count, Backups, "kv.backup.keep", "Number of backups to keep. 0 keeps all.") with { Max = int.MaxValue },
-            Yes("backup-keep-for", Duration, Backups, "kv.backup.keep-for", "Age at which backups are deleted. 0 means no limit. The newest stays."),
+            Yes("backup-keep-for", Duration, Backups, "kv.backup.keep-for", "Age at which backups are deleted. 0 means no limit. As many stay as are written in that time."),
             Yes("restore-from", Text, Backups, "kv.cluster.restore-from", "Backup that a new cluster begins with: a file, or a directory whose newest one is used. Only used at the first start."),
 
             Yes("unsafe-no-fsync", Bool, Safety, "kv.wal.unsafe-no-fsync", "Acknowledges writes before they are on disk. A crash of the machine then loses them."),

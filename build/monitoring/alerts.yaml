@@ -90,12 +90,20 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
           description: It will turn clients away. Raise LimitNOFILE, or find out who opens so many connections.
       - alert: KvBackupOld
-        expr: time() - kvactors_backup_newest_timestamp_seconds > 2 * (kvactors_backup_interval_seconds > 0)
+        # The age does not depend on the member's date. Release 0.1.0 only has the timestamp.
+        expr: (kvactors_backup_age_seconds or time() - kvactors_backup_newest_timestamp_seconds) > 2 * (kvactors_backup_interval_seconds > 0)
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has no new backup"
           description: "Its log says why (\"failed to save a backup\"). The service itself goes on."
+      - alert: KvBackupsOfOtherHistory
+        expr: kvactors_backup_unrelated_histories > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup directory of {{ $labels.instance }} has backups of another history of this cluster"
+          description: The cluster may have started empty while the directory was not mounted. Compare them with "kvactors backups DIR".
       - alert: KvAuditLost
         expr: increase(kvactors_audit_lost_lines_total[5m]) > 0
         labels: { severity: warning }

@@ -149,6 +149,27 @@ public sealed partial class MetricsAlertTests : IDisposable
         }
     }
 
+    /// <summary>The member's disk is rolled back to before its last backup.</summary>
+    [InteropFact("prometheus")]
+    public async Task An_alert_fires_when_backups_hold_data_that_the_cluster_does_not_have()
+    {
+        var (backups, image) = (Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName, Path.Combine(_folder, "image"));
+        await using var server = await KvServer.StartAsync($"--backup-dir={backups}", "--backup-interval=1s");
+        await server.TerminateAsync();
+        (await Command.RunAsync("cp", ["-a", server.DataDir, image])).Succeeded();
+        await server.LaunchAsync();
+        await PutAsync(server.Url);
+        await server.LogHasAsync("Z-2-");                      // the name of a backup of revision 2
+        await server.TerminateAsync();
+        Directory.Delete(server.DataDir, recursive: true);
+        Directory.Move(image, server.DataDir);
+        await server.LaunchAsync();
+        await server.LogHasAsync("backups of another history");
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+        await prometheus.FiredAsync("KvBackupsOfOtherHistory");
+        await prometheus.FindsAsync("kvactors_backup_age_seconds < 60");
+    }
+
     /// <summary>Each alert of the file has its place in a test above.</summary>
     [Fact]
     public void Every_alert_is_made_to_fire()

@@ -1,13 +1,13 @@
 using Kv.Actors.Backups;
-using Kv.Actors.Model;
-using Kv.Actors.Settings;
+using Kv.Actors.Membership;
 using Xunit;
+using static Kv.Actors.Tests.Backups.BackupBench;
 
 namespace Kv.Actors.Tests.Backups;
 
 public sealed class BackupScheduleTests
 {
-    private static readonly DateTime _midnight = new(2026, 12, 24, 0, 0, 0, DateTimeKind.Utc);
+    private readonly BackupBench _bench = new();
 
     [Theory]
     [InlineData("kvactors-cdf818194e3a8c32-20261224T030000Z-1234.db")]
@@ -30,44 +30,111 @@ public sealed class BackupScheduleTests
     [Fact]
     public void The_leader_writes_at_once_and_another_member_only_if_there_is_still_none_later()
     {
-        var (leader, other) = (new BackupSchedule(Settings()), new BackupSchedule(Settings()));
-        var yesterday = Taken(_midnight.AddMinutes(-1));
-        var now = _midnight.AddSeconds(5);
-        Assert.True(leader.IsDue([yesterday], now, isLeader: true));
-        Assert.False(other.IsDue([yesterday], now, isLeader: false));
-        Assert.False(other.IsDue([Taken(now), yesterday], now + other.Delay, isLeader: false));
-        var second = new BackupSchedule(Settings());
-        Assert.False(second.IsDue([yesterday], now, isLeader: false));
-        Assert.True(second.IsDue([yesterday], now + second.Delay, isLeader: false));
+        var (leader, follower) = (_bench.Start(Bootstrapped(1)), _bench.Start(Bootstrapped(1)));
+        Assert.Null(follower.Poll(isLeader: false).Written);
+        Assert.NotNull(leader.Poll().Written);
+        _bench.Advance(TimeSpan.FromMinutes(10));
+        Assert.Null(follower.Poll(isLeader: false).Written);
+
+        _bench.Advance(Day);
+        Assert.Null(follower.Poll(isLeader: false).Written);
+        _bench.Advance(TimeSpan.FromMinutes(9));
+        Assert.Null(follower.Poll(isLeader: false).Written);
+        _bench.Advance(TimeSpan.FromMinutes(1));
+        Assert.NotNull(follower.Poll(isLeader: false).Written);
+    }
+
+    [Fact]
+    public void A_lineage_without_a_backup_gets_one_at_once()
+    {
+        var member = _bench.Start(Lineage.None);
+        var first = member.Days(1);
+        member.Lineage = Updated(1);
+        Assert.Equal(Updated(1), member.Poll().Written?.Lineage);
+        Assert.True(_bench.Disk.FileExists(first.Path));       // the same second and revision would give the same name
+
+        var restored = _bench.Start(Restored(2, Updated(1)));
+        Assert.Null(restored.Poll(isLeader: false).Age);
+        _bench.Advance(TimeSpan.FromSeconds(10));
+        Assert.NotNull(restored.Poll(isLeader: false).Written);
     }
 
     [Fact]
     public void An_attempt_that_failed_is_repeated_after_a_while()
     {
-        var schedule = new BackupSchedule(Settings());
-        schedule.Failed(_midnight);
-        Assert.False(schedule.IsDue([], _midnight.AddSeconds(1), isLeader: true));
-        Assert.True(schedule.IsDue([], _midnight + schedule.Delay, isLeader: true));
+        var member = _bench.Start(Bootstrapped(1));
+        _bench.Disk.CapacityBytes = 4096;
+        Assert.NotNull(member.Poll().Failure);
+        _bench.Disk.CapacityBytes = long.MaxValue;
+        _bench.Advance(TimeSpan.FromSeconds(1));
+        Assert.Null(member.Poll().Written);
+        member.ClockError = -Year;
+        _bench.Advance(TimeSpan.FromMinutes(10));
+        Assert.NotNull(member.Poll().Written);
     }
 
     [Fact]
-    public void A_clock_that_was_set_back_stops_no_backups()
+    public void A_clock_that_is_set_back_to_days_that_have_backups_stops_no_backups()
     {
-        var schedule = new BackupSchedule(Settings());
-        Assert.True(schedule.IsDue([Taken(_midnight.AddDays(400))], _midnight, isLeader: true));
+        var member = _bench.Start(Bootstrapped(1), keep: 0);
+        member.Days(5);
+        member.ClockError = -4 * Day;
+        member.Days(3);
+        Assert.Equal([2, 3, 4, 5, 6, 7, 8, 9], _bench.Revisions(member.Lineage));
+    }
+
+    [Theory]
+    [InlineData(365)]
+    [InlineData(-365)]
+    public void The_age_of_the_newest_backup_does_not_jump_with_the_clock(int days)
+    {
+        var member = _bench.Start(Bootstrapped(1));
+        member.Days(2);
+        (member.HasAlarm, member.ClockError) = (true, days * Day);
+        _bench.Advance(3 * Day);
+        Assert.Equal(3 * Day, member.Poll().Age);
     }
 
     [Fact]
-    public void Too_many_and_too_old_ones_go_but_the_newest_stays()
+    public void A_backup_that_is_dated_in_the_future_does_not_count_as_recent_after_a_restart()
     {
-        BackupFile[] backups = [.. Enumerable.Range(0, 5).Select(static day => Taken(_midnight.AddDays(-10 - day)))];
-        Assert.Equal(backups[3..], new BackupSchedule(Settings(keep: 3)).Outdated(backups, _midnight));
-        Assert.Equal(backups[2..], new BackupSchedule(Settings(days: 11)).Outdated(backups, _midnight));
-        Assert.Equal(backups[1..], new BackupSchedule(Settings(days: 1)).Outdated(backups, _midnight));
-        Assert.Empty(new BackupSchedule(Settings()).Outdated(backups, _midnight));
+        var member = _bench.Start(Bootstrapped(1));
+        member.ClockError = Year;
+        member.Days(1);
+        (member.HasAlarm, member.ClockError) = (true, TimeSpan.Zero);
+        member.Restart();
+        Assert.Null(member.Poll().Age);
     }
 
-    private static BackupFile Taken(DateTime at) => new(new ClusterId(1), at, 5);
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Members_with_different_dates_write_one_backup_each_for_an_interval(int putsPerPoll)
+    {
+        Member[] members = [_bench.Start(Bootstrapped(1), keep: 1), _bench.Start(Bootstrapped(1), keep: 1)];
+        members[1].ClockError = Year;
+        var written = 0;
+        for (var poll = 0; poll < 20; poll++)
+        {
+            Array.ForEach(members, member => member.Put(putsPerPoll));
+            written += members.Count(member => member.Poll(isLeader: member == members[0]).Written is not null);
+            _bench.Advance(TimeSpan.FromMinutes(11));
+        }
 
-    private static BackupSettings Settings(int keep = 0, int days = 0) => new() { Directory = "/backup", Keep = keep, KeepFor = TimeSpan.FromDays(days) };
+        Assert.Equal(2, written);
+    }
+
+    [Fact]
+    public void Backups_that_vanish_are_written_again_but_not_in_a_loop()
+    {
+        var member = _bench.Start(Bootstrapped(1));
+        for (var i = 0; i < 3; i++)
+        {
+            _bench.Disk.Delete(member.Poll().Written!.Path);
+        }
+
+        Assert.Equal((null, null), (member.Poll().Written, member.Poll().Age));
+        _bench.Advance(Day);
+        Assert.NotNull(member.Poll().Written);
+    }
 }

@@ -1,116 +1,200 @@
-using Kv.Actors.Apply;
 using Kv.Actors.Backups;
-using Kv.Actors.Bootstrap;
 using Kv.Actors.Membership;
-using Kv.Actors.Model;
-using Kv.Actors.Settings;
+using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
 using Kv.Testing;
-using Microsoft.Extensions.Time.Testing;
 using Xunit;
+using static Kv.Actors.Tests.Backups.BackupBench;
 
 namespace Kv.Actors.Tests.Backups;
 
 public sealed class BackupWriterTests
 {
-    private const string Directory = "/backup";
+    private const string Part = $"{BackupBench.Directory}/kvactors-0000000000000007-20261224T110000Z-1.db.part";
 
-    private readonly SimDisk _disk = new(1);
-    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2026, 12, 24, 12, 0, 0, TimeSpan.Zero));
-    private readonly StateMachine _machine = new(new NodeId(1), 0);
-    private readonly BackupWriter _writer;
+    private readonly BackupBench _bench = new();
+    private readonly Member _member;
 
-    public BackupWriterTests()
-    {
-        _writer = Writer();
-        _disk.CreateDirectory(Directory);
-    }
+    public BackupWriterTests() => _member = _bench.Start(Bootstrapped(1));
 
     [Fact]
     public void One_backup_is_written_for_each_interval_and_old_ones_go()
     {
         for (var day = 0; day < 5; day++)
         {
-            Assert.NotNull(Run().Written);
-            var again = Run();
-            Assert.Equal((null, _clock.GetUtcNow().UtcDateTime), (again.Written, again.Newest));
-            _clock.Advance(TimeSpan.FromDays(1));
+            Assert.NotNull(_member.Poll().Written);
+            var again = _member.Poll();
+            Assert.Equal((null, TimeSpan.Zero, _member.GetUtcNow().UtcDateTime), (again.Written, again.Age, again.Newest?.Name.Taken));
+            _bench.Advance(Day);
         }
 
-        Assert.Equal(
-            ["kvactors-0000000000000007-20261227T120000Z-1.db", "kvactors-0000000000000007-20261228T120000Z-1.db"], _disk.List(Directory));
+        Assert.Equal(["kvactors-0000000000000007-20261227T120000Z-1.db", "kvactors-0000000000000007-20261228T120000Z-1.db"], _bench.Names);
     }
 
     [Fact]
-    public void What_cannot_be_written_or_is_not_what_was_written_leaves_the_older_ones()
+    public void A_backup_that_cannot_be_written_leaves_the_older_ones()
     {
-        var first = Run().Written;
-        _clock.Advance(TimeSpan.FromDays(1));
-        _disk.CapacityBytes = _disk.UsedBytes + 4096;
-        var full = Run();
-        Assert.Contains("no room for a snapshot", full.Failure, StringComparison.Ordinal);
-        Assert.Equal([first!], _disk.List(Directory));
-        _disk.CapacityBytes = long.MaxValue;
-        _clock.Advance(TimeSpan.FromHours(1));
-        Assert.NotNull(Run().Written);
+        var first = _member.Days(1);
+        _bench.Advance(Day);
+        _bench.Disk.CapacityBytes = _bench.Disk.UsedBytes + 4096;
+        Assert.Contains("no room for a snapshot", _member.Poll().Failure, StringComparison.Ordinal);
+        Assert.Equal([first.FileName], _bench.Names);
+        _bench.Disk.CapacityBytes = long.MaxValue;
+        _bench.Advance(TimeSpan.FromHours(1));
+        Assert.NotNull(_member.Poll().Written);
     }
 
     [Fact]
     public void A_file_that_another_member_began_in_the_same_second_is_left_to_it()
     {
-        const string Part = $"{Directory}/kvactors-0000000000000007-20261224T120000Z-1.db.part";
-        var result = _writer.Run(
-            () =>
+        const string Same = $"{BackupBench.Directory}/kvactors-0000000000000007-20261224T120000Z-1.db.part";
+        var reads = 0;
+        _member.OnRead = () =>
+        {
+            if (++reads == 3)                                  // after the search for partial files
             {
-                _disk.Open(Part, DiskOpen.Create).Dispose();
-                return _machine.Root;
-            },
-            isLeader: true);
-        Assert.NotNull(result.Failure);
-        Assert.True(_disk.FileExists(Part));
+                _bench.Disk.Open(Same, DiskOpen.Create).Dispose();
+            }
+        };
+        Assert.NotNull(_member.Poll().Failure);
+        Assert.True(_bench.Disk.FileExists(Same));
+    }
+
+    /// <summary>The simulated disk's dates are all ancient, as the creation time of a slow backup is on Windows.</summary>
+    [Fact]
+    public void A_backup_that_another_member_writes_for_hours_is_not_deleted()
+    {
+        using var held = _bench.Disk.Lock($"{Part}.lock");
+        using var file = _bench.Disk.Open(Part, DiskOpen.Create);
+        for (var hour = 0; hour < 3; hour++)
+        {
+            file.Write([1], hour);
+            Assert.Null(_member.Poll().Written);
+            _bench.Advance(TimeSpan.FromHours(1));
+        }
+
+        Assert.NotNull(_member.Poll().Written);                // the other member may hang, or verify its file
+        Assert.True(_bench.Disk.FileExists(Part));
     }
 
     [Fact]
-    public void A_directory_that_is_gone_is_named_and_not_created()
+    public void A_partial_file_without_a_lock_is_deleted_once_it_stops_growing()
     {
-        var gone = new BackupWriter(_disk, new BackupSettings { Directory = "/unmounted" }, new ClusterId(7), _clock).Run(() => _machine.Root, isLeader: true);
-        Assert.Equal("/unmounted does not exist: mount or create it", gone.Failure);
-        Assert.False(_disk.DirectoryExists("/unmounted"));
+        using (var file = _bench.Disk.Open(Part, DiskOpen.Create))
+        {
+            Assert.Null(_member.Poll().Written);
+            file.Write([1], 0);
+            Assert.Null(_member.Poll().Written);
+        }
+
+        Assert.Equal([_member.Poll().Written!.FileName], _bench.Names);
+    }
+
+    [Fact]
+    public void A_missing_directory_is_named_and_not_created_and_gets_a_backup_when_it_is_back()
+    {
+        _bench.Disk.Remove(BackupBench.Directory);
+        Assert.Equal("/backup does not exist: mount or create it", _member.Poll().Failure);
+        Assert.False(_bench.Disk.DirectoryExists(BackupBench.Directory));
+        _bench.Disk.CreateDirectory(BackupBench.Directory);
+        Assert.NotNull(_member.Poll().Written);
     }
 
     /// <summary>They have the same cluster id, which follows from their URLs.</summary>
-    [Fact]
-    public void Single_members_with_equal_urls_share_a_directory()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Single_members_with_equal_urls_share_a_directory(bool haveLineages)
     {
-        BackupWriter[] members = [Writer(log: "aaaaaaaa"), Writer(log: "bbbbbbbb")];
+        Member[] members =
+        [
+            _bench.Start(haveLineages ? Bootstrapped(1) : Lineage.None, log: "aaaaaaaa"),
+            _bench.Start(haveLineages ? Bootstrapped(2) : Lineage.None, log: "bbbbbbbb"),
+        ];
         for (var day = 0; day < 3; day++)
         {
-            Assert.All(members, member => Assert.NotNull(member.Run(() => _machine.Root, isLeader: true).Written));
-            _clock.Advance(TimeSpan.FromDays(1));
+            _bench.Advance(day == 0 ? TimeSpan.Zero : Day);
+            Assert.All(members, static member => Assert.NotNull(member.Poll().Written));
         }
 
         Assert.Equal(
             [
                 "kvactors-0000000000000007-20261225T120000Z-1-aaaaaaaa.db", "kvactors-0000000000000007-20261225T120000Z-1-bbbbbbbb.db",
                 "kvactors-0000000000000007-20261226T120000Z-1-aaaaaaaa.db", "kvactors-0000000000000007-20261226T120000Z-1-bbbbbbbb.db",
-            ], _disk.List(Directory));
-        var founder = new MemberIdentity(new NodeId(1), new ClusterId(7), [], []);
-        var refused = Assert.Throws<InvalidDataException>(() => RestoredBackup.Read(_disk, Directory, founder));
-        Assert.Contains("name the file to restore", refused.Message, StringComparison.Ordinal);
+            ], _bench.Names);
+        Assert.All(members, static member => Assert.Empty(member.Poll().Unrelated!));
+        Assert.Contains("name the file to restore", Assert.Throws<InvalidDataException>(() => _bench.Find()).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_corrupt_alarm_stops_backups_and_deletions()
+    {
+        _member.Days(2);
+        var before = _bench.Names;
+        _member.HasAlarm = true;
+        _bench.Advance(Day);
+        Assert.Contains("CORRUPT", _member.Poll().Failure, StringComparison.Ordinal);
+        Assert.Equal(before, _bench.Names);
+        _member.HasAlarm = false;
+        Assert.NotNull(_member.Poll().Written);
+    }
+
+    [Fact]
+    public void A_backup_is_discarded_if_the_alarm_is_raised_while_it_is_written()
+    {
+        _member.OnRead = () => _member.HasAlarm |= _bench.Names.Count > 0;
+        Assert.Contains("CORRUPT", _member.Poll().Failure, StringComparison.Ordinal);
+        Assert.Empty(_bench.Names);
+    }
+
+    [Fact]
+    public void A_newest_backup_that_has_rotted_is_reported_and_replaced()
+    {
+        var rotted = _member.Days(2);
+        _bench.Rot(rotted);
+        _member.Restart();
+        var replacement = _member.Poll().Written;
+        Assert.Equal(rotted.Revision, replacement?.Revision);
+        Assert.Equal([rotted.Path], _member.Poll().Damaged!.Select(static entry => entry.Path));
+        Assert.Equal([2, 3, 3], _bench.Revisions(_member.Lineage));
+    }
+
+    [Fact]
+    public void A_follower_that_is_behind_the_newest_backup_writes_none()
+    {
+        var follower = _bench.Start(_member.Lineage, keep: 1);
+        var newest = _member.Days(2);
+        Assert.Equal((TimeSpan.Zero, null), (follower.Poll(isLeader: false).Age, follower.Poll(isLeader: false).Failure));
+        _bench.Advance(Day);
+        follower.Poll(isLeader: false);
+        _bench.Advance(TimeSpan.FromHours(1));
+        Assert.Equal($"this member is at revision 1, behind the backup {newest.FileName}", follower.Poll(isLeader: false).Failure);
+        Assert.Equal([2, 3], _bench.Revisions(_member.Lineage));
+    }
+
+    [Fact]
+    public void A_cluster_that_was_rolled_back_gets_backups_and_keeps_the_later_ones()
+    {
+        _member.Put(10);
+        _member.Days(2);
+        var rolledBack = _bench.Start(_member.Lineage);
+        rolledBack.Days(4);
+        Assert.Equal([4, 5, 12, 13], _bench.Revisions(_member.Lineage));
+        Assert.Equal(13, Assert.Single(rolledBack.Poll().Unrelated!).Newest.Revision);
     }
 
     [Fact]
     public void A_backup_counts_if_only_an_old_one_cannot_be_deleted()
     {
         var results = new List<BackupResult>();
-        for (var at = 1; at < 60; at++)
+        for (var at = 1; at < 40; at++)
         {
-            var disk = new SimDisk(at);
-            disk.CreateDirectory(Directory);
-            SmallFile.Write(disk, $"{Directory}/kvactors-0000000000000007-20261101T120000Z-1.db", [1]);
-            SmallFile.Write(disk, $"{Directory}/kvactors-0000000000000007-20261102T120000Z-1.db", [1]);
-            disk.FailAt = disk.Operations + at;
-            results.Add(Writer(disk).Run(() => _machine.Root, isLeader: true));
+            var bench = new BackupBench(at);
+            var member = bench.Start(Bootstrapped(1));
+            member.Days(2);
+            bench.Advance(Day);
+            bench.Disk.FailAt = bench.Disk.Operations + at;
+            results.Add(member.Poll());
         }
 
         var kept = results.FindAll(static result => result.NotDeleted is not null);
@@ -120,7 +204,7 @@ public sealed class BackupWriterTests
 
     /// <summary>Each change to the disk fails once, and the machine crashes at each of them once.</summary>
     [Fact]
-    public void Whatever_fails_no_backup_is_half_there()
+    public void Whatever_fails_a_whole_backup_is_left_and_none_is_half_there()
     {
         var total = Operations(static _ => { });
         Assert.InRange(total, 5, 100);
@@ -131,42 +215,24 @@ public sealed class BackupWriterTests
         }
     }
 
-    [Fact]
-    public void A_lost_cluster_is_not_founded_again_by_mistake()
+    private static long Operations(Action<SimDisk> prepare)
     {
-        var settings = new BackupSettings { Directory = Directory };
-        BackupGuard.Check(_disk, settings, new BackupOwner(new ClusterId(7), []));
-        Run();
-        BackupGuard.Check(_disk, settings, new BackupOwner(new ClusterId(8), []));
-        BackupGuard.Check(_disk, BackupSettings.None, new BackupOwner(new ClusterId(7), []));
-        var refused = Assert.Throws<InvalidDataException>(() => BackupGuard.Check(_disk, settings, new BackupOwner(new ClusterId(7), [])));
-        Assert.Contains("has a backup of 2026-12-24 12:00 UTC, revision 1", refused.Message, StringComparison.Ordinal);
-        Assert.Contains("--restore-from=/backup", refused.Message, StringComparison.Ordinal);
-    }
-
-    private BackupWriter Writer(IDisk? disk = null, string log = "") =>
-        new(disk ?? _disk, new BackupSettings { Directory = Directory, Keep = 2 }, new ClusterId(7), _clock, log);
-
-    private BackupResult Run() => _writer.Run(() => _machine.Root, isLeader: true);
-
-    private long Operations(Action<SimDisk> prepare)
-    {
-        var disk = new SimDisk(3);
-        disk.CreateDirectory(Directory);
+        var bench = new BackupBench(3);
+        var (disk, member) = (bench.Disk, bench.Start(Bootstrapped(1), keep: 1));
+        member.Days(1);
+        bench.Advance(Day);
         var begin = disk.Operations;
         prepare(disk);
-        var result = Writer(disk).Run(() => _machine.Root, isLeader: true);
+        var result = member.Poll();
         var operations = disk.Operations - begin;
         if (disk.HasCrashed)
         {
             disk.Crash();
         }
 
-        foreach (var name in disk.List(Directory).Where(static name => BackupFile.TryParse(name, out _)))
-        {
-            Assert.True(Kv.Persistence.Checkpoint.CheckpointFile.IsWhole(disk, $"{Directory}/{name}"));
-        }
-
+        var backups = bench.Names.Where(static name => BackupFile.TryParse(name, out _)).ToList();
+        Assert.NotEmpty(backups);
+        Assert.All(backups, name => Assert.True(CheckpointFile.IsWhole(disk, $"{BackupBench.Directory}/{name}")));
         Assert.True(result.Written is not null || result.Failure is not null);
         return operations;
     }

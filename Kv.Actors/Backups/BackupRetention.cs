@@ -1,0 +1,92 @@
+using Kv.Actors.Settings;
+
+namespace Kv.Actors.Backups;
+
+/// <summary>Selects the backups to delete after a new one was written and verified.</summary>
+/// <remarks>
+/// <code>
+///  own lineage         the newest stay, by count and by age; so do the new backup and all backups of a later state
+///  replaced lineages   all stay until the own lineage's first backup expires; then the last good one of each stays
+///  unrelated ones      all stay
+/// </code>
+/// In every history, the last backup from before a loss of nine tenths of the keys stays too.
+/// </remarks>
+/// <param name="settings">How many to keep, and for how long.</param>
+/// <param name="countKeys">Verifies a backup, possibly from a cache, and returns its number of keys; null if it is damaged.</param>
+/// <param name="isStillGood">Reads a backup from the disk again.</param>
+internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup, long?> countKeys, Func<StoredBackup, bool> isStillGood)
+{
+    private const int KeyLossFactor = 10;
+
+    /// <summary>Returns the backups to delete.</summary>
+    /// <param name="survey">The directory, with the new backup.</param>
+    /// <param name="written">The new backup.</param>
+    /// <param name="now">UTC; it may be wrong.</param>
+    public List<StoredBackup> Outdated(BackupSurvey survey, StoredBackup written, DateTime now)
+    {
+        if (!survey.Own.Any(backup => backup.Path == written.Path))
+        {
+            return [];                                         // another directory was mounted here since
+        }
+
+        // Two members that write the same state at once must not delete each other's files. Both keep the first of the survey, whatever their clocks say.
+        var reached = survey.Own.Where(backup => backup.Position.CompareTo(written.Position) <= 0).ToList();
+        var ranked = reached
+            .OrderByDescending(backup => (backup.Path == written.Path, backup.Position, ReferenceEquals(backup, reached[0]), backup.Name.Taken <= now))
+            .ToList();
+        var kept = Math.Max(Unexpired(ranked, now), ranked.IndexOf(reached[0]) + 1);
+        if (kept == ranked.Count)
+        {
+            return [];
+        }
+
+        var outdated = Thin(ranked, kept, isFirstVerified: true);
+        if (ranked.Skip(kept).Any(backup => backup.Lineage.Id == written.Lineage.Id))
+        {
+            foreach (var history in survey.Replaced.Where(static history => history.Backups.Count > 1))
+            {
+                outdated.AddRange(Thin([.. history.Backups.SkipWhile(backup => countKeys(backup) is null)], 1, isFirstVerified: false));
+            }
+        }
+
+        return outdated;
+    }
+
+    /// <summary>Counts the backups, from the newest on, that are within the limits.</summary>
+    private int Unexpired(List<StoredBackup> ranked, DateTime now)
+    {
+        var count = settings.Keep > 0 ? Math.Min(settings.Keep, ranked.Count) : ranked.Count;
+        var firstOld = settings.KeepFor > TimeSpan.Zero ? ranked.FindIndex(backup => now - backup.Name.Taken > settings.KeepFor) : -1;
+
+        // A clock that jumps ahead makes all backups look old. So age never leaves fewer than are written during that time.
+        // One that is dated in the future expires together with the backup that follows it.
+        return firstOld < 0 ? count : (int)Math.Min(count, Math.Max(firstOld, Math.Ceiling(settings.KeepFor / settings.Interval)));
+    }
+
+    /// <summary>Returns the backups of a history after its first <paramref name="kept"/>, without those from before a loss of keys.</summary>
+    private List<StoredBackup> Thin(List<StoredBackup> ranked, int kept, bool isFirstVerified)
+    {
+        if (ranked.Count <= kept || countKeys(ranked[0]) is not { } keys)
+        {
+            return [];
+        }
+
+        var outdated = ranked[kept..];
+        List<StoredBackup> needed = isFirstVerified ? [] : [ranked[0]];
+        if (outdated.Exists(backup => countKeys(backup) > keys * KeyLossFactor))
+        {
+            foreach (var backup in ranked)
+            {
+                if (countKeys(backup) is { } more && more > keys * KeyLossFactor)
+                {
+                    keys = more;
+                    needed.Add(backup);
+                    outdated.Remove(backup);
+                }
+            }
+        }
+
+        // A needed file may have rotted since it was verified. Then the next round chooses another one.
+        return outdated.Count > 0 && needed.TrueForAll(backup => isStillGood(backup)) ? outdated : [];
+    }
+}
