@@ -2,6 +2,7 @@ using System.Collections;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.Unix;
+using Kv.Persistence.Io;
 
 namespace Kv.Gateway;
 
@@ -14,6 +15,12 @@ internal static class Program
         if (!OperatingSystem.IsWindows() && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME")))
         {
             Environment.SetEnvironmentVariable("HOME", "/");   // .NET looks for certificates there, and a container's user may have neither a home nor a name
+        }
+
+        if (args is [BackupsCommand.Name, .. var arguments])
+        {
+            var command = new BackupsCommand(PhysicalDisk.Instance, StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
+            return command.Run(arguments);
         }
 
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()

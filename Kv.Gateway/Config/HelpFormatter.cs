@@ -48,6 +48,8 @@ public static class HelpFormatter
               Kv.Gateway recover --data-dir=/var/lib/kv
                 After a disaster: has a stopped member go on alone, or from a backup (--restore-from). It first says what would be
                 lost, and asks.
+              kvactors backups /var/backups/kvactors
+                Lists and verifies the backups in a directory, and marks the one that a restore would take.
 
             Flags are etcd's: --flag=value, --flag value, with one dash or two. Each can be set by a variable too:
             --listen-client-urls is ETCD_LISTEN_CLIENT_URLS. A flag beats a variable, a variable beats the HOCON file (--hocon),
