@@ -11,13 +11,16 @@ namespace Kv.Actors.Apply;
 public static class DataVersion
 {
     /// <summary>The newest version that this program knows.</summary>
-    public const int Latest = RemembersRemovals;
+    public const int Latest = HasLineage;
 
     /// <summary>From this version on, an operator's removal of a member may say that none joins by itself at its URLs.</summary>
     public const int RemembersRemovals = 2;
 
+    /// <summary>From this version on, the state has a lineage. The entry that begins a new lineage brings this version into force at once.</summary>
+    internal const int HasLineage = 3;
+
     /// <summary>The first release that knows each version, from version 1 on. Whoever raises <see cref="Latest"/> adds the release that is next.</summary>
-    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0"];
+    private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0"];
 
     /// <summary>Returns the oldest release that can read data of a version.</summary>
     public static string FirstReleaseOf(int version) => _firstReleases[version - 1];

@@ -178,6 +178,9 @@ internal sealed class StateMachine
             case InternalRaftRequest.BodyOneofCase.MemberAttributes:
                 Publish(request.MemberAttributes);
                 return new ApplyResult(new EmptyResponse(), KvError.None);
+            case InternalRaftRequest.BodyOneofCase.LineageSet:
+                Begin(request.LineageSet);
+                return new ApplyResult(new EmptyResponse(), KvError.None);
             case InternalRaftRequest.BodyOneofCase.Takeover:
                 var misfit = _takeover.Apply(request.Takeover, request.Header.Id, ref _auth);
                 return new ApplyResult(misfit == KvError.None ? new EmptyResponse() : null, misfit);
@@ -370,6 +373,21 @@ internal sealed class StateMachine
         {
             _members = _members.With(member with { Name = attributes.Name, ClientUrls = [.. attributes.ClientUrls], DataVersion = VersionOf(attributes) });
             _dataVersion = DataVersion.Next(_dataVersion, _members);
+        }
+    }
+
+    private void Begin(LineageSet entry)
+    {
+        if (entry.Replaces != _lineage.Id)
+        {
+            return;
+        }
+
+        _lineage = LineageJson.Parse(entry.Lineage);
+        _dataVersion = Math.Max(_dataVersion, DataVersion.HasLineage);
+        if (_lineage.RevisionBump > 0 && !_takeover.State.IsActive)        // during a takeover the other cluster numbers the revisions
+        {
+            Store.SkipRevisions(_lineage.RevisionBump);
         }
     }
 

@@ -64,7 +64,7 @@ internal static class WriteAdmission
     /// <summary>Whether a request concerns this cluster and none of the data that it copies.</summary>
     private static bool IsOwn(InternalRaftRequest.BodyOneofCase body) => body is InternalRaftRequest.BodyOneofCase.Takeover or InternalRaftRequest.BodyOneofCase.Alarm
         or InternalRaftRequest.BodyOneofCase.Authenticate or InternalRaftRequest.BodyOneofCase.MemberAttributes
-        or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet;
+        or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet or InternalRaftRequest.BodyOneofCase.LineageSet;
 
     private static long CostOf(InternalRaftRequest request) => request.BodyCase switch
     {

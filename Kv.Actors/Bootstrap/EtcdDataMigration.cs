@@ -1,5 +1,6 @@
-using System.Globalization;
+using System.Text.Json;
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
@@ -22,8 +23,8 @@ internal sealed record MigratedEtcdData(ulong Index, ulong Term, long Revision, 
 /// </summary>
 /// <remarks>
 /// The database becomes a first checkpoint, written beside etcd's files, which are then set aside as they were. Only the database is
-/// read: a log with requests that are not in it is refused, for they could not be applied here. The membership is the flags', as
-/// in etcd, whose ids for the same flags are the same.
+/// read: a log with requests that are not in it is refused, for they could not be applied here. Ids and members are the directory's,
+/// whatever the flags say, as in etcd.
 /// </remarks>
 internal static class EtcdDataMigration
 {
@@ -42,25 +43,25 @@ internal static class EtcdDataMigration
             return null;
         }
 
-        var founder = MemberBootstrap.CreateFounder(settings);
-        var (self, cluster) = (founder.Member, founder.Cluster);
         var database = $"{path}/member/snap/db";
         disk.Lock(database).Dispose();                         // etcd holds the same lock while it runs; reading keeps it from starting
         try
         {
             var wal = EtcdWal.Read(disk, settings.WalDir);
-            if (wal.NodeId != self.Value || wal.ClusterId != cluster.Value)
-            {
-                throw Refused(path, $"it belongs to member {Hex(wal.NodeId)} of cluster {Hex(wal.ClusterId)}, these flags make {self} of {cluster}: give the "
-                    + "--name, --initial-cluster, --initial-cluster-token and --initial-advertise-peer-urls that it was made with");
-            }
-
             using var reader = new BoltReader(BoltSource.From(disk.Open(database, DiskOpen.Read)));
             IBucketSource source = new BoltBucketSource(reader);
             var metadata = EtcdSchema.ReadMetadata(source);
             // A log with nothing but membership entries was written by `etcdctl snapshot restore`; the members in the database are then those of the saved cluster.
             var isRestored = wal.Entries.All(static entry => entry.IsConfChange);
-            Check(path, wal, metadata, isRestored, founder.Founders);
+            Check(path, wal, metadata, isRestored);
+            var members = isRestored ? wal.AddedMembers.Select(static json => ClusterMember.FromJson(json.Span)) : EtcdMetadataMapper.MembersOf(metadata).All;
+            var founder = new MemberIdentity(new NodeId(wal.NodeId), new ClusterId(wal.ClusterId), [.. members.OrderBy(static member => member.Id.Value)], []);
+            if (!founder.Founders.Any(member => member.Id == founder.Member))
+            {
+                throw Refused(path, $"its log belongs to member {founder.Member}, which is not among its members");
+            }
+
+            ForeignData.RefuseOtherMember(founder, settings);
             var last = wal.Entries.Count > 0 ? wal.Entries[^1] : new EtcdEntry(wal.SnapshotIndex, wal.SnapshotTerm, false, false);
             var index = Math.Max(1, Math.Max(last.Index, metadata.ConsistentIndex));
             var term = Math.Max(1, last.Term);
@@ -72,27 +73,22 @@ internal static class EtcdDataMigration
             }
 
             checkpoint.Save(disk, $"{path}/member/snap", clock);
-            IdentityFile.Write(disk, path, founder);
+            IdentityFile.Write(disk, path, founder with { Lineage = new Lineage(0, LineageOrigin.Restore, checkpoint.Basis).Replacing(metadata.Lineage) });
             DataDirectory.Claim(disk, path);
             var root = checkpoint.Root;
             return new MigratedEtcdData(index, term, root.Kv.CurrentRevision, root.Kv.Stats.Keys, root.Leases.Count);
         }
-        catch (Exception unreadable) when (unreadable is DamagedFileException or InvalidDataException)
+        catch (Exception unreadable) when (unreadable is DamagedFileException or InvalidDataException or JsonException)
         {
             throw Refused(path, unreadable.Message);
         }
     }
 
-    private static void Check(string path, EtcdWal wal, EtcdMetadata metadata, bool isRestored, IReadOnlyList<ClusterMember> members)
+    private static void Check(string path, EtcdWal wal, EtcdMetadata metadata, bool isRestored)
     {
         if (!isRestored && metadata.Members.Count > 1)
         {
             throw Refused(path, $"it is one of a cluster of {metadata.Members.Count} that has run: save a snapshot with \"etcdctl snapshot save\" and restore it for each member");
-        }
-
-        if (!isRestored && !metadata.Members.Select(static member => member.Id).Order().SequenceEqual(members.Select(static member => member.Id.Value).Order()))
-        {
-            throw Refused(path, $"its cluster has the members {string.Join(", ", metadata.Members.Select(static member => Hex(member.Id)))}, the flags name others");
         }
 
         var lost = wal.Entries.Where(entry => entry.Index > metadata.ConsistentIndex && entry.IsRequest).ToList();
@@ -104,6 +100,4 @@ internal static class EtcdDataMigration
     }
 
     private static ForeignDirectoryException Refused(string path, string why) => new(path, $"etcd made it and it cannot be taken over: {why}");
-
-    private static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 }

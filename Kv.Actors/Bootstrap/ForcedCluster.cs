@@ -1,3 +1,4 @@
+using Kv.Actors.Membership;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 
@@ -15,8 +16,36 @@ public static class ForcedCluster
 
     private const string OrderName = "kvactors-force";
 
+    private static ReadOnlySpan<byte> BumpOrder => "next start, with a higher revision\n"u8;
+
     /// <summary>Has the next start of a stopped member force a new cluster.</summary>
-    internal static void Order(IDisk disk, KvSettings settings) => SmallFile.Write(disk, OrderIn(settings), "next start\n"u8.ToArray());
+    /// <param name="disk">The disk.</param>
+    /// <param name="settings">Name the directory.</param>
+    /// <param name="bumpsRevision">Whether the new cluster raises the revision. etcd's flag does not.</param>
+    internal static void Order(IDisk disk, KvSettings settings, bool bumpsRevision) =>
+        SmallFile.Write(disk, OrderIn(settings), bumpsRevision ? BumpOrder.ToArray() : "next start\n"u8.ToArray());
+
+    /// <summary>Returns the identity of a forced start: with a new lineage, and for a removed member with a new id, as its old one can never return.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="settings">The settings.</param>
+    /// <param name="identity">The identity until now.</param>
+    /// <param name="basis">A random number.</param>
+    /// <param name="now">The time.</param>
+    internal static MemberIdentity Begin(IDisk disk, KvSettings settings, MemberIdentity identity, ulong basis, DateTimeOffset now)
+    {
+        var bumps = disk.FileExists(OrderIn(settings)) && SmallFile.Read(disk, OrderIn(settings)).AsSpan().SequenceEqual(BumpOrder);
+        Order(disk, settings, bumps);                          // a start that a crash interrupts has to be forced again, with the flag or without
+        var old = identity.Lineage;
+        var lineage = new Lineage(0, LineageOrigin.Forced, basis) { RevisionBump = bumps ? old.BumpAfter(now.ToUnixTimeMilliseconds()) : 0, Token = old.Token };
+        identity = identity with { Lineage = lineage.Replacing(old) };
+        if (!identity.Removed)
+        {
+            return identity;
+        }
+
+        var self = new ClusterMember(MemberIds.Added(settings.AdvertisePeerUrls, now.ToUnixTimeMilliseconds()), settings.Name, [.. settings.AdvertisePeerUrls], [], IsLearner: false);
+        return identity with { Member = self.Id, Removed = false, Founders = [], Known = [self] };
+    }
 
     /// <summary>Returns the settings that hold for this start: without the force if it is done.</summary>
     /// <param name="disk">The disk.</param>
@@ -50,6 +79,7 @@ public static class ForcedCluster
     internal static void Done(IDisk disk, KvSettings settings)
     {
         UnusableData.Unmark(disk, settings.DataDir);
+        SplitMarker.Clear(disk, settings.DataDir);
         SmallFile.Write(disk, PathIn(settings), "done\n"u8.ToArray());
         if (disk.FileExists(OrderIn(settings)))
         {

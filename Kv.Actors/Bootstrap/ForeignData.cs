@@ -1,7 +1,4 @@
-using Akka.Actor;
 using Kv.Actors.Membership;
-using Kv.Actors.Model;
-using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 
@@ -24,14 +21,14 @@ internal static class ForeignData
 
     /// <summary>Refuses the data of a cluster that does not know this member's address, if the others that the settings name are of another one.</summary>
     /// <exception cref="InvalidDataException">They are another cluster's.</exception>
-    public static async Task RefuseOtherClusterAsync(MemberIdentity identity, KvSettings settings, ActorSystem system, IPeerTransport transport, HostServices host)
+    public static async Task RefuseOtherClusterAsync(MemberIdentity identity, KvSettings settings, PeerQuestions peers)
     {
         if (!settings.ManagesMembers || settings.InitialMembers.All(member => member.Name == settings.Name) || Known(identity).Any(member => IsHere(member, settings)))
         {
             return;
         }
 
-        var answer = await MemberBootstrap.AskAsync(settings, settings.ElectionTimeout, system, transport, Incarnation.From(host.Clock), host).ConfigureAwait(false);
+        var answer = await peers.AskAsync(settings.ElectionTimeout).ConfigureAwait(false);
         if (answer is not null && answer.Cluster != identity.Cluster)
         {
             throw new InvalidDataException(

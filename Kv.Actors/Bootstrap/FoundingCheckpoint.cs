@@ -1,5 +1,6 @@
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Snapshots;
@@ -14,13 +15,16 @@ internal sealed class FoundingCheckpoint
 {
     private readonly NodeCheckpoint _content;
 
-    private FoundingCheckpoint(StoreRoot root, NodeCheckpoint content) => (Root, _content) = (root, content);
+    private FoundingCheckpoint(StoreRoot root, NodeCheckpoint content, ulong basis) => (Root, _content, Basis) = (root, content, basis);
 
     /// <summary>Sequence number of the event that the checkpoint stands for.</summary>
     public const long SequenceNr = 1;
 
     /// <summary>The state.</summary>
     public StoreRoot Root { get; }
+
+    /// <summary>The basis of the lineage that begins here: the same on every member that restores this database into this cluster.</summary>
+    public ulong Basis { get; }
 
     /// <summary>Loads a database.</summary>
     /// <param name="source">The buckets.</param>
@@ -54,17 +58,18 @@ internal sealed class FoundingCheckpoint
             throw new InvalidOperationException($"{members.Length} members gave a configuration of {root.ConfState}");
         }
 
-        return new FoundingCheckpoint(root, new NodeCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default)));
+        var basis = Math.Max(members.Aggregate(founding, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
+        return new FoundingCheckpoint(root, new NodeCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default)), basis);
     }
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) =>
         CheckpointFile.Write(disk, directory, new CheckpointInfo(RaftActor.Id, SequenceNr, clock.GetUtcNow().UtcTicks), _content.WriteTo);
 
-    /// <summary>A database without the members of the cluster that it was saved from, which a restore drops.</summary>
+    /// <summary>A database without the members of the cluster that it was saved from, and their alarms, which a restore drops.</summary>
     private sealed class WithoutMembers(IBucketSource source) : IBucketSource
     {
         public IBucketCursor? Open(ReadOnlySpan<byte> name) =>
-            name.SequenceEqual("members"u8) || name.SequenceEqual("members_removed"u8) ? null : source.Open(name);
+            name.SequenceEqual("members"u8) || name.SequenceEqual("members_removed"u8) || name.SequenceEqual("alarm"u8) ? null : source.Open(name);
     }
 }

@@ -38,6 +38,12 @@ public sealed record HostServices
     /// <summary>The application's actor system that is in the Akka cluster, with the node beside it.</summary>
     internal AkkaSide? Akka { get; init; }
 
+    /// <summary>Whether the node only reads a copy of a stopped member's directory: it accepts incomplete data, applies the whole log and takes no writes.</summary>
+    internal bool IsCopy { get; init; }
+
+    /// <summary>Whether such a copy's damaged log is cut at the damage, instead of given up.</summary>
+    internal bool SalvagesLog { get; init; }
+
     /// <summary>Runs work outside actors: on threads, or on the single thread of a simulation.</summary>
     public BackgroundExecutor Executor { get; init; } = BackgroundExecutor.Threads;
 

@@ -6,35 +6,45 @@ using Kv.Actors.Remoting;
 
 namespace Kv.Actors.Bootstrap;
 
+/// <summary>The parameters of a <see cref="JoinActor"/>.</summary>
+/// <param name="Others">The members to ask.</param>
+/// <param name="Ask">The question, with the URLs for the answer.</param>
+/// <param name="Transport">Connects to them.</param>
+/// <param name="IsEnough">Whether a message ends the asking.</param>
+/// <param name="Answered">Gets the first answer that does; null for another message.</param>
+/// <param name="Stopped">Completes when the actor has stopped and its connections are closed.</param>
+internal sealed record JoinActorSetup(
+    IReadOnlyList<InitialMember> Others, PeerMessage.MemberListRequest Ask, IPeerTransport Transport, Predicate<PeerMessage> IsEnough,
+    TaskCompletionSource<PeerMessage.MemberListResponse?> Answered, TaskCompletionSource Stopped)
+{
+    /// <summary>Number of further members that are asked because they ping this one.</summary>
+    public int MaxCallers { get; init; }
+}
+
 /// <summary>Asks the members of a cluster for the member list, on behalf of a joining member that does not know its own id yet.</summary>
 /// <remarks>
-/// Until the node starts it is the endpoint of the transport. Messages other than such questions and the answer are meant for the node, and are dropped; so is a late
-/// answer to an earlier incarnation, which may predate the removal of the member that was here before.
+/// Until the node starts it is the endpoint of the transport. A late answer to an earlier incarnation is dropped, as it may predate the removal of the member that
+/// was here before.
 /// </remarks>
 internal sealed class JoinActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly IReadOnlyList<IPeerConnection> _others;
-    private readonly PeerMessage.MemberListRequest _ask;
-    private readonly TaskCompletionSource _stopped;
+    private readonly JoinActorSetup _setup;
+    private readonly List<(ClusterMember Member, IPeerConnection Connection)> _others = [];
 
     /// <summary>Starts asking at once.</summary>
-    /// <param name="others">The members to ask.</param>
-    /// <param name="ask">The question, with the URLs for the answer.</param>
-    /// <param name="transport">Connects to them.</param>
-    /// <param name="isEnough">Whether an answer, or the question of another member that starts, ends the asking.</param>
-    /// <param name="answered">Gets the first answer that does; null for a question.</param>
-    /// <param name="stopped">Completes when this actor has stopped and its connections are closed.</param>
-    public JoinActor(IReadOnlyList<InitialMember> others, PeerMessage.MemberListRequest ask, IPeerTransport transport, Predicate<PeerMessage> isEnough, TaskCompletionSource<PeerMessage.MemberListResponse?> answered, TaskCompletionSource stopped)
+    public JoinActor(JoinActorSetup setup)
     {
-        (_ask, _stopped) = (ask, stopped);
-        _others = [.. others.Select(other => transport.Connect(new ClusterMember(default, other.Name, other.PeerUrls, [], IsLearner: false)))];
-        transport.DeliverTo(Self);
+        _setup = setup;
+        foreach (var other in setup.Others)
+        {
+            Connect(other);
+        }
+
+        setup.Transport.DeliverTo(Self);
         Receive<Ask>(_ => AskAll());
-        Receive<PeerMessage.MemberListResponse>(answer => answered.TrySetResult(answer), answer => answer.Number == ask.Number && isEnough(answer));
-        Receive<PeerMessage.MemberListRequest>(_ => answered.TrySetResult(null), question => isEnough(question));
-        Receive<PeerMessage>(_ => { });
+        Receive<PeerMessage>(Handle);
     }
 
     /// <inheritdoc/>
@@ -50,21 +60,48 @@ internal sealed class JoinActor : HandlerActor, IWithTimers
     /// <inheritdoc/>
     protected override void PostStop()
     {
-        foreach (var other in _others)
+        foreach (var (_, connection) in _others)
         {
-            other.Close();
+            connection.Close();
         }
 
         base.PostStop();
-        _stopped.TrySetResult();
+        _setup.Stopped.TrySetResult();
+    }
+
+    private void Handle(PeerMessage message)
+    {
+        var answer = message as PeerMessage.MemberListResponse;
+        if (_setup.Answered.Task.IsCompleted || (answer is not null && answer.Number != _setup.Ask.Number))
+        {
+            return;
+        }
+
+        if (message is PeerMessage.Ping { PeerUrls: [_, ..] urls } && _others.Count < _setup.Others.Count + _setup.MaxCallers
+            && !_others.Exists(other => other.Member.IsAt(urls)))
+        {
+            Connect(new InitialMember("", urls));
+            AskAll();
+        }
+
+        if (_setup.IsEnough(message))
+        {
+            _setup.Answered.TrySetResult(answer);
+        }
+    }
+
+    private void Connect(InitialMember other)
+    {
+        var member = new ClusterMember(default, other.Name, other.PeerUrls, [], IsLearner: false);
+        _others.Add((member, _setup.Transport.Connect(member)));
     }
 
     private void AskAll()
     {
-        foreach (var other in _others)
+        foreach (var (_, connection) in _others)
         {
-            other.TrySend(_ask);
-            other.Flush();
+            connection.TrySend(_setup.Ask);
+            connection.Flush();
         }
     }
 

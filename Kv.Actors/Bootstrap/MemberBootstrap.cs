@@ -1,270 +1,253 @@
-using Akka.Actor;
 using Akka.Event;
 using Kv.Actors.Backups;
 using Kv.Actors.Membership;
-using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
-using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Determines the identity of a member at its first start: a founder of a new cluster, or one that joins and asks the others.</summary>
-internal static class MemberBootstrap
+/// <summary>How a member without data starts.</summary>
+/// <param name="Identity">Its identity. One with initial members bootstraps or restores the cluster; any other gets its data from the others.</param>
+/// <param name="Doubt">Why it must hear from the others before it votes; null if it need not.</param>
+/// <param name="Restore">The backup to restore; null for none.</param>
+internal sealed record FirstStart(MemberIdentity Identity, string? Doubt = null, RestorePlan? Restore = null);
+
+/// <summary>Determines how a member without data starts: it bootstraps a cluster, restores a backup, or joins the others. A running cluster comes before any flag.</summary>
+/// <param name="settings">The settings, with the member list of the first start.</param>
+/// <param name="peers">Asks the other members.</param>
+/// <param name="host">The clock and the disk.</param>
+/// <param name="log">Says what the member waits for.</param>
+internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, HostServices host, ILoggingAdapter log)
 {
-    /// <summary>Time after which joining is given up if no member has answered, and founding a cluster that has run before.</summary>
-    public static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
+    private readonly bool _restores = settings.RestoreFrom.Length > 0;
+    private RestorePlan? _plan;
+    private string? _notRestored;
 
-    /// <summary>Time for which a member without data waits until the others take it in again. Whoever supervises its process starts it once more then.</summary>
-    private static readonly TimeSpan RejoinTimeout = TimeSpan.FromMinutes(2);
-
-    /// <summary>Determines the identity.</summary>
-    /// <param name="settings">The settings, with the member list of the first start.</param>
-    /// <param name="hasState">There is state without an identity, and a new cluster is forced from it: the member is the founder that the list makes it.</param>
-    /// <param name="hasServed">The last start found out that the member has served before.</param>
-    /// <param name="system">The node's actor system.</param>
-    /// <param name="transport">Connects to the members listed.</param>
-    /// <param name="incarnation">Numbers what they are asked.</param>
-    /// <param name="host">The clock that limits the wait for their answer, among others.</param>
-    /// <returns>The identity, and whether others have said that this founder only comes late. Otherwise it may have had data, and the others tell it later.</returns>
-    /// <exception cref="InvalidDataException">The list does not fit the member, or the cluster; etcd's words.</exception>
-    public static async Task<(MemberIdentity Identity, bool IsLate)> IdentifyAsync(KvSettings settings, bool hasState, bool hasServed, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host)
-    {
-        if (settings.ForceNewCluster && !hasState && transport is NoPeerTransport && OthersOf(settings).Count > 0)
-        {
-            throw new DirectoryNotFoundException("this member holds no data");     // the copy that recover reads: it would wait for the others for ever
-        }
-
-        if (settings.Size.IsGiven && !hasState && !settings.InitialMembers.Any(member => member.Name == settings.Name))
-        {
-            return (await RejoinAsync(settings, [], IsNew(settings), system, transport, incarnation, host).ConfigureAwait(false), false);
-        }
-
-        var founder = CreateFounder(settings);
-        if (settings.JoinsExistingCluster && !hasState)
-        {
-            return (await JoinAsync(settings, system, transport, incarnation, host).ConfigureAwait(false), false);
-        }
-
-        if (InitialCluster.CheckFounding(settings.InitialMembers, settings.Name, [.. settings.AdvertisePeerUrls]) is { } wrong)
-        {
-            throw new InvalidDataException(wrong);
-        }
-
-        if (settings.InitialMembers.Count > 1 && !hasState)
-        {
-            var (answer, founding) = await new FoundingWait(settings, founder, hasServed, system, transport, incarnation, host).RunAsync().ConfigureAwait(false);
-            if (answer is not null && settings.ManagesMembers && HasServedHere(answer, founder.Member, settings))
-            {
-                return (await RejoinAsync(settings, [], $"{settings.DataDir} does not hold this member's data", system, transport, incarnation, host).ConfigureAwait(false), false);
-            }
-
-            if (answer is not null && settings.Size.IsGiven && FindHere(answer, settings) is null)
-            {
-                return (await RejoinAsync(settings, [], IsNew(settings), system, transport, incarnation, host).ConfigureAwait(false), false);
-            }
-
-            RefuseReturnWithoutData(answer, founder.Member, settings);
-            if (answer is not null)
-            {
-                var isRunning = answer.Members.Any(InitialCluster.IsBootstrapped);
-                return (settings.RestoreFrom.Length > 0 && isRunning ? BeginWithoutBackup(founder, answer, system) : founder, isRunning || hasServed);      // the others take it in
-            }
-
-            founder = founding!;
-        }
-
-        if (settings.RestoreFrom.Length == 0 && !hasState)
-        {
-            BackupGuard.Check(host.Disk, settings.Backup, BackupOwner.Of(settings, founder.Cluster));
-        }
-
-        return (founder, false);
-    }
-
-    /// <summary>Creates the identity that the member list gives a founder: the ids of member and cluster follow from the list, as in etcd.</summary>
+    /// <summary>Creates the identity that the flags give an initial member: the ids of member and cluster follow from the list, as in etcd.</summary>
     /// <exception cref="InvalidDataException">The member is not in the list.</exception>
     public static MemberIdentity CreateFounder(KvSettings settings)
     {
         var founders = InitialCluster.CreateMembers(settings.InitialMembers, settings.ClusterToken);
         var self = founders.FirstOrDefault(founder => founder.Name == settings.Name)?.Id ?? throw new InvalidDataException(InitialCluster.CannotFind(settings.Name));
-        return new MemberIdentity(self, MemberIds.Cluster(founders.Select(static founder => founder.Id)), founders, []);
+        return new MemberIdentity(self, MemberIds.Cluster(founders.Select(static founder => founder.Id)), founders, []) { Lineage = Lineage.Empty };
     }
 
-    /// <summary>Has a founder that comes late get the others' data: a directory of backups may have a newer one by now than they began with.</summary>
-    private static MemberIdentity BeginWithoutBackup(MemberIdentity founder, PeerMessage.MemberListResponse answer, ActorSystem system)
-    {
-        Logging.GetLogger(system, nameof(MemberBootstrap)).Info("the cluster runs already: this member gets its data from the others, and restores no backup");
-        return founder with { Founders = [], Known = answer.Members };
-    }
-
-    /// <summary>
-    /// Takes a member in that has lost its data, or cannot use them, or never had any: waits until the others have put a learner with a new id in its place, or added one. The old id is gone then, with all
-    /// that it has voted and acknowledged.
-    /// </summary>
-    /// <param name="settings">The settings.</param>
-    /// <param name="known">Members that the lost data named, where the settings name no others.</param>
-    /// <param name="reason">Why the member begins without data.</param>
-    /// <param name="system">The node's actor system.</param>
-    /// <param name="transport">Connects to the members.</param>
-    /// <param name="incarnation">Numbers what they are asked.</param>
-    /// <param name="host">The clock, among others.</param>
-    /// <exception cref="InvalidDataException">There are no others, or they have not done so in time; the message has their reason.</exception>
-    public static async Task<MemberIdentity> RejoinAsync(
-        KvSettings settings, IEnumerable<ClusterMember> known, string reason, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host)
-    {
-        var log = Logging.GetLogger(system, nameof(MemberBootstrap));
-        const string Silence = "no other member answers";
-        var (wait, others, decided) = (Silence, OthersOf(settings), host.Clock.GetTimestamp());
-        if (others.Count == 0)
-        {
-            others = [.. known.Where(member => !member.PeerUrls.Intersect(settings.AdvertisePeerUrls).Any()).Select(static member => new InitialMember(member.Name, member.PeerUrls))];
-        }
-
-        if (others.Count == 0)
-        {
-            throw new InvalidDataException($"{reason}. There is no other member that could take this one in again. To save what is left: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}");
-        }
-
-        log.Warning("this member asks the others to take it in without data: {0}", reason);
-        var ask = new PeerMessage.MemberListRequest([.. settings.AdvertisePeerUrls], incarnation.Value) { Rejoins = true, Name = settings.Name };
-        var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : RejoinTimeout;       // members join one at a time, which may take as long as their data do
-        var answer = await AskAsync(others, ask, message => message is PeerMessage.MemberListResponse list && IsTakenIn(list), patience, system, transport, host).ConfigureAwait(false)
-            ?? throw new InvalidDataException($"{reason}. The other members have not taken this one in again within {RejoinTimeout.TotalMinutes:0} minutes: {wait}. To replace it by hand: {RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls)}");
-        var self = FindHere(answer, settings)!;
-        log.Info("the others have taken this member in: its new id is {0}", self.Id);
-        return new MemberIdentity(self.Id, answer.Cluster, [], answer.Members) { Rejoined = true, StaysLearner = !settings.Size.IsGiven && UnusableData.WasLearner(host.Disk, settings.DataDir) };
-
-        bool IsTakenIn(PeerMessage.MemberListResponse answer)
-        {
-            if (answer.Wait.Length > 0 && answer.Wait != wait)
-            {
-                wait = answer.Wait;
-                log.Warning("this member waits to be taken in: {0}", wait);
-            }
-            else if (wait == Silence)
-            {
-                wait = "those that answer do not decide it: there is no leader, or it does not have kv.cluster.manage";
-            }
-
-            if (answer.Wait.Length > 0)
-            {
-                decided = host.Clock.GetTimestamp();
-            }
-            else if (host.Clock.GetElapsedTime(decided) >= JoinTimeout)
-            {
-                decided = host.Clock.GetTimestamp();
-                log.Warning(
-                    "this member waits to be taken in: member {0} has data, but knows no leader with kv.cluster.manage. If the data of a majority are gone for good, stop that member and run kvactors recover there", answer.From);
-            }
-
-            var here = FindHere(answer, settings);
-            if (here is { IsLearner: true } && InitialCluster.IsBootstrapped(here))
-            {
-                UnusableData.NoteLearner(host.Disk, settings.DataDir);             // its new id is one in any case
-            }
-
-            return here is not null && !InitialCluster.IsBootstrapped(here);
-        }
-    }
-
-    /// <summary>Whether the cluster has a member at these URLs that has served, or one with another id than the flags give: this is no first start.</summary>
-    private static bool HasServedHere(PeerMessage.MemberListResponse answer, NodeId founder, KvSettings settings) =>
-        answer.Members.Any(InitialCluster.IsBootstrapped) && FindHere(answer, settings) is { } here && (here.Id != founder || InitialCluster.IsBootstrapped(here));
-
-    /// <summary>
-    /// Refuses to found a cluster again with a member that was part of it and lost its data: the others rely on votes and
-    /// acknowledgements that it no longer remembers. If nobody answers, the others are at their first start too.
-    /// </summary>
-    private static void RefuseReturnWithoutData(PeerMessage.MemberListResponse? answer, NodeId self, KvSettings settings)
-    {
-        if (answer is null || !answer.Members.Any(InitialCluster.IsBootstrapped))
-        {
-            return;
-        }
-
-        var known = answer.Members.FirstOrDefault(member => member.Id == self) ?? FindHere(answer, settings);
-        if (known is not null && InitialCluster.IsBootstrapped(known))
-        {
-            throw new InvalidDataException(HasServed(known.Id, settings));
-        }
-
-        if (known?.Id != self)
-        {
-            throw new InvalidDataException("the cluster runs already, and this member cannot found it again. " + (known is null
-                ? $"It is not one of it, or no longer: {RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls)}"
-                : $"It was added as {known.Id}: start it with the flags that etcdctl member add printed, --initial-cluster-state=existing among them"));
-        }
-    }
-
-    /// <summary>Asks the other listed members for the member list; null when none answers in time.</summary>
-    public static Task<PeerMessage.MemberListResponse?> AskAsync(
-        KvSettings settings, TimeSpan timeout, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host) =>
-        AskAsync(OthersOf(settings), new PeerMessage.MemberListRequest([.. settings.AdvertisePeerUrls], incarnation.Value), static message => message is PeerMessage.MemberListResponse, timeout, system, transport, host);
-
-    /// <summary>Asks some members until an answer, or another member's question, is enough; null without an answer.</summary>
-    public static async Task<PeerMessage.MemberListResponse?> AskAsync(
-        IReadOnlyList<InitialMember> others, PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout, ActorSystem system, IPeerTransport transport,
-        HostServices host)
-    {
-        var answered = host.Executor.Promise<PeerMessage.MemberListResponse?>();
-        var stopped = host.Executor.Promise();
-        var asking = system.ActorOf(ActorProps.Of(() => new JoinActor(others, ask, transport, isEnough, answered, stopped)));         // without a name: Akka frees that of the one before a little later
-        try
-        {
-            return await answered.Task.WaitAsync(timeout, host.Clock).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            return null;
-        }
-        finally
-        {
-            system.Stop(asking);
-            await stopped.Task.WaitAsync(JoinTimeout, host.Clock).ConfigureAwait(false);
-        }
-    }
-
-    private static string IsNew(KvSettings settings) => $"{settings.Name} is not in the cluster yet, or no longer";
-
-    /// <summary>The listed members other than this one.</summary>
-    public static IReadOnlyList<InitialMember> OthersOf(KvSettings settings) => [.. settings.InitialMembers.Where(member => member.Name != settings.Name)];
+    /// <summary>Creates the identity of a member that takes its id from another member's list.</summary>
+    public static MemberIdentity Joined(ClusterMember self, PeerMessage.MemberListResponse answer) =>
+        new(self.Id, answer.Cluster, [], answer.Members) { Lineage = answer.SenderLineage, MayHaveServed = answer.MayBeBehind };
 
     /// <summary>Finds the member whose peer URLs this one has.</summary>
-    private static ClusterMember? FindHere(PeerMessage.MemberListResponse answer, KvSettings settings) =>
-        answer.Members.FirstOrDefault(member => member.PeerUrls.Intersect(settings.AdvertisePeerUrls).Any());
+    public static ClusterMember? FindHere(PeerMessage.MemberListResponse answer, KvSettings settings) =>
+        answer.Members.FirstOrDefault(member => member.IsAt(settings.AdvertisePeerUrls));
 
     /// <summary>Why a member without data does not start: it has served before. Ends with the way back.</summary>
     public static string HasServed(NodeId member, KvSettings settings) => InitialCluster.AlreadyBootstrapped(member) + WayBack(member, settings);
 
+    /// <summary>Decides, after asking the other members.</summary>
+    /// <param name="hasServed">The last start found out that the member has served before.</param>
+    /// <exception cref="InvalidDataException">The member cannot start; the message says why, in etcd's words where it has some.</exception>
+    public async Task<FirstStart> RunAsync(bool hasServed)
+    {
+        var isListed = settings.InitialMembers.Any(member => member.Name == settings.Name);
+        var flagged = isListed || !(settings.Size.IsGiven || _restores) ? CreateFounder(settings) : null;
+        if (flagged is not null && !settings.JoinsExistingCluster
+            && InitialCluster.CheckFounding(settings.InitialMembers, settings.Name, [.. settings.AdvertisePeerUrls]) is { } wrong)
+        {
+            throw new InvalidDataException(wrong);
+        }
+
+        var initial = settings.JoinsExistingCluster ? null : flagged;
+        var answer = initial is not null || _restores ? await WaitForBackupDirectoryAsync().ConfigureAwait(false) : null;
+        if (answer is null && _restores)
+        {
+            initial = PlanRestore(initial);
+        }
+
+        if (initial is null)
+        {
+            return !isListed && settings.Size.IsGiven && !_restores ? await RejoinAsync(IsNew).ConfigureAwait(false) : await JoinAsync(answer).ConfigureAwait(false);
+        }
+
+        var owner = BackupOwner.Of(settings, initial.Cluster);
+        if (answer is null)
+        {
+            var hasBackups = !_restores && BackupGuard.Find(host.Disk, settings.Backup, owner) is not null;
+            var wait = new BootstrapWait(settings, peers, new ClusterSize(settings.Size, host, log), log);
+            (answer, initial) = await wait.RunAsync(initial, hasServed, hasBackups).ConfigureAwait(false);
+        }
+
+        if (answer is not null && await FollowAsync(answer, initial).ConfigureAwait(false) is { } start)
+        {
+            return start;
+        }
+
+        if (!_restores)
+        {
+            BackupGuard.Check(host.Disk, settings.Backup, owner);
+        }
+
+        var doubt = initial.Founders.Length == 1 ? null : answer is not null && hasServed ? IncarnationRecord.LateStart : IncarnationRecord.FirstStart;
+        var plan = _restores ? (_plan ?? throw new InvalidDataException(_notRestored)).WithInitial(initial) : null;
+        plan?.RefuseIfOutdated();
+        return new FirstStart(initial, doubt, plan);
+    }
+
+    private string IsNew => $"{settings.Name} is not in the cluster";
+
+    private static bool IsRunning(PeerMessage.MemberListResponse answer) => answer.Members.Any(InitialCluster.IsBootstrapped);
+
+    private static bool IsRestored(PeerMessage.MemberListResponse answer) => answer.SenderLineage.Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap);
+
     /// <summary>The way back for a member that has served and comes without data.</summary>
     private static string WayBack(NodeId self, KvSettings settings) =>
-        $", and {settings.DataDir} does not hold its data: mount them or bring them back. If they are lost: etcdctl member remove {self}; {RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls)}";
+        $", and {settings.DataDir} does not hold its data: mount the volume of {settings.Name}. If the data is lost: etcdctl member remove {self}; "
+        + RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls);
 
-    private static async Task<MemberIdentity> JoinAsync(KvSettings settings, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host)
+    /// <summary>Waits while the backup directory is missing: only its backups tell a first start from the loss of all data.</summary>
+    /// <returns>The answer of a running cluster, which needs no backup; null once the directory is there.</returns>
+    private async Task<PeerMessage.MemberListResponse?> WaitForBackupDirectoryAsync()
     {
-        var answer = await AskAsync(settings, JoinTimeout, system, transport, incarnation, host).ConfigureAwait(false)
-            ?? throw new InvalidDataException(
-                "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
-                + string.Join(',', settings.InitialMembers.Where(member => member.Name != settings.Name).SelectMany(static other => other.PeerUrls)));
-        if (settings.ManagesMembers && FindHere(answer, settings) is { } served && InitialCluster.IsBootstrapped(served))
+        var directory = settings.Backup.Directory;
+        for (var round = 0; directory.Length > 0 && !host.Disk.DirectoryExists(directory); round++)
         {
-            return await RejoinAsync(settings, [], $"{settings.DataDir} does not hold this member's data", system, transport, incarnation, host).ConfigureAwait(false);
+            if (round % 10 == 0)
+            {
+                log.Warning("this member has no data, and waits for the backup directory before it starts a new cluster: mount or create {0}", directory);
+            }
+
+            var answer = await peers.AskAsync(peers.Question, static message => message is PeerMessage.MemberListResponse list && IsRunning(list), peers.ListenTime)
+                .ConfigureAwait(false);
+            if (answer is not null)
+            {
+                return answer;
+            }
+
+            host.Stopping.ThrowIfCancellationRequested();
         }
 
-        if (settings.Size.IsGiven && FindHere(answer, settings) is null)
-        {
-            return await RejoinAsync(settings, [], IsNew(settings), system, transport, incarnation, host).ConfigureAwait(false);
-        }
-
-        string Advice(string mismatch) => FindHere(answer, settings) is { } here && mismatch == InitialCluster.AlreadyBootstrapped(here.Id)
-            ? WayBack(here.Id, settings)
-            : "; the flags have to be those that etcdctl member add printed";
-        return InitialCluster.FindSelf(settings.InitialMembers, answer.Members, settings.Name, out var self) is { } mismatch
-            ? throw new InvalidDataException(
-                $"error validating peerURLs {{ClusterID:{answer.Cluster} Members:[{string.Join(' ', answer.Members.Select(static member => string.Join(',', member.PeerUrls)))}]}}: {mismatch}{Advice(mismatch)}")
-            : new MemberIdentity(self, answer.Cluster, [], answer.Members);
+        return null;
     }
+
+    /// <summary>Reads which members the backup gives. A backup that cannot be used is no error yet: a running cluster may have the data.</summary>
+    /// <returns>The identity that this member restores with; null if it has to join.</returns>
+    private MemberIdentity? PlanRestore(MemberIdentity? flagged)
+    {
+        try
+        {
+            _plan = RestorePlan.Create(host.Disk, settings, current: null);
+        }
+        catch (Exception unusable) when (unusable is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            _notRestored = unusable.Message;
+            return flagged;
+        }
+
+        peers.Add(_plan.Members);
+        _notRestored = _plan.WhyNotHere;
+        return _plan.Initial;
+    }
+
+    /// <summary>Follows the cluster that has answered an initial member; null if that cluster is only starting, and this member bootstraps or restores with it.</summary>
+    private async Task<FirstStart?> FollowAsync(PeerMessage.MemberListResponse answer, MemberIdentity initial)
+    {
+        var (here, isRunning) = (FindHere(answer, settings), IsRunning(answer));
+        if (here is null)
+        {
+            return settings.Size.IsGiven ? await RejoinAsync(IsNew).ConfigureAwait(false)
+                : isRunning || IsRestored(answer) ? throw NotAMember()
+                : null;
+        }
+
+        var isInitial = here.Id == initial.Member;
+        if (IsRestored(answer) && !InitialCluster.IsBootstrapped(here) && !here.IsLearner)
+        {
+            return _plan is not null && isInitial && answer.SenderLineage.IsPending ? null : JoinRestored(here, answer);
+        }
+
+        if (!isRunning)
+        {
+            return null;
+        }
+
+        if (settings.ManagesMembers && (!isInitial || InitialCluster.IsBootstrapped(here)))
+        {
+            return await RejoinAsync($"{settings.DataDir} does not hold this member's data").ConfigureAwait(false);
+        }
+
+        if (InitialCluster.IsBootstrapped(here))
+        {
+            throw new InvalidDataException(HasServed(here.Id, settings));
+        }
+
+        if (!isInitial && !settings.JoinsExistingCluster)
+        {
+            throw new InvalidDataException(
+                $"the cluster runs already, and this member cannot bootstrap it again. It was added as {here.Id}: "
+                + "start it with the flags that etcdctl member add printed, --initial-cluster-state=existing among them");
+        }
+
+        return _restores ? JoinRestored(here, answer) : new FirstStart(initial with { Lineage = answer.SenderLineage }, IncarnationRecord.LateStart);
+    }
+
+    /// <summary>Has a member that comes late get the others' data: a directory of backups may have a newer one by now than they began with.</summary>
+    private FirstStart JoinRestored(ClusterMember here, PeerMessage.MemberListResponse answer)
+    {
+        log.Info("the cluster runs already: this member gets its data from the others, and restores no backup");
+        return new FirstStart(Joined(here, answer) with { MayHaveServed = answer.MayBeBehind || !settings.JoinsExistingCluster });
+    }
+
+    private InvalidDataException NotAMember() => new(
+        "the cluster runs already, and this member cannot bootstrap it again. It is not one of it, or no longer: "
+        + RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls) + NotRestored);
+
+    private string NotRestored => _notRestored is null ? "" : $". This member restores no backup: {_notRestored}";
+
+    private async Task<FirstStart> RejoinAsync(string reason) => new(await new Readmission(settings, peers, host, log).RunAsync(reason).ConfigureAwait(false));
+
+    private async Task<FirstStart> JoinAsync(PeerMessage.MemberListResponse? known)
+    {
+        var answer = known ?? await peers.AskAsync(PeerQuestions.JoinTimeout).ConfigureAwait(false) ?? throw new InvalidDataException(
+            "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
+            + string.Join(',', peers.Others.SelectMany(static other => other.PeerUrls)) + NotRestored);
+        var here = FindHere(answer, settings);
+        if (here is null ? settings.Size.IsGiven : settings.ManagesMembers && InitialCluster.IsBootstrapped(here))
+        {
+            return await RejoinAsync(here is null ? IsNew : $"{settings.DataDir} does not hold this member's data").ConfigureAwait(false);
+        }
+
+        if (here is not null && InitialCluster.IsBootstrapped(here))
+        {
+            throw new InvalidDataException(Invalid(answer, HasServed(here.Id, settings)));
+        }
+
+        if (here is not null && (settings.ManagesMembers || IsRestored(answer)))
+        {
+            return new FirstStart(Joined(here, answer));       // the flags are those of the day that it was first added
+        }
+
+        if (here is null && (_restores || IsRestored(answer)))
+        {
+            throw NotAMember();
+        }
+
+        return InitialCluster.FindSelf(settings.InitialMembers, answer.Members, settings.Name, out var self) is { } mismatch
+            ? throw new InvalidDataException(Invalid(answer, $"{mismatch}; {JoinAdvice(here, answer)}"))
+            : new FirstStart(Joined(answer.Members.First(member => member.Id == self), answer));
+    }
+
+    private string JoinAdvice(ClusterMember? here, PeerMessage.MemberListResponse answer)
+    {
+        if (here is null)
+        {
+            return $"the cluster has no member at this one's peer URL: {RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls)}";
+        }
+
+        var members = answer.Members.Select(member => new InitialMember(member == here ? settings.Name : member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls));
+        return $"the flags have to be those that etcdctl member add printed: use --initial-cluster={InitialCluster.Text(members)}";
+    }
+
+    private static string Invalid(PeerMessage.MemberListResponse answer, string why) =>
+        $"error validating peerURLs {{ClusterID:{answer.Cluster} Members:[{string.Join(' ', answer.Members.Select(static member => string.Join(',', member.PeerUrls)))}]}}: {why}";
 }

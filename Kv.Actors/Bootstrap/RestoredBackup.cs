@@ -1,4 +1,3 @@
-using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
@@ -9,18 +8,15 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>A backup that a new cluster begins with: <c>kv.cluster.restore-from</c>.</summary>
+/// <summary>A backup, loaded as the first state of a new cluster.</summary>
 internal sealed class RestoredBackup
 {
     private readonly FoundingCheckpoint _checkpoint;
 
-    private RestoredBackup(string path, IReadOnlyList<string> damaged, FoundingCheckpoint checkpoint) => (Path, Damaged, _checkpoint) = (path, damaged, checkpoint);
+    private RestoredBackup(MemberIdentity identity, FoundingCheckpoint checkpoint) => (Identity, _checkpoint) = (identity, checkpoint);
 
-    /// <summary>Path of the file.</summary>
-    public string Path { get; }
-
-    /// <summary>Newer backups that were passed over, as they are damaged.</summary>
-    public IReadOnlyList<string> Damaged { get; }
+    /// <summary>This member's identity in the new cluster, with its pending lineage.</summary>
+    public MemberIdentity Identity { get; }
 
     /// <summary>The state that the cluster begins with.</summary>
     public StoreRoot Root => _checkpoint.Root;
@@ -44,7 +40,7 @@ internal sealed class RestoredBackup
         }
     }
 
-    /// <summary>Sets aside the checkpoint of a restore that a crash interrupted before the member had an identity: this start restores anew.</summary>
+    /// <summary>Sets aside the checkpoint of a restore that a crash interrupted before the member had an identity: this start restores again.</summary>
     public static void SetUnfinishedAside(IDisk disk, KvSettings settings, DataDirectory directory)
     {
         if (settings.RestoreFrom.Length > 0 && disk.FileExists(NoteIn(directory))
@@ -54,29 +50,41 @@ internal sealed class RestoredBackup
         }
     }
 
-    /// <summary>Reads the backup that the settings name.</summary>
+    /// <summary>Loads the backup of a plan that includes this member.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="from">The file, or a directory of backups.</param>
-    /// <param name="founder">The identity that the flags give this member.</param>
-    /// <exception cref="InvalidDataException">There is no backup, or it cannot be used; the message says why.</exception>
-    public static RestoredBackup Read(IDisk disk, string from, MemberIdentity founder)
+    /// <param name="plan">The backup and the members.</param>
+    /// <param name="origin">Who asks for the restore.</param>
+    /// <param name="replaced">Lineages that this member had.</param>
+    /// <param name="seenRevision">The highest revision that this member had, which the new one stays above; null keeps the backup's revision.</param>
+    /// <param name="clock">For the revision bump.</param>
+    /// <exception cref="InvalidDataException">The backup cannot be read; the message says why.</exception>
+    public static RestoredBackup Read(IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock)
     {
-        var owner = new BackupOwner(founder.Cluster, [.. founder.Founders.Where(member => member.Id == founder.Member).SelectMany(static member => member.PeerUrls)]);
-        var ((path, _, _, _), damaged) = BackupSearch.Find(disk, from, owner);
+        var (path, initial) = (plan.Backup.Path, plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan)));
+        FoundingCheckpoint checkpoint;
         try
         {
             using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
-            return new RestoredBackup(path, damaged, FoundingCheckpoint.Create(source, founder, isRestored: true, index, term: 1, lastTerm: 1));
+            checkpoint = FoundingCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1);
         }
         catch (DamagedFileException unreadable)
         {
             throw new InvalidDataException($"{path} cannot be restored: {unreadable.Message}", unreadable);
         }
+
+        var (saved, revision) = (checkpoint.Root.Lineage, checkpoint.Root.Kv.CurrentRevision);
+        var highest = plan.Newer.Select(static newer => newer.Revision).Append(revision).Append(seenRevision ?? 0).Max();
+        var lineage = new Lineage(0, origin, checkpoint.Basis)
+        {
+            RevisionBump = seenRevision is null ? 0 : highest - revision + saved.BumpAfter(clock.GetUtcNow().ToUnixTimeMilliseconds()),
+            Token = plan.Token,
+        };
+        return new RestoredBackup(initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);
     }
 
-    /// <summary>Writes the founder's first checkpoint; it is durable when this returns.</summary>
+    /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) => _checkpoint.Save(disk, directory, clock);
 
     private static string NoteIn(DataDirectory directory) => $"{directory.Root}/member/kvactors-restoring";

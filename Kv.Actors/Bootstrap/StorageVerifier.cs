@@ -69,13 +69,44 @@ internal static class StorageVerifier
             storage.TakeLog()?.Dispose();
             if (newest == 0)
             {
-                throw new InvalidDataException($"nothing is left that a new cluster could be forced from, no checkpoint among it: {Reason(lost)}");
+                throw new InvalidDataException(
+                    $"nothing is left that a new cluster could be forced from, no checkpoint among it: {Reason(lost)}. "
+                    + $"To save the part of the log that can be read: {RecoveryAdvice.Save(directory.Root, directory.WalPath)}");
             }
 
-            WalDirectory.SetAside(storage.Disk, directory.WalPath);
+            SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member goes on from its newest checkpoint, of event {newest}, and what was written after it is gone");
             return (newest, identity is null);
+        }
+    }
+
+    /// <summary>Cuts the log of a copy where it is damaged, so that the records before the damage can be read.</summary>
+    public static void Salvage(ActorSystem system, DataDirectory directory)
+    {
+        var disk = StorageExtension.For(system).Disk;
+        try
+        {
+            WalJournal.OpenLog(system, system.Settings.Config.GetConfig("kv.persistence.journal"), null).Dispose();
+        }
+        catch (DamagedFileException damaged)
+        {
+            if (damaged.Offset <= SegmentHeader.Bytes || !disk.FileExists(damaged.File))
+            {
+                return;                                        // no record of that segment can be read, and the one before it asks for a successor
+            }
+
+            foreach (var later in disk.List(directory.WalPath).Where(name => name.EndsWith(".kvwal", StringComparison.Ordinal)
+                && string.CompareOrdinal(name, Path.GetFileName(damaged.File)) > 0))
+            {
+                disk.Delete($"{directory.WalPath}/{later}");
+            }
+
+            using var segment = disk.Open(damaged.File, DiskOpen.Write);
+            var length = segment.Length;
+            segment.SetLength(damaged.Offset);
+            segment.SetLength(length);
+            Warn(system, damaged, "the log is read up to the damage, and what was written after it is missing");
         }
     }
 
@@ -100,7 +131,7 @@ internal static class StorageVerifier
     }
 
     private static void Warn(ActorSystem system, StorageException lost, string instead) =>
-        Logging.GetLogger(system, nameof(StorageVerifier)).Warning("forcing a new cluster with incomplete data: {0}: {1}", instead, Reason(lost));
+        Logging.GetLogger(system, nameof(StorageVerifier)).Warning("the member's data is incomplete: {0}: {1}", instead, Reason(lost));
 
     private static string Reason(StorageException lost) => lost is LostStateException { What: var what } ? what : lost.Message;
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Kv.Actors.Membership;
 using Kv.Persistence.Io;
@@ -6,17 +5,9 @@ using Kv.Persistence.Wal;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>The data of a member that cannot go on with them: they are kept under other names when it begins anew.</summary>
-/// <remarks><code>
-///  member/snap/….db                   member/snap/….db.set-aside
-///  member/wal/0000000000000001.kvwal  member/wal/0000000000000001.kvwal.set-aside
-///  member/kvactors-run                member/kvactors-run.set-aside
-///  member/kvactors-member             stays until the next identity replaces it; member/kvactors-member.set-aside is a copy
-/// </code></remarks>
+/// <summary>The marker files of a member that cannot continue with its data, and of a bootstrap that turned out to be a mistake.</summary>
 internal static class UnusableData
 {
-    private const string Suffix = WalDirectory.AsideSuffix;
-
     /// <summary>Has the next start of a member not use its data.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="dataDir">The data directory.</param>
@@ -36,19 +27,6 @@ internal static class UnusableData
     /// <summary>Returns why the data are not to be used; null if nobody said so.</summary>
     public static string? ReasonIn(IDisk disk, string dataDir) => disk.FileExists(MarkIn(dataDir)) ? Encoding.UTF8.GetString(SmallFile.Read(disk, MarkIn(dataDir))) : null;
 
-    /// <summary>Fails unless the disk has room for another copy of the data beside these. What was set aside before does not count, as it is deleted first.</summary>
-    /// <exception cref="IOException">It has not; the message says how much is missing.</exception>
-    public static void RequireRoom(IDisk disk, DataDirectory directory)
-    {
-        var missing = Paths(disk, directory).Sum(path => IsAside(path) ? -Length(disk, path) : Length(disk, path)) - disk.Space(directory.Root).FreeBytes;
-        if (missing > 0)
-        {
-            throw new IOException(string.Create(
-                CultureInfo.InvariantCulture,
-                $"the data in {directory.Root} cannot be used, and the disk has no room for those of the other members beside them: {missing} more bytes have to be free. Nothing was changed"));
-        }
-    }
-
     /// <summary>Notes that the member was a learner, until its data are set aside: once the others have put a new id in its place, they no longer tell.</summary>
     public static void NoteLearner(IDisk disk, string dataDir)
     {
@@ -61,7 +39,7 @@ internal static class UnusableData
     /// <summary>Whether that was noted.</summary>
     public static bool WasLearner(IDisk disk, string dataDir) => disk.FileExists(LearnerNoteIn(dataDir));
 
-    /// <summary>Has the next start give up what this one has founded: the member had lost its data, and nobody had said so in time.</summary>
+    /// <summary>Marks this bootstrap as mistaken: the member had lost its data. The next start discards it.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="dataDir">The data directory.</param>
     /// <param name="log">Id of the log that was begun.</param>
@@ -84,16 +62,12 @@ internal static class UnusableData
         var isFounding = HasFounded(disk, directory.Root) && !HasOtherLog(disk, directory);
         if (isFounding && disk.FileExists(identity))           // it goes last: a start that a crash interrupted has deleted the others
         {
-            foreach (var path in Paths(disk, directory).Where(path => path != mark && !IsAside(path)).ToList())
+            foreach (var path in SetAsideData.Current(disk, directory).Where(path => path != mark))
             {
                 disk.Delete(path);
             }
 
-            foreach (var folder in Folders(directory))
-            {
-                disk.SyncDirectory(folder);
-            }
-
+            SetAsideData.Sync(disk, directory);
             disk.Delete(identity);
             disk.SyncDirectory($"{directory.Root}/member");
         }
@@ -103,78 +77,11 @@ internal static class UnusableData
         return isFounding;
     }
 
-    /// <summary>Returns the members that the data name, as far as that can be read.</summary>
-    public static IReadOnlyList<ClusterMember> MembersIn(IDisk disk, DataDirectory directory) => IdentityIn(disk, directory.Root) is { } identity ? [.. identity.Founders, .. identity.Known] : [];
-
-    /// <summary>Renames all files but the identity, which the caller has to replace.</summary>
-    /// <remarks>
-    /// Without an identity, a start after a crash might found a new cluster. With the old one it finds that the log is missing. The newest files are renamed first, so that what a crash leaves is known to be
-    /// incomplete.
-    /// </remarks>
-    /// <param name="disk">The disk.</param>
-    /// <param name="directory">The data directory, open.</param>
-    /// <param name="keepsEarlier">Whether files that were set aside before stay, and these get a number. Otherwise they are deleted: the cluster did not need them.</param>
-    public static void SetAside(IDisk disk, DataDirectory directory, bool keepsEarlier)
-    {
-        var paths = Paths(disk, directory).ToList();
-        var suffix = Suffix;
-        if (keepsEarlier)
-        {
-            for (var number = 2; paths.Exists(path => path.EndsWith(suffix, StringComparison.Ordinal)); number++)
-            {
-                suffix = string.Create(CultureInfo.InvariantCulture, $"{Suffix}-{number}");
-            }
-        }
-        else
-        {
-            foreach (var earlier in paths.Where(IsAside))
-            {
-                disk.Delete(earlier);
-            }
-        }
-
-        if (IdentityIn(disk, directory.Root) is { } identity)
-        {
-            SmallFile.Write(disk, IdentityFile.PathIn(directory.Root) + suffix, identity.ToJson());
-        }
-
-        foreach (var path in paths.Where(static path => !IsAside(path)).Reverse())
-        {
-            disk.Rename(path, path + suffix);
-        }
-
-        foreach (var folder in Folders(directory))
-        {
-            disk.SyncDirectory(folder);
-        }
-    }
-
     private static string MarkIn(string dataDir) => $"{dataDir}/member/kvactors-unusable";
 
     private static string LearnerNoteIn(string dataDir) => $"{dataDir}/member/kvactors-learner";
 
     private static string FoundingMarkIn(string dataDir) => $"{dataDir}/member/kvactors-founded";
-
-    private static string[] Folders(DataDirectory directory) => [$"{directory.Root}/member", directory.WalPath, directory.SnapPath];
-
-    /// <summary>The files of the checkpoints and the log, and the member's records; oldest first. The directory for the log may be any, with files of others in it.</summary>
-    private static IEnumerable<string> Paths(IDisk disk, DataDirectory directory)
-    {
-        foreach (var folder in Folders(directory))
-        {
-            foreach (var name in disk.List(folder))
-            {
-                var isOwn = folder == directory.SnapPath || name.StartsWith("kvactors-", StringComparison.Ordinal) || name.Contains(".kvwal", StringComparison.Ordinal);
-                var stays = name is DataDirectory.FormatName or IdentityFile.Name or ForcedCluster.FileName or WalDirectory.LockName || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
-                if (isOwn && !stays && disk.FileExists($"{folder}/{name}"))
-                {
-                    yield return $"{folder}/{name}";
-                }
-            }
-        }
-    }
-
-    private static bool IsAside(string path) => path[(path.LastIndexOf('/') + 1)..].Contains(Suffix, StringComparison.Ordinal);
 
     private static Guid? FoundedLog(IDisk disk, string dataDir) => Guid.TryParse(Encoding.UTF8.GetString(SmallFile.Read(disk, FoundingMarkIn(dataDir))), out var log) ? log : null;
 
@@ -183,7 +90,7 @@ internal static class UnusableData
     {
         var founded = FoundedLog(disk, directory.Root);
         Span<byte> header = stackalloc byte[SegmentHeader.Bytes];
-        foreach (var path in Paths(disk, directory).Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)))
+        foreach (var path in SetAsideData.Current(disk, directory).Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)))
         {
             using var file = disk.Open(path, DiskOpen.Read);
             if (SegmentHeader.Read(header[..file.Read(header, 0)], out var segment, out _) is null && segment.LogId != founded)
@@ -195,7 +102,8 @@ internal static class UnusableData
         return false;
     }
 
-    private static MemberIdentity? IdentityIn(IDisk disk, string dataDir)
+    /// <summary>Reads the identity; null if there is none or it is damaged.</summary>
+    public static MemberIdentity? IdentityIn(IDisk disk, string dataDir)
     {
         try
         {
@@ -205,11 +113,5 @@ internal static class UnusableData
         {
             return null;                                       // the settings name the members, too
         }
-    }
-
-    private static long Length(IDisk disk, string path)
-    {
-        using var file = disk.Open(path, DiskOpen.Read);
-        return file.Length;
     }
 }

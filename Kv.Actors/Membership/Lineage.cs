@@ -48,13 +48,16 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Ids of the lineages that this one replaces, nearest first.</summary>
     public ImmutableArray<ulong> Ancestors { get; init; } = [];
 
-    /// <summary>The revision that the store is raised to and compacted at when the lineage begins; 0 leaves the store as it is.</summary>
-    public long Revision { get; init; }
+    /// <summary>The amount by which the revision is raised when the lineage begins. The history is compacted there. 0 leaves the store as it is.</summary>
+    public long RevisionBump { get; init; }
+
+    /// <summary>The cluster's id, which a restore on the same machines keeps; 0 while the lineage is pending.</summary>
+    public ClusterId Cluster { get; init; }
 
     /// <summary>When the id was drawn, in Unix milliseconds by that member's clock, which may have been wrong.</summary>
     public long CreatedAt { get; init; }
 
-    /// <summary>The cluster token that the member ids were computed with. Members that were added later do not have it in their flags.</summary>
+    /// <summary>The cluster token that the member ids were computed with; empty if unknown. Members that were added later do not have it in their flags.</summary>
     public string Token { get; init; } = "";
 
     /// <summary>The part that messages carry.</summary>
@@ -65,6 +68,27 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
 
     /// <summary>Whether it began on empty data directories, without a command of an operator.</summary>
     public bool StartedEmpty => Origin is LineageOrigin.Bootstrap or LineageOrigin.RestoreAtStart;
+
+    /// <summary>The id and the origin, for messages.</summary>
+    public string Description => Origin switch
+    {
+        LineageOrigin.Update => $"{this} (data of an earlier release)",
+        LineageOrigin.Bootstrap => $"{this} (bootstrapped empty)",
+        LineageOrigin.RestoreAtStart => $"{this} (restored by --restore-from)",
+        LineageOrigin.Restore => $"{this} (restored by an operator)",
+        _ => $"{this} (forced from one member)",
+    };
+
+    /// <summary>
+    /// Computes the revision bump of a lineage that replaces this one: a billion, and 100 for each millisecond of this one's age. The second part keeps a later
+    /// restore of the same backup above the revisions of an earlier one, even if all that data is gone.
+    /// </summary>
+    /// <param name="now">Unix milliseconds.</param>
+    public long BumpAfter(long now)
+    {
+        const long FirstRelease = 1_767_225_600_000, Century = 3_155_760_000_000;  // data without a lineage counts from 2026-01-01
+        return 1_000_000_000 + (100 * Math.Clamp(now - (Id == 0 ? FirstRelease : CreatedAt), 0, Century));
+    }
 
     /// <summary>Whether this lineage is known to have replaced another. Any restore or forced new cluster replaces data that has no lineage.</summary>
     public bool Replaces(Lineage other) =>
@@ -95,7 +119,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
 
     /// <inheritdoc/>
     public bool Equals(Lineage? other) =>
-        other is not null && (Id, Origin, Basis, Revision, CreatedAt, Token) == (other.Id, other.Origin, other.Basis, other.Revision, other.CreatedAt, other.Token)
+        other is not null && (Tag, Origin, RevisionBump, Cluster, CreatedAt, Token) == (other.Tag, other.Origin, other.RevisionBump, other.Cluster, other.CreatedAt, other.Token)
         && Ancestors.SequenceEqual(other.Ancestors);
 
     /// <inheritdoc/>

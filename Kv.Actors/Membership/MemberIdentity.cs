@@ -10,12 +10,13 @@ namespace Kv.Actors.Membership;
 /// one's flags and know which log to expect.
 /// </summary>
 /// <remarks><code>
-///  {"member":"8211f1d0f64f3269","cluster":"ef37ad9dc622a7c4","log":"0b3c…-…","logAfter":1,"founders":[{"id":…,"peerURLs":[…],"name":"a"}],"known":[…],"removed":true}
+///  {"member":"8211f1d0f64f3269","cluster":"ef37ad9dc622a7c4","log":"0b3c…-…","logAfter":1,"founders":[{"id":…,"peerURLs":[…],"name":"a"}],"known":[…],
+///   "removed":true,"lineage":{…}}
 /// </code></remarks>
 /// <param name="Member">The member's id.</param>
 /// <param name="Cluster">The cluster's id.</param>
 /// <param name="Founders">The members a new cluster's log begins with; empty for a member that joined.</param>
-/// <param name="Known">The members that one that joined was told of.</param>
+/// <param name="Known">The members that one that joined was told of, or that a removed one knew last.</param>
 /// <param name="Removed">Whether the member was removed from its cluster, and may not start again.</param>
 internal sealed record MemberIdentity(
     NodeId Member, ClusterId Cluster, ImmutableArray<ClusterMember> Founders, ImmutableArray<ClusterMember> Known, bool Removed = false)
@@ -34,6 +35,15 @@ internal sealed record MemberIdentity(
 
     /// <summary>Whether such a member was a learner before, and stays one until somebody promotes it.</summary>
     public bool StaysLearner { get; init; }
+
+    /// <summary>The history that the data belongs to.</summary>
+    public Lineage Lineage { get; init; } = Lineage.None;
+
+    /// <summary>Whether the member got its id from a list that may have been outdated, so that the id may have served before.</summary>
+    public bool MayHaveServed { get; init; }
+
+    /// <summary>The members that the identity names, this one included.</summary>
+    public IEnumerable<ClusterMember> Members => Known.Concat(Founders).DistinctBy(static member => member.Id);
 
     /// <summary>Writes the identity as JSON.</summary>
     public byte[] ToJson() => MemberJson.Bytes(json =>
@@ -64,6 +74,17 @@ internal sealed record MemberIdentity(
             json.WriteBoolean("staysLearner", true);
         }
 
+        if (MayHaveServed)
+        {
+            json.WriteBoolean("mayHaveServed", true);
+        }
+
+        if (Lineage != Lineage.None)
+        {
+            json.WritePropertyName("lineage");
+            LineageJson.Write(json, Lineage);
+        }
+
         json.WriteEndObject();
     });
 
@@ -73,12 +94,14 @@ internal sealed record MemberIdentity(
     {
         var read = MemberJson.Parse(json);
         return new MemberIdentity(
-            new NodeId(Id(read, "member")), new ClusterId(Id(read, "cluster")), Members(read, "founders") ?? throw new JsonException("An identity without founders."),
-            Members(read, "known") ?? [], MemberJson.Flag(read, "removed") ?? false)
+            new NodeId(Id(read, "member")), new ClusterId(Id(read, "cluster")), ReadMembers(read, "founders") ?? throw new JsonException("An identity without founders."),
+            ReadMembers(read, "known") ?? [], MemberJson.Flag(read, "removed") ?? false)
         {
             Log = MemberJson.Field(read, "log", JsonValueKind.String) is { } log ? log.TryGetGuid(out var id) ? id : throw new JsonException("log is no id.") : null,
             Rejoined = MemberJson.Flag(read, "rejoined") ?? false,
             StaysLearner = MemberJson.Flag(read, "staysLearner") ?? false,
+            MayHaveServed = MemberJson.Flag(read, "mayHaveServed") ?? false,
+            Lineage = MemberJson.Field(read, "lineage", JsonValueKind.Object) is { } lineage ? LineageJson.Read(lineage) : Lineage.None,
             LogAfter = MemberJson.Field(read, "logAfter", JsonValueKind.Number) is { } after ? after.TryGetInt64(out var number) ? number : throw new JsonException("logAfter is no number.") : 0,
         };
     }
@@ -99,7 +122,7 @@ internal sealed record MemberIdentity(
             ? id
             : throw new JsonException($"{name} is no id.");
 
-    private static ImmutableArray<ClusterMember>? Members(JsonElement json, string name) =>
+    private static ImmutableArray<ClusterMember>? ReadMembers(JsonElement json, string name) =>
         MemberJson.Field(json, name, JsonValueKind.Array) is { } members
             ? [.. members.EnumerateArray().Select(static member => ClusterMember.From(MemberJson.Read(member)))]
             : null;

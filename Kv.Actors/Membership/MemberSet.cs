@@ -20,6 +20,12 @@ public sealed record ClusterMember(
     /// <summary>The newest version of data that the member's program knows: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
+    /// <summary>Names the member in messages: <c>kv-1 (http://10.0.0.1:2380, id 8211f1d0f64f3269)</c>.</summary>
+    internal string Label => $"{(Name.Length > 0 ? Name : "unnamed")} ({(PeerUrls.IsDefaultOrEmpty ? "" : $"{string.Join(' ', PeerUrls)}, ")}id {Id})";
+
+    /// <summary>Whether the member has one of these peer URLs.</summary>
+    internal bool IsAt(IEnumerable<string> peerUrls) => !PeerUrls.IsDefault && PeerUrls.Intersect(peerUrls).Any();
+
     /// <summary>Writes the record of bucket <c>members</c>: JSON in etcd's field names.</summary>
     public byte[] ToJson() => MemberJson.Bytes(Record().Write);
 
@@ -67,6 +73,9 @@ public sealed class MemberSet
 
     /// <summary>The member with this id, or null.</summary>
     public ClusterMember? Find(NodeId id) => _members.GetValueOrDefault(id.Value);
+
+    /// <summary>Names a member in messages; by its id alone if it is not in the set.</summary>
+    internal string Label(NodeId id) => Find(id)?.Label ?? id.ToString();
 
     /// <summary>Whether this id belonged to a member that was removed.</summary>
     public bool WasRemoved(NodeId id) => _removed.ContainsKey(id.Value);

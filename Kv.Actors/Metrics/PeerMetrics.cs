@@ -10,6 +10,7 @@ public sealed class PeerMetrics
         Active = registry.Gauges("etcd_network_active_peers", "The current number of active peer connections.", "Local", "Remote");
         Known = registry.Gauges("etcd_network_known_peers", "The current number of known peers.", "Local", "Remote");
         LeftOut = registry.Gauges("kvactors_left_out_peers", "1 for a member whose messages are dropped, for its history contradicts this member's.", "Local", "Remote");
+        LineageConflicts = registry.Counter("kvactors_lineage_conflicts_total", "Answers of members that have this cluster's id and data of another lineage.");
         Disconnected = registry.Counters("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", "Local", "Remote");
         SentBytes = registry.Counters("etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers, about.", "To");
         ReceivedBytes = registry.Counters("etcd_network_peer_received_bytes_total", "The total number of bytes received from peers, about.", "From");
@@ -36,6 +37,9 @@ public sealed class PeerMetrics
 
     /// <summary>1 for a member whose messages are dropped, as its history contradicts this member's. Labels: Local, Remote.</summary>
     public MetricFamily<Gauge> LeftOut { get; }
+
+    /// <summary>Answers of members that have this cluster's id and data of another lineage.</summary>
+    public Counter LineageConflicts { get; }
 
     /// <summary>Number of times that the connection to a member was lost. Labels: Local, Remote.</summary>
     public MetricFamily<Counter> Disconnected { get; }

@@ -47,6 +47,13 @@ public sealed partial class MvccStore
         return KvError.None;
     }
 
+    /// <summary>Raises the revision without a change, and compacts there: every client that remembers an earlier revision gets "compacted".</summary>
+    internal void SkipRevisions(long count)
+    {
+        _current += count;
+        Compact(_current);
+    }
+
     /// <summary>Removes some of the records that compactions have made superfluous; called between batches.</summary>
     /// <param name="records">Changes to look at and versions to remove in this step. A key's versions go together.</param>
     /// <returns>Whether more is left to do.</returns>

@@ -51,7 +51,7 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
     private void Begin()
     {
         var raft = _member.Status.Raft;
-        if (!raft.HasLeader || _member.PublishedState.Current.Members.Find(_member.Status.Self) is null)
+        if (!raft.HasLeader || !_member.HasCurrentData)
         {
             PollLater();                                       // its data may be old, or have yet to come: a member that joins has none at first
             return;

@@ -45,6 +45,7 @@ public sealed partial class KvNode : IAsyncDisposable
     private readonly AkkaClusterHost? _akka;
     private readonly SurplusRemoval? _removal;
     private readonly CancellationTokenSource _stopping = new();
+    private int _isUpdatingLineage;
 
     internal KvNode(ActorSystem system, NodeSetup setup, NodeActors actors, DataDirectory directory, TopLevelActors topLevel, bool isSystemOwn)
     {
@@ -118,6 +119,9 @@ public sealed partial class KvNode : IAsyncDisposable
 
     /// <summary>The current term, leader and indexes; also creates response headers.</summary>
     public NodeStatus Status => _setup.Member.Status;
+
+    /// <summary>Whether the member may answer reads from its own state: <see cref="NodeStatus.HasCurrentData"/>.</summary>
+    public bool HasCurrentData => Status.HasCurrentData;
 
     /// <summary>The published state, which serializable reads use directly.</summary>
     public PublishedState PublishedState => _setup.Member.PublishedState;
@@ -222,12 +226,18 @@ public sealed partial class KvNode : IAsyncDisposable
     /// so may the other members until a majority is there.</returns>
     public async Task<KvError> PublishAsync()
     {
+        var agreement = new LineageAgreement(_setup, Akka.Event.Logging.GetLogger(System, nameof(LineageAgreement)));
+        if (Status.Lineage.IsPending && await BeginLineageAsync(agreement).ConfigureAwait(false) is var failed and not KvError.None)
+        {
+            return failed;
+        }
+
         var attributes = new MemberAttributes { MemberId = Status.Self.Value, Name = Settings.Name, DataVersion = DataVersion.Latest };
         attributes.ClientUrls.AddRange(Settings.AdvertiseClientUrls);
         var error = await _setup.Proposer.PublishAsync(() => new InternalRaftRequest { MemberAttributes = attributes }).ConfigureAwait(false);
         if (error == KvError.None && PublishedState.Current.ClusterVersion != ApiVersion)
         {
-            error = await _setup.Proposer.PublishAsync(static () => new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSet { Version = ApiVersion } }).ConfigureAwait(false);
+            error = await PublishVersionAsync().ConfigureAwait(false);
         }
 
         if (error == KvError.None)
@@ -235,6 +245,11 @@ public sealed partial class KvNode : IAsyncDisposable
             if (Settings.ForceNewCluster)
             {
                 ForcedCluster.Done(_setup.Host.Disk, Settings);
+            }
+
+            if (!agreement.IsDone && Interlocked.Exchange(ref _isUpdatingLineage, 1) == 0)
+            {
+                _topLevel.Start(ActorProps.Of(() => new LineageUpdateActor(agreement)), "lineage-update");
             }
 
             _extensions.Start();
@@ -247,6 +262,23 @@ public sealed partial class KvNode : IAsyncDisposable
         }
 
         return error;
+    }
+
+    private Task<KvError> PublishVersionAsync() =>
+        _setup.Proposer.PublishAsync(static () => new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSet { Version = ApiVersion } });
+
+    /// <summary>Agrees on a new lineage. The entry before it only waits for a leader, and shows whether another member has been faster.</summary>
+    private async Task<KvError> BeginLineageAsync(LineageAgreement agreement)
+    {
+        try
+        {
+            return await PublishVersionAsync().ConfigureAwait(false) is var error and not KvError.None ? error : await agreement.AdvanceAsync().ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            _setup.Ended.TrySetResult(new NodeExitReason($"the member's identity could not be written: {failure.Message}"));
+            return KvError.Stopped;
+        }
     }
 
     /// <summary>Compares this member's data with the others', where <c>kv.corruption.initial-check</c> asks for it. To be done when it is published, and before it serves.</summary>

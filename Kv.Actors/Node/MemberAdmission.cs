@@ -78,7 +78,7 @@ internal sealed class MemberAdmission(
 
         if (here is not null)
         {
-            return Replace(here, peerUrls, ReconfigHealthCheck.Settled, $"member {here.Id}, which was at the same URL, has to be silent for 5 s first. If this stays, another process runs there: stop it");
+            return Replace(here, peerUrls, ReconfigHealthCheck.Settled, $"member {here.Label} has to be silent for 5 s first. If this message stays, another process runs at that URL: stop it");
         }
 
         var url = string.Join(',', peerUrls);
@@ -91,7 +91,7 @@ internal sealed class MemberAdmission(
         {
             return Replace(
                 twin, peerUrls, SurplusMembers.Gone,
-                $"member {twin.Id} at {string.Join(',', twin.PeerUrls)} has the name {name} too: give this one another name, or, if that one's machine is lost, wait until it was silent for a minute");
+                $"member {twin.Label} has the name {name} too: give this member another name. If that machine is lost, wait until it has been silent for a minute");
         }
 
         return wanted is null ? $"{settings.Size} cannot be read"
@@ -142,7 +142,7 @@ internal sealed class MemberAdmission(
 
         try
         {
-            return (await membership.AddLearnerAsync(learner).ConfigureAwait(false)).Error is var refused and not KvError.None ? $"the cluster does not take it: {refused}" : "";
+            return (await membership.AddLearnerAsync(learner).ConfigureAwait(false)).Error is var refused and not KvError.None ? $"the cluster refused to add it: {refused}" : "";
         }
         finally
         {
@@ -152,7 +152,7 @@ internal sealed class MemberAdmission(
 
     private string? HasTooManyLearners(NodeId except) =>
         member.PublishedState.Current.Members.All.Count(each => each.IsLearner && each.Id != except) >= settings.MaxLearners
-            ? $"it would be a learner first, and the cluster has as many as it may have (kv.cluster.max-learners, {settings.MaxLearners})"
+            ? $"a member joins as a learner, and the cluster has reached its limit of learners (--max-learners={settings.MaxLearners}): promote or remove one, or raise the limit"
             : null;
 
     private ClusterMember NewLearner(IReadOnlyList<string> peerUrls)

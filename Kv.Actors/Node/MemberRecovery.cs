@@ -1,5 +1,8 @@
 using Kv.Actors.Bootstrap;
+using Kv.Actors.Membership;
+using Kv.Actors.Metrics;
 using Kv.Actors.Settings;
+using Kv.Actors.State;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
@@ -8,7 +11,17 @@ namespace Kv.Actors.Node;
 /// <param name="Path">The file.</param>
 /// <param name="Revision">The store's revision in it.</param>
 /// <param name="Keys">Number of live keys in it.</param>
-public sealed record BackupSummary(string Path, long Revision, long Keys);
+public sealed record BackupSummary(string Path, long Revision, long Keys)
+{
+    /// <summary>Id of the cluster that the restore creates, in hex.</summary>
+    public string Cluster { get; init; } = "";
+
+    /// <summary>The members of that cluster, each with name, peer URLs and id.</summary>
+    public IReadOnlyList<string> Members { get; init; } = [];
+
+    /// <summary>Sentences that the operator should read first, such as that there is a newer backup.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}
 
 /// <summary>Prepares a stopped member for the end of a disaster. Each step takes effect at its next start.</summary>
 public sealed class MemberRecovery
@@ -16,6 +29,7 @@ public sealed class MemberRecovery
     private readonly KvSettings _settings;
     private readonly IDisk _disk;
     private readonly TimeProvider _clock;
+    private StoreRoot? _current;
     private RestoredBackup? _backup;
 
     /// <summary>Reads the settings of the member.</summary>
@@ -28,35 +42,84 @@ public sealed class MemberRecovery
     /// <summary>Whether the settings name a backup to restore.</summary>
     public bool Restores => _settings.RestoreFrom.Length > 0;
 
-    /// <summary>Whether <see cref="Restore"/> has changed something, even if it failed then.</summary>
+    /// <summary>Whether the new cluster raises the revision and compacts its history.</summary>
+    public bool BumpsRevision => _settings.RestoreBumpsRevision;
+
+    /// <summary>Whether <see cref="Restore"/> or <see cref="PutBack"/> has changed something, even if it failed then.</summary>
     public bool HasBegun { get; private set; }
 
     /// <summary>Names of the other members, as the data or the settings know them.</summary>
-    public IReadOnlyList<string> Others
+    public IReadOnlyList<string> Others => [.. OtherMembers().Select(static member => member.Name.Length > 0 ? member.Name : string.Join(',', member.PeerUrls)).Distinct().Order(StringComparer.Ordinal)];
+
+    /// <summary>The other members, each with name, peer URLs and id.</summary>
+    public IReadOnlyList<string> OtherLabels => [.. OtherMembers().Select(static member => member.Label).Order(StringComparer.Ordinal)];
+
+    /// <summary>Starts a node on a copy of a stopped member's directory, only to read it. Everything in the log counts, committed or not.</summary>
+    /// <param name="hocon">Settings that name the copy and no peer URLs to listen on.</param>
+    /// <param name="salvagesLog">Whether a damaged log is read up to the damage. Otherwise only the newest checkpoint counts, as for a forced new cluster.</param>
+    /// <returns>The node, once its state is complete. It takes no writes.</returns>
+    /// <exception cref="DirectoryNotFoundException">The member has no data.</exception>
+    /// <exception cref="InvalidDataException">The data cannot be read; the message says why.</exception>
+    public static async Task<KvNode> OpenCopyAsync(IReadOnlyList<string> hocon, bool salvagesLog)
     {
-        get
+        var replayed = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var host = HostServices.Real with { IsCopy = true, SalvagesLog = salvagesLog, Inspect = core => replayed.TrySetResult(core.Log.Committed) };
+        var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), host).ConfigureAwait(false);
+        var applied = AppliedAsync();
+        var isRead = await Task.WhenAny(applied, node.Ended).ConfigureAwait(false) == applied;
+        if (isRead && node.PublishedState.Current.Members.Count > 0)
         {
-            var known = IdentityFile.Read(_disk, _settings.DataDir) is { } identity
-                ? identity.Founders.Concat(identity.Known).Where(member => member.Id != identity.Member).Select(static member => member.Name.Length > 0 ? member.Name : string.Join(',', member.PeerUrls))
-                : _settings.InitialMembers.Select(static member => member.Name);
-            return [.. known.Where(name => name != _settings.Name).Distinct().Order(StringComparer.Ordinal)];
+            return node;
         }
+
+        await node.DisposeAsync().ConfigureAwait(false);
+        throw isRead ? new DirectoryNotFoundException("this member holds no data") : new InvalidDataException((await node.Ended.ConfigureAwait(false)).Reason);
+
+        async Task AppliedAsync() => await node.PublishedState.WaitForAsync(await replayed.Task.ConfigureAwait(false)).ConfigureAwait(false);
     }
 
-    /// <summary>Has the member go on alone with its data.</summary>
+    /// <summary>Returns the lineage of a state: its id and how it began.</summary>
+    public static string LineageOf(StoreRoot state)
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        return state.Lineage.Description;
+    }
+
+    /// <summary>Takes the member's present data into account, from <see cref="OpenCopyAsync"/>: its members, and its revision, which a restore stays above.</summary>
+    public void UseCurrent(StoreRoot state) => _current = state;
+
+    /// <summary>Has the member go on alone with its data, also one that was removed.</summary>
     /// <exception cref="DiskLockedException">It runs.</exception>
     public void ForceNewCluster()
     {
         using var held = _disk.Lock($"{_settings.DataDir}/member/lock");
-        ForcedCluster.Order(_disk, _settings);
+        ForcedCluster.Order(_disk, _settings, BumpsRevision);
     }
 
     /// <summary>Reads the backup that the settings name, and changes nothing.</summary>
-    /// <exception cref="InvalidDataException">There is none, or it cannot be used; the message says why.</exception>
+    /// <exception cref="InvalidDataException">There is none, it cannot be used, or this member is not in the cluster that it creates; the message says why.</exception>
     public BackupSummary ReadBackup()
     {
-        _backup = RestoredBackup.Read(_disk, _settings.RestoreFrom, MemberBootstrap.CreateFounder(_settings));
-        return new BackupSummary(_backup.Path, _backup.Revision, _backup.Keys);
+        var plan = RestorePlan.Create(_disk, _settings, _current);
+        if (plan.WhyNotHere is { } why)
+        {
+            throw new InvalidDataException(why);
+        }
+
+        Lineage[] replaced = [UnusableData.IdentityIn(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, _current?.Lineage ?? Lineage.None];
+        _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, BumpsRevision ? _current?.Kv.CurrentRevision ?? 0 : null, _clock);
+        string?[] warnings =
+        [
+            plan.Note,
+            plan.Newer is [var newer, ..] ? FormattableString.Invariant($"There is a newer backup: {newer.Path}, revision {newer.Revision}.") : null,
+            plan.Damaged.Count > 0 ? $"Newer backups are damaged: {string.Join(", ", plan.Damaged)}." : null,
+        ];
+        return new BackupSummary(plan.Backup.Path, _backup.Revision, _backup.Keys)
+        {
+            Cluster = _backup.Identity.Cluster.ToString(),
+            Members = [.. plan.Members.Select(static member => member.Label).Order(StringComparer.Ordinal)],
+            Warnings = [.. warnings.OfType<string>()],
+        };
     }
 
     /// <summary>Sets the member's data aside and puts the backup that was read in their place. If that fails on the way, the member does not start until it is done again.</summary>
@@ -64,10 +127,50 @@ public sealed class MemberRecovery
     public void Restore()
     {
         var backup = _backup ?? throw new InvalidOperationException($"{nameof(ReadBackup)} comes first.");
-        using var directory = DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir);
+        using var directory = Open();
         HasBegun = true;
-        UnusableData.SetAside(_disk, directory, keepsEarlier: true);
+        SetAsideData.SetAside(_disk, directory);
         backup.Save(_disk, directory.SnapPath, _clock);
-        IdentityFile.Write(_disk, directory.Root, MemberBootstrap.CreateFounder(_settings));
+        IdentityFile.Write(_disk, directory.Root, backup.Identity);
+    }
+
+    /// <summary>Lists the sets of files that were set aside, oldest first. After a crash in <see cref="PutBack"/>, only the set that has to be completed.</summary>
+    /// <exception cref="StorageException">The member runs, or the directory is not one of this service.</exception>
+    public IReadOnlyList<(int Number, string Suffix)> ListSetAside()
+    {
+        if (!_disk.DirectoryExists($"{_settings.DataDir}/member"))
+        {
+            return [];
+        }
+
+        using var directory = Open();
+        var sets = SetAsideData.Unfinished(_disk, directory) is { } unfinished ? [unfinished] : SetAsideData.Sets(_disk, directory);
+        return [.. sets.Select(static set => (set, SetAsideData.SuffixOf(set)))];
+    }
+
+    /// <summary>Puts a set back, and sets the member's present data aside in its place.</summary>
+    /// <param name="number">A number of <see cref="ListSetAside"/>.</param>
+    /// <returns>The number of the set that the present data has become; 0 if there was none.</returns>
+    /// <exception cref="InvalidDataException">There is no such set.</exception>
+    /// <exception cref="StorageException">The member runs.</exception>
+    public int PutBack(int number)
+    {
+        if (!ListSetAside().Any(set => set.Number == number))
+        {
+            throw new InvalidDataException(FormattableString.Invariant($"{_settings.DataDir} has no set {number} to put back"));
+        }
+
+        using var directory = Open();
+        HasBegun = true;
+        return SetAsideData.PutBack(_disk, directory, number);
+    }
+
+    private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);
+
+    private IEnumerable<ClusterMember> OtherMembers()
+    {
+        var identity = UnusableData.IdentityIn(_disk, _settings.DataDir);
+        var members = _current?.Members.All ?? identity?.Members ?? InitialCluster.CreateMembers(_settings.InitialMembers, _settings.ClusterToken);
+        return members.Where(member => member.Id != identity?.Member && member.Name != _settings.Name);
     }
 }

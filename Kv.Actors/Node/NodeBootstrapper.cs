@@ -48,6 +48,7 @@ internal sealed class NodeBootstrapper
     private readonly ValuePlacement _values;
     private bool _hasServed;                                   // the last start found out that the member has lost its data
     private string? _unusable;                                 // why the member cannot go on with the data that are there
+    private bool _isGivenUp;                                   // a marker file says so: the cluster has better data
     private MigratedEtcdData? _migrated;
     private string? _forcedBefore;
     private DataDirectory _directory = null!;                  // the first step opens it
@@ -114,6 +115,8 @@ internal sealed class NodeBootstrapper
         _migrated = EtcdDataMigration.Run(_disk, _settings, _host.Clock);
         _directory = await OpenDirectoryAsync().ConfigureAwait(false);
         _settings = ForcedCluster.Settle(_disk, _settings, out _forcedBefore);
+        _settings = _host.IsCopy ? _settings with { ForceNewCluster = true } : _settings;
+        RefuseMarked();
         var identity = ReadIdentity();
         if (identity is not null)
         {
@@ -135,8 +138,9 @@ internal sealed class NodeBootstrapper
         _ = _system.Materializer();  // its supervisor starts in a turn of its own, and the first stream would hold up its thread for that
         ConnectStorage(_system);
         (identity, var incarnations, var incarnationFile) = await IdentifyAsync(_system, transport, identity).ConfigureAwait(false);
-        transport.Identify(identity.Cluster, identity.Member, incarnations.Current);
         var setup = Compose(identity, incarnations, incarnationFile, transport) with { AkkaCluster = akka };
+        _transport?.Status = setup.Member.Status;
+        transport.Identify(identity.Cluster, identity.Member, incarnations.Current);
         _topLevel = new TopLevelActors(_system);
         _topLevel.Start(ActorProps.Of(() => new NodeSupervisorActor(setup)), "node");
         return new KvNode(_system, setup, await setup.Started.Task.ConfigureAwait(false), _directory, _topLevel, isSystemOwn: _given is null);
@@ -145,20 +149,34 @@ internal sealed class NodeBootstrapper
     /// <summary>Whether the cluster may take this member in again without its data.</summary>
     private bool MayRejoin => _settings.ManagesMembers && !_settings.ForceNewCluster;
 
+    /// <summary>Refuses a directory that waits for an operator.</summary>
+    private void RefuseMarked()
+    {
+        if (!_host.IsCopy && SetAsideData.Unfinished(_disk, _directory) is not null)
+        {
+            throw new InvalidDataException($"the data in {_directory.Root} was not put back completely: run kvactors recover --put-back again");
+        }
+
+        if (!_settings.ForceNewCluster)
+        {
+            SplitMarker.Check(_disk, _directory.Root);
+        }
+    }
+
     /// <summary>Reads who this member is; null at a first start, and if it cannot go on as that member.</summary>
     private MemberIdentity? ReadIdentity()
     {
         _hasServed = UnusableData.DiscardFounding(_disk, _directory);
         if (MayRejoin && UnusableData.ReasonIn(_disk, _directory.Root) is { } reason)
         {
-            _unusable = reason;
+            (_unusable, _isGivenUp) = (reason, true);
             return null;
         }
 
         try
         {
             var identity = IdentityFile.Read(_disk, _directory.Root);
-            if (identity is not { Removed: true })
+            if (identity is not { Removed: true } || _settings.ForceNewCluster)
             {
                 if (identity is not null && !_settings.ForceNewCluster)
                 {
@@ -171,12 +189,17 @@ internal sealed class NodeBootstrapper
             _unusable = $"{_directory.Root} holds the data of a member that was removed from the cluster";
             return MayRejoin ? null : throw new InvalidDataException(
                 $"{NodeExitReason.Removed.Reason}; the data-dir used by this member must be removed: {_directory.Root}. Set it aside, as it may hold what the others lack: "
-                + $"{RecoveryAdvice.SetAside(_directory.Root, _directory.WalPath, "removed")}. To have the member join again: {RecoveryAdvice.Join(_settings.Name, _settings.AdvertisePeerUrls)}");
+                + $"{RecoveryAdvice.SetAside(_directory.Root, _directory.WalPath, "removed")}. To have the member join again: {RecoveryAdvice.Join(_settings.Name, _settings.AdvertisePeerUrls)}. "
+                + "If the other members are lost and this is the last copy, run kvactors recover here");
         }
         catch (DamagedFileException damaged) when (MayRejoin)
         {
             _unusable = damaged.Message;
             return null;
+        }
+        catch (DamagedFileException) when (_settings.ForceNewCluster)
+        {
+            return null;                                       // the flags name the member
         }
     }
 
@@ -282,63 +305,104 @@ internal sealed class NodeBootstrapper
     /// <summary>Opens the log, begins a new incarnation, and finds out who this member is when it has never run before.</summary>
     private async Task<(MemberIdentity Identity, IncarnationRecord Incarnations, IncarnationFile File)> IdentifyAsync(ActorSystem system, IPeerTransport transport, MemberIdentity? identity)
     {
+        var log = Logging.GetLogger(system, nameof(MemberBootstrap));
         if (identity is not null && !_settings.ForceNewCluster)
         {
-            await ForeignData.RefuseOtherClusterAsync(identity, _settings, system, transport, _host).ConfigureAwait(false);
+            await ForeignData.RefuseOtherClusterAsync(identity, _settings, Ask(Incarnation.From(_host.Clock))).ConfigureAwait(false);
         }
 
         var (logAfter, isNameless) = OpenStorage(system, identity);
         if (_unusable is not null)
         {
-            identity = await RejoinAsync(system, transport, _unusable).ConfigureAwait(false);
+            identity = await RejoinAsync(Ask(Incarnation.From(_host.Clock)), _unusable, log).ConfigureAwait(false);
             (logAfter, isNameless) = StorageVerifier.Open(system, _settings, _directory, identity);
         }
 
+        var stored = identity;
         var file = _incarnationFile = IncarnationFile.Begin(_disk, _directory, isFirst: identity?.Log is null && !isNameless, _host.Clock, _host.Executor, out var incarnations);
-        if (incarnations.Doubt is not null)
+        if (incarnations.Doubt is not null && !_host.IsCopy)
         {
             Logging.GetLogger(system, nameof(KvNode)).Warning("this member may have forgotten what it voted for and acknowledged: {0}: run {1}", incarnations.Doubt, incarnations.Current.Value);
         }
 
-        if (!file.NoticesCopies)
+        if (!file.NoticesCopies && !_host.IsCopy)
         {
             Logging.GetLogger(system, nameof(KvNode)).Warning(
                 "the file system does not tell when a file was made, so this member cannot notice by itself that its directory was restored from a copy of its files; "
                 + "the other members do if they have heard of a later run or mark of it: {0}", _directory.Root);
         }
 
-        if (identity is null)
+        string? doubt = null;
+        if (identity is null && !isNameless)
         {
-            (identity, var isLate) = await MemberBootstrap.IdentifyAsync(_settings, isNameless, _hasServed, system, transport, incarnations.Current, _host).ConfigureAwait(false);
-            if (_settings.RestoreFrom.Length > 0 && identity.Founders.Length > 0 && !isNameless)
+            DropForce();
+            (identity, doubt, var plan) = await new MemberBootstrap(_settings, Ask(incarnations.Current), _host, log).RunAsync(_hasServed).ConfigureAwait(false);
+            if (plan is not null)
             {
-                Restore(identity);
-                logAfter = FoundingCheckpoint.SequenceNr;
-            }
-
-            // One that begins with the others' data instead of a backup may have had some before, too.
-            var isLateFounder = !_settings.JoinsExistingCluster && identity is { Rejoined: false, Founders.IsEmpty: true };
-            if ((identity.Founders.Length > 1 || isLateFounder) && incarnations.Doubt is null)
-            {
-                incarnations = incarnations with { Doubt = isLate ? IncarnationRecord.LateStart : IncarnationRecord.FirstStart };
-                await file.SaveAsync(incarnations).ConfigureAwait(false);
+                (identity, logAfter) = (Restore(plan), FoundingCheckpoint.SequenceNr);
             }
         }
-
-        var log = StorageExtension.For(system).Log!.Wal.LogId;
-        if (identity.Log != log)
+        else if (_settings.ForceNewCluster)
         {
-            identity = identity with { Log = log, LogAfter = logAfter };
+            identity = Force(identity);
+        }
+
+        doubt ??= identity is { Log: null, MayHaveServed: true } ? IncarnationRecord.LateStart : null;
+        if (doubt is not null && incarnations.Doubt is null)
+        {
+            incarnations = incarnations with { Doubt = doubt };
+            await file.SaveAsync(incarnations).ConfigureAwait(false);
+        }
+
+        var logId = StorageExtension.For(system).Log!.Wal.LogId;
+        identity = identity!.Log == logId ? identity : identity with { Log = logId, LogAfter = logAfter };
+        if (identity != stored)
+        {
             IdentityFile.Write(_disk, _directory.Root, identity);
             RestoredBackup.End(_disk, _directory);
         }
 
         return (identity, incarnations, file);
+
+        PeerQuestions Ask(Incarnation run) => new(_settings, system, transport, run, _host);
+    }
+
+    /// <summary>Ends the force of a member without data, so that a flag left in place cannot act on the data that it is about to get.</summary>
+    private void DropForce()
+    {
+        if (_host.IsCopy)
+        {
+            throw new DirectoryNotFoundException("this member holds no data");
+        }
+
+        if (_settings.ForceNewCluster)
+        {
+            ForcedCluster.Done(_disk, _settings);
+            _settings = _settings with { ForceNewCluster = false };
+        }
+    }
+
+    /// <summary>Returns the identity of a forced start. If the data does not say whose it is, the flags do; a copy that is only read needs no true id.</summary>
+    private MemberIdentity Force(MemberIdentity? identity)
+    {
+        if (_host.IsCopy)
+        {
+            return identity ?? new MemberIdentity(new NodeId(1), new ClusterId(1), [], []);
+        }
+
+        identity ??= MemberBootstrap.CreateFounder(_settings) with { Lineage = Lineage.None };
+        var basis = LineageAgreement.Draw(_host.Seed, identity.Member, Incarnation.From(_host.Clock));
+        return ForcedCluster.Begin(_disk, _settings, identity, basis, _host.Clock.GetUtcNow());
     }
 
     /// <summary>Opens the log, unless the member's data are known to be of no use, or turn out to be so.</summary>
     private (long LogAfter, bool IsNameless) OpenStorage(ActorSystem system, MemberIdentity? identity)
     {
+        if (_host.SalvagesLog)
+        {
+            StorageVerifier.Salvage(system, _directory);
+        }
+
         try
         {
             return _unusable is null ? StorageVerifier.Open(system, _settings, _directory, identity) : default;
@@ -350,32 +414,41 @@ internal sealed class NodeBootstrapper
         }
     }
 
-    /// <summary>Has the others take this member in again, and then sets aside the data that it cannot use.</summary>
-    private async Task<MemberIdentity> RejoinAsync(ActorSystem system, IPeerTransport transport, string reason)
+    /// <summary>Has the cluster admit this member again, and then sets aside the data that it cannot use.</summary>
+    private async Task<MemberIdentity> RejoinAsync(PeerQuestions peers, string reason, ILoggingAdapter log)
     {
         _preload?.Drop();
         _preload = null;
-        UnusableData.RequireRoom(_disk, _directory);
-        var known = UnusableData.MembersIn(_disk, _directory);
-        var identity = await MemberBootstrap.RejoinAsync(_settings, known, reason, system, transport, Incarnation.From(_host.Clock), _host).ConfigureAwait(false);
-        UnusableData.SetAside(_disk, _directory, keepsEarlier: false);
+        var old = UnusableData.IdentityIn(_disk, _directory.Root);
+        SetAsideData.RequireRoom(_disk, _directory, old?.Lineage ?? Lineage.None);
+        peers.Add(old?.Members ?? []);
+        var identity = await new Readmission(_settings, peers, _host, log).RunAsync(reason, _isGivenUp ? null : old).ConfigureAwait(false);
+        SetAsideData.DeleteReplicated(_disk, _directory, identity.Lineage);
+        SetAsideData.SetAside(_disk, _directory);
         IdentityFile.Write(_disk, _directory.Root, identity);
         return identity;
     }
 
-    /// <summary>Begins a new cluster with a backup.</summary>
-    private void Restore(MemberIdentity founder)
+    /// <summary>Begins a new cluster with a backup, and returns this member's identity in it.</summary>
+    private MemberIdentity Restore(RestorePlan plan)
     {
         var log = Logging.GetLogger(_system!, nameof(KvNode));
-        var restored = RestoredBackup.Read(_disk, _settings.RestoreFrom, founder);
+        var restored = RestoredBackup.Read(_disk, plan, LineageOrigin.RestoreAtStart, [], _settings.RestoreBumpsRevision ? 0 : null, _host.Clock);
         RestoredBackup.Begin(_disk, _directory);
         restored.Save(_disk, _directory.SnapPath, _host.Clock);
-        if (restored.Damaged.Count > 0)
+        if (plan.Damaged.Count > 0)
         {
-            log.Warning("newer backups are damaged and were passed over: {0}", string.Join(", ", restored.Damaged));
+            log.Warning("newer backups are damaged and were passed over: {0}", string.Join(", ", plan.Damaged));
         }
 
-        log.Info("restored a backup: {0} revision {1} keys {2}", restored.Path, restored.Revision, restored.Keys);
+        log.Info("restored a backup: {0} revision {1} keys {2}", plan.Backup.Path, restored.Revision, restored.Keys);
+        log.Info("the restored cluster has these members: {0}", string.Join(", ", plan.Members.Select(static member => member.Label)));
+        if (plan.Note is { } note)
+        {
+            log.Warning("{0}", note);
+        }
+
+        return restored.Identity;
     }
 
     private NodeSetup Compose(MemberIdentity identity, IncarnationRecord incarnations, IncarnationFile file, IPeerTransport transport)
@@ -384,12 +457,13 @@ internal sealed class NodeBootstrapper
         var machine = new StateMachine(identity.Member, _settings.QuotaBytes);
         _values.Log = new LoggedValues(_directory.WalPath, StorageExtension.For(_system!).Log!.Wal, RaftActor.Id);
         var member = new MemberState(
-            new NodeStatus(identity.Member, identity.Cluster),
+            new NodeStatus(identity.Member, identity.Cluster) { Lineage = identity.Lineage },
             new PublishedState(machine.Root, executor),
             // Numbered from the incarnation, and not from the time: a clock that was set back must not give the same ids again.
             new ProposalTable(identity.Member, (long)incarnations.Current.Value, _settings.MaxWaitingProposals),
             new PeerConnectivity(),
             new ReceivedSnapshots(_disk, _directory.SnapPath) { Values = _values });
+        member.Status.WaitForData(() => LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
         var setup = new NodeSetup(_settings, member, new SharedServices(clock, executor, _metrics), _host)
         {
             Identity = identity,

@@ -11,6 +11,9 @@ namespace Kv.Actors.Node;
 /// <param name="IsRemoved">The member was removed from its cluster: it may not start again.</param>
 public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
 {
+    /// <summary>Whether the next start repairs the member. The process has to end with an error, so that its service manager starts it again.</summary>
+    public bool IsRepairedByRestart { get; init; }
+
     /// <summary>The member was removed from the cluster; etcd's text.</summary>
     public static NodeExitReason Removed { get; } = new("the member has been permanently removed from the cluster", IsRemoved: true);
 
@@ -19,9 +22,10 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     /// <param name="member">The member's id.</param>
     /// <param name="settings">Name its directories.</param>
     internal static NodeExitReason OtherHistory(string reason, NodeId member, KvSettings settings) => new(
-        "this member's data are of another history than those of most members, and it cannot take part with them. It may be the only one that holds some acknowledged writes: save them before "
-        + $"anything else ({RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}). To go on with the others' data, replace this member: "
-        + $"{RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, member.ToString(), settings.Name, settings.AdvertisePeerUrls)}. To go on with this member's, found the cluster anew from what was saved (etcdutl snapshot restore, once for each member). {reason}");
+        $"the data of {settings.Name} is of another history than that of most members, so it cannot join them. It may have acknowledged writes that they lack. "
+        + $"Save it first: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}. To continue with the others' data, replace this member: "
+        + $"{RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, member.ToString(), settings.Name, settings.AdvertisePeerUrls)}. "
+        + $"To continue with this member's data, stop all members and run kvactors recover --restore-from=SAVED on each. {reason}");
 
     /// <summary>Another process of the same member is heard by the others.</summary>
     public static NodeExitReason RunsElsewhere(NodeId member, string at) => new(
@@ -29,14 +33,19 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         + "stop the other process first. To test a copy, start it with --force-new-cluster, which has it go on alone, on ports of its own");
 
     /// <summary>The member has served before and has lost its data. What follows is the same as for one whose start finds that out.</summary>
-    internal static NodeExitReason LostData(NodeId member, KvSettings settings) => new(
-        settings.ManagesMembers
-            ? $"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold its data: it ends now, and its next start asks the others to take it in again"
-            : MemberBootstrap.HasServed(member, settings));
+    internal static NodeExitReason LostData(NodeId member, KvSettings settings) => settings.ManagesMembers
+        ? Repaired($"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold the data of {settings.Name}")
+        : new(MemberBootstrap.HasServed(member, settings));
+
+    /// <summary>The member ends as a normal step of its repair.</summary>
+    internal static NodeExitReason Repaired(string reason) => new($"{reason}. Its next start asks the cluster to repair it") { IsRepairedByRestart = true };
 
     /// <summary>The member's data differ from those of the others, which take it in again without them.</summary>
     public static NodeExitReason Differs(NodeId member) => new(
-        $"the data of member {member} differ from those of most members: it ends now, and its next start sets them aside and fetches the others'");
+        $"the data of member {member} differ from those of most members: it ends now, and its next start sets them aside and fetches the others'")
+    {
+        IsRepairedByRestart = true,
+    };
 
     /// <summary>The stored data cannot be read, or is incomplete.</summary>
     public static NodeExitReason Unrecoverable(string reason) => new($"the member's data cannot be recovered: {reason}");

@@ -21,9 +21,11 @@ namespace Kv.Actors.Node;
 /// <param name="Host">The disk, clock, network and threads.</param>
 internal sealed record NodeSetup(KvSettings Settings, MemberState Member, SharedServices Shared, HostServices Host)
 {
+    private readonly Lock _identityGate = new();
     private BackupStatus? _backup;
+    private MemberIdentity? _storedIdentity;
 
-    /// <summary>The identity of this member.</summary>
+    /// <summary>The identity of this member at its start.</summary>
     public required MemberIdentity Identity { get; init; }
 
     /// <summary>This incarnation of the member, and those it heard of from others.</summary>
@@ -73,6 +75,17 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
 
     /// <summary>Completes with the reason when the node cannot continue.</summary>
     public TaskCompletionSource<NodeExitReason> Ended { get; } = Shared.Executor.Promise<NodeExitReason>();
+
+    /// <summary>Changes the stored identity; it is durable when this returns. Thread-safe, and blocks.</summary>
+    public void ChangeIdentity(Func<MemberIdentity, MemberIdentity> change)
+    {
+        lock (_identityGate)
+        {
+            var changed = change(_storedIdentity ?? Identity);
+            IdentityFile.Write(Host.Disk, Settings.DataDir, changed);
+            _storedIdentity = changed;
+        }
+    }
 
     /// <summary>Asks an actor, for as long as a request may take.</summary>
     /// <param name="actor">Who is asked.</param>

@@ -58,6 +58,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         Receive<NodeSupervisorCommand.SelfRemoved>(_ => ScheduleStop());
         Receive<NodeSupervisorCommand.LostData>(_ => EndWithoutData());
         Receive<NodeSupervisorCommand.OtherHistory>(other => _setup.Ended.TrySetResult(NodeExitReason.OtherHistory(other.Reason, _setup.Identity.Member, _setup.Settings)));
+        Receive<NodeSupervisorCommand.OtherLineage>(met => EndSplit(met.Other));
         Receive<NodeSupervisorCommand.RunsElsewhere>(other => _setup.Ended.TrySetResult(NodeExitReason.RunsElsewhere(_setup.Member.Status.Self, other.At)));
         Receive<RemovedLongEnough>(_ => EndRemoved());
         setup.Started.TrySetResult(_actors);
@@ -145,6 +146,9 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             Inspect = setup.Host.Inspect,
             NeedsAllFounders = settings.ManagesMembers && settings.Size.StatefulSet is not { Length: > 0 },       // the first pod of a StatefulSet has asked them all before
             ForceNewCluster = settings.ForceNewCluster,
+            PeerUrls = settings.AdvertisePeerUrls,
+            Known = Known,
+            IsCopy = setup.Host.IsCopy,
             LogFailed = reason => setup.Ended.TrySetResult(NodeExitReason.LogFailed(reason)),
             RecoveryFailed = reason => setup.Ended.TrySetResult(NodeExitReason.Unrecoverable(reason)),
             InitialElectionTickAdvance = settings.InitialElectionTickAdvance,
@@ -178,14 +182,52 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
     {
         try
         {
-            IdentityFile.Write(_setup.Host.Disk, _setup.Settings.DataDir, _setup.Identity with { Removed = true });
+            var members = _setup.Member.PublishedState.Current.Members;
+            _setup.ChangeIdentity(identity => identity with { Removed = true, Known = members.Count > 0 ? [.. members.All] : identity.Known });
         }
         catch (IOException failure)
         {
             _log.Warning("that this member was removed could not be written down; when it is started again it has to hear it again: {0}", failure.Message);
         }
 
-        _setup.Ended.TrySetResult(NodeExitReason.Removed);
+        // A member that has had no leader in this run was removed while it was away: it was replaced, or the cluster was scaled down.
+        _setup.Ended.TrySetResult(_setup.Settings.ManagesMembers && _setup.Member.Status.LeaderChanges == 0
+            ? NodeExitReason.Repaired($"{NodeExitReason.Removed.Reason} while {_setup.Settings.Name} was down") with { IsRemoved = true }
+            : NodeExitReason.Removed);
+    }
+
+    /// <summary>Stops a member that has met another lineage. It takes no more writes from here on, and does not start again unless it has nothing to lose.</summary>
+    private void EndSplit(LineageSide other)
+    {
+        if (_setup.Ended.Task.IsCompleted)
+        {
+            return;
+        }
+
+        _setup.Proposer.Close();
+        var (settings, own, root) = (_setup.Settings, _setup.Member.Status.Lineage, _setup.Member.PublishedState.Current);
+        var isRepaired = settings.ManagesMembers && own.Origin == LineageOrigin.Bootstrap && root is { Kv.CurrentRevision: 1, Leases.Count: 0, Auth.Users.Count: 0 };
+        var reason = isRepaired
+            ? $"{settings.Name} has bootstrapped an empty cluster, but member {other.Self.Label} has the data of an earlier one. No key was written here"
+            : SplitMarker.Reason(own, other, settings);
+        try
+        {
+            if (isRepaired)
+            {
+                _setup.ChangeIdentity(identity => identity with { Known = [.. other.Members] });
+                UnusableData.Mark(_setup.Host.Disk, settings.DataDir, reason);
+            }
+            else
+            {
+                SplitMarker.Write(_setup.Host.Disk, settings.DataDir, reason);
+            }
+        }
+        catch (IOException failure)
+        {
+            _log.Warning("failed to record that this member must not serve; after a restart it stops when it meets the other lineage again: {0}", failure.Message);
+        }
+
+        _setup.Ended.TrySetResult(isRepaired ? NodeExitReason.Repaired(reason) : new NodeExitReason(reason));
     }
 
     /// <summary>Stops a member that was taken for a new one, because no other had answered when it started. Its next start waits longer for an answer.</summary>
@@ -212,6 +254,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             PeerUrls = [.. settings.AdvertisePeerUrls],
             Known = Known,
             Handlers = setup.Handlers,
+            ElectionTimeout = settings.ElectionTimeout,
         };
         var endpoint = Context.ActorOf(ActorProps.Of(() => new PeersActor(peers, transport.Connect)).WithDispatcher(Dispatcher), "peers");
         transport.DeliverTo(endpoint);

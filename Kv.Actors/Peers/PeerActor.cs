@@ -32,7 +32,7 @@ internal sealed class PeerActor : HandlerActor, IWithTimers
         _sentFailures = setup.Shared.Metrics.Peers.SentFailures.With(member.ToString());
 
         Receive<RaftMessage>(Send);
-        Receive<PeerMessage>(message => Send(message with { Cluster = _setup.Member.Status.Cluster, From = _setup.Member.Status.Self, To = _member }));
+        Receive<PeerMessage>(message => Send(setup.Address(message, _member)));
         Receive<PeerCommand.Flush>(_ =>
         {
             _flushing = false;
@@ -73,6 +73,7 @@ internal sealed class PeerActor : HandlerActor, IWithTimers
                 Cluster = _setup.Member.Status.Cluster,
                 From = _setup.Member.Status.Self,
                 To = _member,
+                Lineage = _setup.Member.Status.Lineage.Tag,
             });
     }
 

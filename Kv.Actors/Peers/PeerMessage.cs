@@ -21,6 +21,9 @@ public abstract record PeerMessage
     /// <summary>Id of the receiver; 0 if the sender cannot know it.</summary>
     public NodeId To { get; init; }
 
+    /// <summary>The sender's lineage.</summary>
+    internal LineageTag Lineage { get; init; }
+
     /// <summary>A message of the consensus core.</summary>
     /// <param name="Message">The message; its own sender and receiver are the envelope's.</param>
     /// <param name="Incarnation">Names the sender's incarnation, where a forwarded proposal is numbered.</param>
@@ -85,6 +88,12 @@ public abstract record PeerMessage
     {
         /// <summary>Why a member that rejoins has to wait; empty from a member that does not decide it.</summary>
         public string Wait { get; init; } = "";
+
+        /// <summary>The sender's lineage in full.</summary>
+        internal Lineage SenderLineage { get; init; } = Membership.Lineage.None;
+
+        /// <summary>Whether the sender may have missed that a member has served: <see cref="MemberListFreshness"/>.</summary>
+        internal bool MayBeBehind { get; init; }
     }
 
     /// <summary>Bytes that are no valid message: counted and refused, whoever sent them.</summary>

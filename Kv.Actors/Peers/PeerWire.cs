@@ -99,13 +99,16 @@ public static class PeerWire
     }
 
     private static int HeadSize(PeerMessage message) =>
-        ProtoWriter.Size(1, message.Cluster.Value) + ProtoWriter.Size(2, message.From.Value) + ProtoWriter.Size(3, message.To.Value);
+        ProtoWriter.Size(1, message.Cluster.Value) + ProtoWriter.Size(2, message.From.Value) + ProtoWriter.Size(3, message.To.Value)
+        + ProtoWriter.Size(7, message.Lineage.Id) + ProtoWriter.Size(8, message.Lineage.Basis);
 
     private static void WriteHead(ref ProtoWriter writer, PeerMessage message)
     {
         writer.Number(1, message.Cluster.Value);
         writer.Number(2, message.From.Value);
         writer.Number(3, message.To.Value);
+        writer.Number(7, message.Lineage.Id);
+        writer.Number(8, message.Lineage.Basis);
     }
 
     private static PeerMessage.SnapshotChunk ReadChunk(ReadOnlyMemory<byte> body)
@@ -130,7 +133,7 @@ public static class PeerWire
     private static PeerMessage Read(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtoReader(bytes);
-        var (cluster, from, to, incarnation, number) = (0UL, 0UL, 0UL, 0UL, 0UL);
+        var (cluster, from, to, incarnation, number, lineage, basis) = (0UL, 0UL, 0UL, 0UL, 0UL, 0UL, 0UL);
         var (kind, body) = (0, ReadOnlyMemory<byte>.Empty);
         while (reader.NextField() is > 0 and var field)
         {
@@ -141,6 +144,8 @@ public static class PeerWire
                 case 3: to = reader.Number(); break;
                 case 5: incarnation = reader.Number(); break;
                 case 6: number = reader.Number(); break;
+                case 7: lineage = reader.Number(); break;
+                case 8: basis = reader.Number(); break;
                 case >= RaftField: (kind, body) = (field, reader.Bytes()); break;
                 default: reader.Skip(); break;
             }
@@ -152,7 +157,7 @@ public static class PeerWire
             ChunkField => ReadChunk(body),
             _ => Read(kind, body.Span),
         };
-        return read with { Cluster = new ClusterId(cluster), From = new NodeId(from), To = new NodeId(to) };
+        return read with { Cluster = new ClusterId(cluster), From = new NodeId(from), To = new NodeId(to), Lineage = new LineageTag(lineage, basis) };
     }
 
     private static PeerMessage Read(int kind, ReadOnlySpan<byte> body)
@@ -184,7 +189,12 @@ public static class PeerWire
                 return new PeerMessage.MemberListRequest([.. members.PeerUrls], members.Number) { Rejoins = members.Rejoins, Name = members.Name };
             case Proto.PeerEnvelope.MemberListResponseFieldNumber:
                 var belong = Proto.MemberListResponse.Parser.ParseFrom(body);
-                return new PeerMessage.MemberListResponse([.. belong.Members.Select(static json => ClusterMember.FromJson(json.Span))], [.. belong.Removed], belong.Number) { Wait = belong.Wait };
+                return new PeerMessage.MemberListResponse([.. belong.Members.Select(static json => ClusterMember.FromJson(json.Span))], [.. belong.Removed], belong.Number)
+                {
+                    Wait = belong.Wait,
+                    SenderLineage = LineageJson.Parse(belong.Lineage),
+                    MayBeBehind = belong.MayBeBehind,
+                };
             default:
                 return new PeerMessage.Unreadable($"a message of kind {kind}, which this version does not know");
         }
@@ -193,6 +203,7 @@ public static class PeerWire
     internal static Proto.PeerEnvelope Envelope(PeerMessage message)
     {
         var envelope = new Proto.PeerEnvelope { Cluster = message.Cluster.Value, From = message.From.Value, To = message.To.Value };
+        (envelope.Lineage, envelope.LineageBasis) = message.Lineage;
         switch (message)
         {
             case PeerMessage.Ping ping:
@@ -238,6 +249,8 @@ public static class PeerWire
                     Removed = { members.RemovedIds },
                     Number = members.Number,
                     Wait = members.Wait,
+                    Lineage = members.SenderLineage.ToJson(),
+                    MayBeBehind = members.MayBeBehind,
                 };
                 break;
             default:

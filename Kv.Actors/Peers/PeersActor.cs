@@ -16,7 +16,7 @@ namespace Kv.Actors.Peers;
 /// <remarks>
 /// The Raft actor tells it the members as a <see cref="MemberSet"/>. A member that is missing in it or has moved since, because this member's log lags, is answered at the URLs in its ping; a removed one is told that it was removed.
 /// </remarks>
-internal sealed class PeersActor : HandlerActor, IWithTimers
+internal sealed partial class PeersActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan QuietAfterLog = TimeSpan.FromSeconds(10);
@@ -30,6 +30,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
     private readonly IActorRef _receiver;
     private readonly string _self;
     private readonly RefusedProcess _refused;
+    private readonly MemberListFreshness _freshness;
     private MemberSet _members = MemberSet.Empty;
     private IActorRef _raft = ActorRefs.Nobody;
     private MonotonicTime _loggedRefusal;
@@ -43,6 +44,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
     public PeersActor(PeersSetup setup, Func<ClusterMember, IPeerConnection> connect)
     {
         (_setup, _connect, _self, _refused) = (setup, connect, setup.Member.Status.Self.ToString(), new RefusedProcess(setup.Forwards.Incarnation.Value));
+        _freshness = new MemberListFreshness((2 * setup.ElectionTimeout) + (2 * CheckInterval));
         _calls = Context.ActorOf(ActorProps.Of(() => new PeerRpcActor(setup)), "calls");
         _sender = Context.ActorOf(ActorProps.Of(() => new SnapshotSendActor(setup)), "snapshots-out");
         _receiver = Context.ActorOf(ActorProps.Of(() => new SnapshotReceiveActor(setup)), "snapshots-in");
@@ -74,6 +76,11 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
     private MonotonicTime Now => MonotonicTime.Now(_setup.Shared.Clock);
+
+    /// <summary>Whether the log of earlier runs is applied. Until then the members are those of long ago, and it is not known which of them have served.</summary>
+    private bool KnowsMembers => _members.Count > 0 && _setup.Member.Status.AppliedIndex >= _committedAtStart;
+
+    private bool FollowsLeader => _setup.Member.Status is { Raft.HasLeader: true, HasCurrentData: true };
 
     private void Follow(MemberSet members)
     {
@@ -139,6 +146,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
     {
         peer.Actor.Tell(PoisonPill.Instance);                  // behind what it is to send yet: the member may learn from it that it is removed
         _peers.Remove(id);
+        _freshness.Forget(new NodeId(id));
         _setup.Shared.Metrics.Peers.Known.With(_self, new NodeId(id).ToString()).Set(0);
         _setup.Shared.Metrics.Peers.Active.With(_self, new NodeId(id).ToString()).Set(0);
         _log.Info("removed remote peer", [("local-member-id", _self), ("removed-remote-peer-id", new NodeId(id))]);
@@ -168,12 +176,29 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
             }
 
             AnswerMembers(ask, wait: "");
+            if (ask.Cluster == _setup.Member.Status.Cluster && ask.Lineage != Lineage.Tag)
+            {
+                AskOtherLineage(ask.PeerUrls);                 // that member has heard this one, which may never hear its pings
+            }
+
+            return;
+        }
+
+        if (message is PeerMessage.MemberListResponse answer)
+        {
+            Compare(answer);
             return;
         }
 
         if (message.Cluster != _setup.Member.Status.Cluster)
         {
             Refuse(message, $"request cluster ID mismatch: local-member-cluster-id {_setup.Member.Status.Cluster} remote-peer-cluster-id {message.Cluster}");
+            return;
+        }
+
+        if (!IsOwnLineage(message))
+        {
+            ReceiveFromOtherLineage(message);
             return;
         }
 
@@ -210,6 +235,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
         peer.ReceivedBytes.Add(PeerWire.RoughSize(message));
         if (_setup.Member.Connected.Heard(message.From, Now))
         {
+            _freshness.Forget(message.From);
             _log.Info("peer became active", [("peer-id", message.From)]);
             _setup.Shared.Metrics.Peers.Active.With(_self, message.From.ToString()).Set(1);
             if (message is not PeerMessage.Removed)            // Bitnami's container takes this line as proof of membership
@@ -260,7 +286,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
                 _receiver.Tell(message);
                 break;
             case PeerMessage.Removed:
-                _log.Error("this member was removed from the cluster, another member says: {0}", message.From);
+                _log.Error("this member was removed from the cluster, another member says: {0}", Label(message.From));
                 Context.Parent.Tell(NodeSupervisorCommand.SelfRemoved.Instance);
                 break;
             default:
@@ -322,21 +348,28 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
 
     private void AnswerMembers(PeerMessage.MemberListRequest ask, string wait)
     {
-        // While the log is applied again these are members of long ago, and who of them has served is not known yet: they ask once more.
-        if (_members.Count > 0 && _setup.Member.Status.AppliedIndex >= _committedAtStart && !ask.PeerUrls.IsDefaultOrEmpty)
+        if (KnowsMembers && !ask.PeerUrls.IsDefaultOrEmpty)    // otherwise it asks once more
         {
-            // Names and client URLs are published by another kind of entry, which Raft does not look into.
-            var published = _setup.Member.PublishedState.Current.Members;
-            var members = _members.All.Select(member => published.Find(member.Id) is { } known ? member with { Name = known.Name, ClientUrls = known.ClientUrls } : member);
-            Tell(ask.PeerUrls, default, new PeerMessage.MemberListResponse([.. members], [.. _members.Removed.Select(static id => id.Value)], ask.Number) { Wait = wait });
+            var answer = new PeerMessage.MemberListResponse([.. PublishedMembers()], [.. _members.Removed.Select(static id => id.Value)], ask.Number);
+            Tell(ask.PeerUrls, default, answer with { Wait = wait, SenderLineage = Lineage, MayBeBehind = _freshness.MayBeBehind(FollowsLeader, Now) });
         }
     }
+
+    /// <summary>Returns the members with their names and client URLs, which are published by a kind of entry that Raft does not look into.</summary>
+    private IEnumerable<ClusterMember> PublishedMembers()
+    {
+        var published = _setup.Member.PublishedState.Current.Members;
+        return _members.All.Select(member => published.Find(member.Id) is { } known ? member with { Name = known.Name, ClientUrls = known.ClientUrls } : member);
+    }
+
+    private string Label(NodeId member) =>
+        (_setup.Member.PublishedState.Current.Members.Find(member) ?? _peers.GetValueOrDefault(member.Value)?.Member)?.Label ?? member.ToString();
 
     /// <summary>Sends a message to a member that has no <see cref="PeerActor"/>.</summary>
     private void Tell(ImmutableArray<string> urls, NodeId to, PeerMessage message)
     {
         var connection = _connect(new ClusterMember(to, "", urls, [], IsLearner: false));
-        connection.TrySend(message with { Cluster = _setup.Member.Status.Cluster, From = _setup.Member.Status.Self, To = to });
+        connection.TrySend(_setup.Address(message, to));
         connection.Close();
     }
 
@@ -356,7 +389,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
         if (!_hasRefused || now.Since(_loggedRefusal) > QuietAfterLog)
         {
             (_hasRefused, _loggedRefusal) = (true, now);
-            _log.Warning("a message from {0} was refused, and others maybe that are not logged: {1}", message.From, why);
+            _log.Warning("a message from {0} was refused, and others maybe that are not logged: {1}", Label(message.From), why);
         }
     }
 
@@ -365,7 +398,7 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
         if (_peers.ContainsKey(refusal.By.Value) && _refused.Refused(refusal.By, refusal.Instead, Now))
         {
             _log.Warning(
-                "this member already runs at {0}, says member {1}: this process takes no part, and ends in {2} s if that one does not end before", refusal.Instead.At, refusal.By,
+                "this member already runs at {0}, says member {1}: this process takes no part, and ends in {2} s if that one does not end before", refusal.Instead.At, Label(refusal.By),
                 (int)RefusedProcess.Patience.TotalSeconds);
         }
     }
@@ -377,8 +410,10 @@ internal sealed class PeersActor : HandlerActor, IWithTimers
             Context.Parent.Tell(new NodeSupervisorCommand.RunsElsewhere(instead.At));
         }
 
+        _freshness.Check(FollowsLeader, Now);
         foreach (var silent in _setup.Member.Connected.Silent(Now, _setup.Limits.UnreachableAfter))
         {
+            _freshness.Silent(silent);
             Lost(silent, "it was not heard for a while");
             _raft.Tell(new RaftCommand.Unreachable(silent.Value));
             if (_peers.TryGetValue(silent.Value, out var peer))

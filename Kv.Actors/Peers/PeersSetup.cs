@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Replication;
 
 namespace Kv.Actors.Peers;
@@ -21,4 +22,11 @@ internal sealed record PeersSetup(MemberState Member, SharedServices Shared, Pee
 
     /// <summary>The handlers of other members' calls.</summary>
     public PeerRpcHandlers Handlers { get; init; } = new();
+
+    /// <summary>Raft's election timeout.</summary>
+    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>Fills in the envelope of a message to another member.</summary>
+    public PeerMessage Address(PeerMessage message, NodeId to) =>
+        message with { Cluster = Member.Status.Cluster, From = Member.Status.Self, To = to, Lineage = Member.Status.Lineage.Tag };
 }

@@ -32,7 +32,7 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Hands out entries that are committed by what was replayed so far, so that they are applied while the rest of the journal is
-    /// read; only before <see cref="Start"/>, and not where <see cref="ForceAlone"/> follows.
+    /// read; only before <see cref="Start"/>, and not where <see cref="ForceAlone()"/> follows.
     /// </summary>
     /// <param name="maxUnappliedBytes">No more while so much is handed out and not reported applied.</param>
     public LogSlice TakeReplayed(long maxUnappliedBytes)
@@ -100,7 +100,11 @@ public sealed partial class RaftCore
     /// made it one: it refuses the removal as well then. A node that might be a learner gives itself its vote first.
     /// </remarks>
     /// <returns>Those that are removed.</returns>
-    public IReadOnlyList<ulong> ForceAlone()
+    public IReadOnlyList<ulong> ForceAlone() => ForceAlone(null);
+
+    /// <summary>As <see cref="ForceAlone()"/>, also for a node whose id is not in its log, such as a removed member with a new id.</summary>
+    /// <param name="join">The changes that add such a node before the others are removed, and complete its record afterwards.</param>
+    internal IReadOnlyList<ulong> ForceAlone((ConfChange Add, ConfChange Update)? join)
     {
         Assert(!_started && _log.LastIndex > 0 && Term > 0, $"node {_id} has no log to go on with alone");
         var others = new SortedSet<ulong>(_peers.Conf.Members);
@@ -123,9 +127,13 @@ public sealed partial class RaftCore
             }
         }
 
-        others.Remove(_id);
+        join = others.Remove(_id) ? null : join;
         others.Remove(RaftConfig.None);
-        if (mayBeLearner)
+        if (join is { Add: var add })
+        {
+            AppendForced(add);
+        }
+        else if (mayBeLearner)
         {
             AppendForced(new ConfChange(ConfChangeType.AddNode, _id));
         }
@@ -135,9 +143,17 @@ public sealed partial class RaftCore
             AppendForced(new ConfChange(ConfChangeType.RemoveNode, other));
         }
 
-        ReplayedCommit = _log.LastIndex;
+        if (join is { Update: var update })
+        {
+            AppendForced(update);
+        }
+
+        CommitReplayed();
         return [.. others];
     }
+
+    /// <summary>Counts the whole log as committed. Between <see cref="Replay"/> and <see cref="Start"/>, on a node that never meets its cluster again.</summary>
+    internal void CommitReplayed() => ReplayedCommit = _log.LastIndex;
 
     private void AppendForced(ConfChange change) =>
         _log.Append(new Entry(Term, _log.LastIndex + 1, EntryType.ConfChange, RaftWire.Encode(change)));

@@ -26,6 +26,12 @@ public sealed record PeerStreamHead(PeerStreamKind Kind, ClusterId Cluster, Node
     /// <summary>The incarnation of the member that opens it; 0 while it has none, and from releases that do not tell.</summary>
     public ulong Incarnation { get; init; }
 
+    /// <summary>Id of the sender's lineage; 0 while it has none.</summary>
+    public ulong Lineage { get; init; }
+
+    /// <summary>Identifies the state that the sender's lineage began with; 0 from releases without lineages.</summary>
+    public ulong LineageBasis { get; init; }
+
     /// <summary>The address that it comes from; null for a socket file. Known to the member that accepts it.</summary>
     public IPAddress? Remote { get; init; }
 

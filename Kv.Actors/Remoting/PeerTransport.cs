@@ -53,6 +53,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     private readonly HeardProcesses _heard = new(GoneAfter);
     private ICanTell _endpoint = ActorRefs.Nobody;
     private Func<Stream, CancellationToken, Task>? _akka;
+    private NodeStatus? _status;
     private ILoggingAdapter _log = NoLogger.Instance;
     private (ClusterId Cluster, NodeId Self, ulong Incarnation) _identity;
 
@@ -105,6 +106,9 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     /// <summary>Returns why a stream of Akka.Remote is refused, or null. Unless set, this member's settings protect it from whoever sends.</summary>
     internal Func<PeerStreamHead, string?>? AkkaGuard { get; set; }
 
+    /// <summary>This member's status, which has its lineage; null before the node starts.</summary>
+    internal NodeStatus? Status { get => Volatile.Read(ref _status); set => Volatile.Write(ref _status, value); }
+
     /// <summary>Whether a member's own messages come from this address.</summary>
     internal bool HasMemberAt(IPAddress address) => _inbound.Keys.Any(inbound => inbound.Head.From.Value != 0 && address.Equals(inbound.Head.Remote));
 
@@ -131,6 +135,11 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
             return "cluster ID mismatch";
         }
 
+        if (IsOfOtherLineage(head))
+        {
+            return head.Kind == PeerStreamKind.Prompt ? null : "lineage mismatch";         // its pings let the two find out which one must stop
+        }
+
         return self.Value != 0 && head.To.Value != 0 && head.To != self
             ? $"to field mismatch: member {head.To} was called, and {self} runs here; this passes by itself if the one has just replaced the other"
             : Instead(head)?.ToString();
@@ -147,6 +156,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
             return;
         }
 
+        head = IsOfOtherLineage(head) ? head with { Cluster = default, From = default } : head;        // it must not count as the member with its id
         var isBulk = head.Kind == PeerStreamKind.Bulk;
         var reader = new PeerFrameReader(
             stream, isBulk ? BulkBufferBytes : PromptBufferBytes, head.Cluster.Value == 0 ? MaxBytesOfStranger : PeerFrame.MaxBytes, shares: !isBulk);
@@ -193,12 +203,15 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     /// <summary>Opens a stream at one URL within the timeout.</summary>
     internal async Task<Stream> ConnectAsync(string url, PeerStreamKind kind, NodeId to, CancellationToken cancel)
     {
-        var (cluster, self, incarnation) = Identity;
+        // Member lists are asked and answered without ids, since the other side may be of another lineage.
+        var (cluster, self, incarnation) = to.Value == 0 ? default : Identity;
+        var (lineage, basis) = Status?.Lineage.Tag ?? default;
+        var head = new PeerStreamHead(kind, cluster, self, to) { Incarnation = incarnation, Lineage = lineage, LineageBasis = basis };
         using var deadline = new CancellationTokenSource(_connectTimeout, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancel);
         try
         {
-            return await _network.ConnectAsync(url, new PeerStreamHead(kind, cluster, self, to) { Incarnation = incarnation }, either.Token).ConfigureAwait(false);
+            return await _network.ConnectAsync(url, head, either.Token).ConfigureAwait(false);
         }
         catch (IOException refused) when (RunningMember.In(refused.Message) is { } other && other.Member == self)
         {
@@ -264,6 +277,10 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
             }
         }
     }
+
+    /// <summary>Whether a member of another lineage opens a stream. Akka.Remote's streams name no member; the store decides who is in that cluster.</summary>
+    private bool IsOfOtherLineage(PeerStreamHead head) =>
+        head.From.Value != 0 && Status is { } status && !status.Lineage.Matches(new LineageTag(head.Lineage, head.LineageBasis));
 
     private async Task ReadAsync(PeerStreamHead head, PeerFrameReader reader, CancellationToken ended)
     {

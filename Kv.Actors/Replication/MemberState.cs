@@ -14,7 +14,13 @@ namespace Kv.Actors.Replication;
 /// <param name="Snapshots">Snapshots on disk, those that come and those that go.</param>
 internal sealed record MemberState(NodeStatus Status, PublishedState PublishedState, ProposalTable Waiting, PeerConnectivity Connected, ReceivedSnapshots Snapshots)
 {
-    private volatile bool _hasGivenUp;
+    private volatile bool _hasGivenUp, _hasPeerWithoutLineage;
+
+    /// <summary>See <see cref="NodeStatus.HasCurrentData"/>.</summary>
+    public bool HasCurrentData => Status.HasCurrentData;
+
+    /// <summary>Whether a member of a release without lineages takes part in this member's bootstrap.</summary>
+    public bool HasPeerWithoutLineage { get => _hasPeerWithoutLineage; set => _hasPeerWithoutLineage = value; }
 
     /// <summary>Whether this member ends because its data differ from the others': they are compared no more, as that would raise the alarm once more.</summary>
     public bool HasGivenUp { get => _hasGivenUp; set => _hasGivenUp = value; }

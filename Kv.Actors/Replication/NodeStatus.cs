@@ -1,3 +1,4 @@
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
@@ -13,6 +14,8 @@ public sealed class NodeStatus
     private long _leaderChanges;
     private long _ticked;
     private long _leaderSince;
+    private volatile Lineage _lineage = Lineage.None;
+    private volatile Func<bool>? _isDataCurrent;
     private volatile RaftView _raft = new(0, RaftConfig.None, Role.Follower, IsSoleVoter: false, IsLearner: false);
 
     /// <summary>Creates the status of a member that has no leader yet.</summary>
@@ -27,6 +30,31 @@ public sealed class NodeStatus
 
     /// <summary>The cluster's id.</summary>
     public ClusterId Cluster { get; }
+
+    /// <summary>
+    /// Whether the member may answer reads from its own state. False while it has yet to get the cluster's data, or its bootstrap or restore is not committed:
+    /// its state is then empty, or has revisions that are about to be replaced. Once true, it stays so.
+    /// </summary>
+    public bool HasCurrentData
+    {
+        get
+        {
+            if (_isDataCurrent is { } isCurrent)
+            {
+                if (!isCurrent())
+                {
+                    return false;
+                }
+
+                _isDataCurrent = null;
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>The lineage in this member's identity, which its messages carry.</summary>
+    internal Lineage Lineage { get => _lineage; set => _lineage = value; }
 
     /// <summary>Term, leader and role at one moment.</summary>
     public RaftView Raft => _raft;
@@ -59,6 +87,9 @@ public sealed class NodeStatus
 
         _raft = view;
     }
+
+    /// <summary>Makes <see cref="HasCurrentData"/> false until a condition holds.</summary>
+    internal void WaitForData(Func<bool> isCurrent) => _isDataCurrent = isCurrent;
 
     /// <summary>Publishes a tick; called by the Raft actor.</summary>
     public void PublishTick(MonotonicTime now) => Interlocked.Exchange(ref _ticked, now.Nanoseconds);

@@ -1,3 +1,5 @@
+using Kv.Actors.Membership;
+
 namespace Kv.Actors.Replication;
 
 /// <summary>Commands to a <c>NodeSupervisorActor</c> from the parts of its node.</summary>
@@ -24,6 +26,9 @@ internal abstract record NodeSupervisorCommand
     /// <summary>A majority of the members has committed other entries than this one under the same indexes: it cannot take part.</summary>
     /// <param name="Reason">Which members, and where the histories part.</param>
     public sealed record OtherHistory(string Reason) : NodeSupervisorCommand;
+
+    /// <summary>This member has met one of another lineage, and is the one that must stop.</summary>
+    public sealed record OtherLineage(LineageSide Other) : NodeSupervisorCommand;
 
     /// <summary>The others hear another process of this member, and not this one.</summary>
     /// <param name="At">Where that one is.</param>

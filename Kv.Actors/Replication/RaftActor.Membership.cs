@@ -79,7 +79,7 @@ internal sealed partial class RaftActor
     {
         PublishStatus();
         _setup.Peers.Tell(_members);
-        if (_members.WasRemoved(_setup.Member.Status.Self))
+        if (_members.WasRemoved(_setup.Member.Status.Self) && !_setup.IsCopy)
         {
             _log.Warning("this member is removed from the cluster: {0}", _setup.Member.Status.Self);
             Context.Parent.Tell(NodeSupervisorCommand.SelfRemoved.Instance);

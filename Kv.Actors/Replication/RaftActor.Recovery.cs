@@ -1,5 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
+using Kv.Actors.Apply;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Snapshots;
@@ -83,14 +85,18 @@ internal sealed partial class RaftActor
         _isReplaying = false;
         _checkpoints.Require(LastSequenceNr);
         _committedBefore = _core.ReplayedCommit;
-        if (_core.Log.LastIndex == 0 && _core.Term == 0 && _setup.Bootstrap.Count > 0)
+        if (_setup.IsCopy)
+        {
+            _core.CommitReplayed();
+            _committedBefore = _core.ReplayedCommit;
+        }
+        else if (_core.Log.LastIndex == 0 && _core.Term == 0 && _setup.Bootstrap.Count > 0)
         {
             _core.Bootstrap(_setup.Bootstrap);
         }
         else if (_setup.ForceNewCluster && _core.Log.LastIndex > 0)
         {
-            var others = _core.ForceAlone();
-            _log.Warning("forcing a new cluster of this member alone: removed members: {0}", string.Join(' ', others.Select(static id => new NodeId(id))));
+            ForceAlone();
         }
 
         _core.Start();
@@ -100,7 +106,11 @@ internal sealed partial class RaftActor
         _core.ResumeCatchingUp(_setup.Incarnations.LeastLogForVote);
         _wasCatchingUpForVote = _core.IsCatchingUpForVote;
         _setup.Inspect?.Invoke(_core);
-        Timers.StartPeriodicTimer("tick", RaftCommand.Tick.Instance, _setup.Limits.TickInterval);
+        if (!_setup.IsCopy)
+        {
+            Timers.StartPeriodicTimer("tick", RaftCommand.Tick.Instance, _setup.Limits.TickInterval);
+        }
+
         Timers.StartPeriodicTimer("sweep", RaftCommand.Sweep.Instance, TimeSpan.FromMilliseconds(500));
         _soft = new SoftState(_core.Role, _core.Leader);
         _setup.Member.Status.PublishCommit(_core.Log.Committed);
@@ -118,12 +128,26 @@ internal sealed partial class RaftActor
         Drain();
     }
 
+    private void ForceAlone()
+    {
+        // A member with a new id gets its URLs last, because its old record or its successor still has them.
+        var self = _setup.Member.Status.Self;
+        var add = ConfChangeMapper.Encode(new MemberChange.Add(new ClusterMember(self, "", [], [], IsLearner: false)));
+        var others = _core.ForceAlone((add, ConfChangeMapper.Encode(new MemberChange.Update(self, [.. _setup.PeerUrls]))));
+        _log.Warning("forcing a new cluster of this member alone: removed members: {0}", string.Join(' ', others.Select(static id => new NodeId(id))));
+    }
+
     /// <summary>
     /// Starts an election at once if this member is the only voter. The core refuses while a membership change is not applied, so
     /// this is called again after it.
     /// </summary>
     private void CampaignIfAlone()
     {
+        if (_setup.IsCopy)
+        {
+            return;
+        }
+
         EndDoubt();
         if (!_rollbackDetector.IsInDoubt && _core.Role == Role.Follower && _core.Leader == RaftConfig.None && IsSoleVoter)
         {

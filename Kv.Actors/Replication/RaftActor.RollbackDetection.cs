@@ -52,9 +52,10 @@ internal sealed partial class RaftActor
         {
             _log.Error(
                 _rollbackDetector.IsInDoubt && !wasInDoubt
-                    ? "this member's disk has gone back in time, it neither votes nor acknowledges until enough others have said how far it was: {1}"
-                    : "member {0} is left out, and acknowledged writes may be gone here that its data hold: save those before you give them up. {1}",
-                new NodeId(handshake.From), notice);
+                    ? "this member's disk has gone back in time; it does not vote or acknowledge writes until enough other members have answered: {0} reports: {1}"
+                    : "member {0} is left out because its log contradicts this member's. It may have acknowledged writes that are missing here: "
+                        + "save its data (kvactors --save-snapshot) before you replace it. Details: {1}",
+                Label(handshake.From), notice);
         }
 
         if (_rollbackDetector.HasLostData)
@@ -140,7 +141,7 @@ internal sealed partial class RaftActor
         {
             if (_rollbackDetector.Missing(_core) is { Count: > 0 } missing)
             {
-                _log.Warning("the cluster begins without members that have yet to be heard; should one of them have data of this cluster, they are not part of it: {0}", Text(missing));
+                _log.Warning("the cluster starts without members that have not answered. If one of them has earlier data of this cluster, one side stops when they meet: {0}", Text(missing));
             }
 
             Skip(_firstElection.Founded());
@@ -169,7 +170,7 @@ internal sealed partial class RaftActor
         {
             if (_rollbackDetector.LeaveOut(contradiction.From, contradiction.Reason))
             {
-                _log.Error("member {0} is left out until it is started again: {1}", new NodeId(contradiction.From), contradiction.Reason);
+                _log.Error("member {0} is left out until it is started again: {1}", Label(contradiction.From), contradiction.Reason);
                 ShowLeftOut();
             }
         }
@@ -184,7 +185,7 @@ internal sealed partial class RaftActor
 
         if (_rollbackDetector.IsLeftOutByMajority(_core))
         {
-            Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory(string.Join("; ", _rollbackDetector.LeftOut.Select(static other => $"member {new NodeId(other.Key)}: {other.Value}"))));
+            Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory(string.Join("; ", _rollbackDetector.LeftOut.Select(other => $"member {Label(other.Key)}: {other.Value}"))));
         }
     }
 
@@ -214,23 +215,30 @@ internal sealed partial class RaftActor
         }
 
         var missing = _rollbackDetector.Missing(_core);
-        const string text = "this member takes no part until others have said how far it was, for {0}; it waits for {1}";
-        var awaited = missing.Count == 0 ? "its own log, which says who they are" : $"members {Text(missing)}";
+        const string text = "this member does not vote yet, because it may have lost acknowledged writes ({0}). It waits for {1}";
+        var awaited = missing.Count == 0 ? "the member list" : $"an answer from {Text(missing)}";
         if (!IncarnationRecord.IsFirstStart(_rollbackDetector.Doubt))
         {
             _log.Warning(text, _rollbackDetector.Doubt, awaited);
         }
         else if (_rollbackDetector.NeedsAllFounders && _rollbackDetector.Doubt == IncarnationRecord.FirstStart)
         {
-            _log.Info(text + ". A new cluster begins when all its members have started. If the missing ones never had data, --manage-members=false begins an empty cluster without them", _rollbackDetector.Doubt, awaited);
+            _log.Info(
+                "this member has no data and waits for {0}. A new cluster begins when all its members have started. "
+                + "If the missing ones never had data, --manage-members=false begins the cluster without them",
+                awaited);
         }
         else
         {
-            _log.Info(text, _rollbackDetector.Doubt, awaited);
+            _log.Info("this member has no data and does not vote yet, because another member may know that it had data before. It waits for {0}", awaited);
         }
     }
 
-    private static string Text(IReadOnlyList<ulong> members) => string.Join(' ', members.Select(static member => new NodeId(member)));
+    private string Text(IReadOnlyList<ulong> members) => string.Join(", ", members.Select(Label));
+
+    private string Label(ulong member) =>
+        (_setup.Member.PublishedState.Current.Members.Find(new NodeId(member)) ?? _members.Find(new NodeId(member)) ?? _setup.Known.Find(new NodeId(member)))?.Label
+        ?? new NodeId(member).ToString();
 
     private void SaveIncarnations()
     {

@@ -27,6 +27,9 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>The members a new log begins with, with their records; empty for a member that joins.</summary>
     public IReadOnlyList<(ulong Id, ReadOnlyMemory<byte> Context)> Bootstrap { get; init; } = [];
 
+    /// <summary>The members that one that joins was told of, to name them before its log does.</summary>
+    public MemberSet Known { get; init; } = MemberSet.Empty;
+
     /// <summary>The incarnations of this member and those it heard of from others, and whether it may have forgotten something.</summary>
     public required IncarnationRecord Incarnations { get; init; }
 
@@ -56,6 +59,12 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
 
     /// <summary>Whether this start removes every other member, if there is a log.</summary>
     public bool ForceNewCluster { get; init; }
+
+    /// <summary>This member's peer URLs, for a forced start under a new id.</summary>
+    public IReadOnlyList<string> PeerUrls { get; init; } = [];
+
+    /// <summary>Whether the node only reads a copy of a stopped member's data: it applies the whole log and changes nothing.</summary>
+    public bool IsCopy { get; init; }
 
     /// <summary>Whether a new cluster begins only when all its founders have met.</summary>
     public bool NeedsAllFounders { get; init; }

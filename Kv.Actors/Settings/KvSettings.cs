@@ -169,6 +169,12 @@ public sealed record KvSettings
     /// <summary>Backup that a new cluster begins with: a file, or a directory whose newest one it is; empty for an empty store.</summary>
     public string RestoreFrom { get; init; } = "";
 
+    /// <summary>The members of a restored cluster; empty to take them from the backup or the flags.</summary>
+    public IReadOnlyList<InitialMember> RestoreMembers { get; init; } = [];
+
+    /// <summary>Whether a restore or recovery raises the revision and compacts the history.</summary>
+    public bool RestoreBumpsRevision { get; init; } = true;
+
     /// <summary>Consul's API.</summary>
     public required ConsulSettings Consul { get; init; }
 
@@ -310,6 +316,8 @@ public sealed record KvSettings
             ManagesMembers = Switch(config, "kv.cluster.manage"),
             Size = ReadSize(config),
             RestoreFrom = config.GetString("kv.cluster.restore-from"),
+            RestoreMembers = ReadRestoreMembers(config),
+            RestoreBumpsRevision = Switch(config, "kv.cluster.restore-bump-revision"),
             Auth = ReadAuth(config),
             Lessor = new LessorLimits
             {
@@ -331,6 +339,18 @@ public sealed record KvSettings
                 FragmentBytes = RequestValidation.MaxMessageBytes(AtLeast(config, "kv.limits.max-request-bytes", 1, 1 << 30)),
             }.Validate(),
         };
+    }
+
+    private static IReadOnlyList<InitialMember> ReadRestoreMembers(Config config)
+    {
+        try
+        {
+            return InitialCluster.Parse(Strings(config, "kv.cluster.restore-members"));
+        }
+        catch (FormatException wrong)
+        {
+            throw new ConfigurationException($"kv.cluster.restore-members is not a list of members: {wrong.Message}");
+        }
     }
 
     private static SizeSetting ReadSize(Config config)

@@ -15,6 +15,7 @@ namespace Kv.Gateway.Peers;
 internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate pages, RejectedConnections rejected) : IHttpApplication<HttpContext>
 {
     private const string ClusterHeader = "X-Etcd-Cluster-ID", FromHeader = "X-Server-From", ToHeader = "X-Raft-To", RunHeader = "X-Kv-Run";
+    private const string LineageHeader = "X-Kv-Lineage", BasisHeader = "X-Kv-Lineage-Basis";
     private const string RaftPath = "/raft", AkkaPath = "/akka";
     private const string Prompt = "kv-raft-prompt", Bulk = "kv-raft-bulk", Akka = "kv-akka";
 
@@ -30,6 +31,8 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
         headers.Add(FromHeader, head.From.ToString());
         headers.Add(ToHeader, head.To.ToString());
         headers.Add(RunHeader, head.Incarnation.ToString(CultureInfo.InvariantCulture));
+        headers.Add(LineageHeader, head.Lineage.ToString("x", CultureInfo.InvariantCulture));
+        headers.Add(BasisHeader, head.LineageBasis.ToString("x", CultureInfo.InvariantCulture));
     }
 
     /// <inheritdoc/>
@@ -94,7 +97,12 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
             _ => null,
         };
         return kind is { } known && Number(request, ClusterHeader, out var cluster) && Number(request, FromHeader, out var from) && Number(request, ToHeader, out var to)
-            ? new PeerStreamHead(known, new ClusterId(cluster), new NodeId(from), new NodeId(to)) { Incarnation = Run(request) }
+            ? new PeerStreamHead(known, new ClusterId(cluster), new NodeId(from), new NodeId(to))
+            {
+                Incarnation = Run(request),
+                Lineage = Number(request, LineageHeader, out var lineage) ? lineage : 0,
+                LineageBasis = Number(request, BasisHeader, out var basis) ? basis : 0,
+            }
             : null;
     }
 

@@ -29,6 +29,7 @@ public sealed class EtcdWal
 {
     private const int Metadata = 1, Entry = 2, State = 3, Crc = 4, Snapshot = 5;
     private readonly List<EtcdEntry> _entries = [];
+    private readonly List<ReadOnlyMemory<byte>> _addedMembers = [];
     private bool _hasMetadata;
     private uint _crc;
 
@@ -56,6 +57,9 @@ public sealed class EtcdWal
 
     /// <summary>The entries in order of index.</summary>
     public IReadOnlyList<EtcdEntry> Entries => _entries;
+
+    /// <summary>The members' records, as JSON, in the log's membership entries. In a restored directory these are the members of the new cluster.</summary>
+    public IReadOnlyList<ReadOnlyMemory<byte>> AddedMembers => _addedMembers;
 
     /// <summary>Whether <paramref name="name"/> is the name of a file of etcd's log.</summary>
     public static bool IsSegment(string name)
@@ -151,6 +155,10 @@ public sealed class EtcdWal
             if (type == Entry && fields.Number == 4)
             {
                 isRequest = IsRequest(fields.Bytes);
+                if (numbers[1] != 0)                           // the entry's type comes before its data
+                {
+                    KeepMember(fields.Bytes);
+                }
             }
             else if (fields.Number is >= 1 and <= 3)
             {
@@ -180,6 +188,19 @@ public sealed class EtcdWal
         }
 
         return !fields.IsBad;
+    }
+
+    /// <summary>Keeps the record in a membership change: message { 1 id  2 type  3 node  4 record }.</summary>
+    private void KeepMember(ReadOnlySpan<byte> change)
+    {
+        var fields = new Fields(change);
+        while (fields.Next())
+        {
+            if (fields.Number == 4 && !fields.Bytes.IsEmpty)
+            {
+                _addedMembers.Add(fields.Bytes.ToArray());
+            }
+        }
     }
 
     /// <summary>Whether an entry is a request to the store: message { 1 id  2 v2 request  3… bodies  100 header  1300… membership }.</summary>

@@ -12,7 +12,7 @@ public static partial class RecoveryAdvice
     /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
     public static string Save(string dataDir, string? walDir) =>
-        $"{Program} --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} --save-snapshot={Quote($"{dataDir}/saved.db")}";
+        $"kvactors --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} --save-snapshot={Quote($"{dataDir}/saved.db")}";
 
     /// <summary>The commands that replace a member by one that begins without data and fetches the others'.</summary>
     /// <param name="dataDir">The data directory.</param>
@@ -36,9 +36,6 @@ public static partial class RecoveryAdvice
     public static string SetAside(string dataDir, string? walDir, string suffix) =>
         $"mv {Quote($"{dataDir}/member")} {Quote($"{dataDir}/member.{suffix}")}"
         + (IsApart(dataDir, walDir) ? $"; mkdir {Quote($"{walDir}.{suffix}")}; mv {Quote(walDir!)}/* {Quote($"{walDir}.{suffix}")}" : "");
-
-    /// <summary>Path of the server's program, which lies beside its assembly; its name where the member runs in another one.</summary>
-    private static string Program => Path.Combine(AppContext.BaseDirectory, "Kv.Gateway") is var program && File.Exists(program) ? Quote(program) : "Kv.Gateway";
 
     private static bool IsApart(string dataDir, string? walDir) => walDir is not null && walDir != $"{dataDir}/member/wal";
 

@@ -15,7 +15,6 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Io/PhysicalDisk.cs"] = (["File", "FileStream"], "the one place where files are opened"),
         ["Kv.Actors/Backups/BackupPace.cs"] = (["Task.Delay"], "lets the backup's own thread rest, by the clock that it is given"),
         ["Kv.Persistence/Io/LockHolder.cs"] = (["File"], "reads the system's list of locks"),
-        ["Kv.Persistence/Io/RecoveryAdvice.cs"] = (["File"], "looks whether the program lies beside this assembly"),
         ["Kv.Persistence/Io/RemovedFiles.cs"] = (["File", "Thread"], "a part of the file system above: the blocks of removed files, freed at a disk's pace"),
         ["Kv.Persistence/Io/StorageExceptions.cs"] = (["File"], "a property of that name"),
         ["Kv.Persistence/Threading/BackgroundExecutor.cs"] = (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),

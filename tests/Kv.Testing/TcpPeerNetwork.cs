@@ -7,7 +7,7 @@ using Kv.Actors.Remoting;
 namespace Kv.Testing;
 
 /// <summary>An <see cref="IPeerNetwork"/> over plain TCP on loopback, for nodes without a web server.</summary>
-/// <remarks>A stream begins with a line of five numbers, its head; the answer is an empty line, or why it is not taken.</remarks>
+/// <remarks>A stream begins with a line of seven numbers, its head; the answer is an empty line, or why it is not taken.</remarks>
 public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
 {
     private readonly CancellationTokenSource _stop = new();
@@ -36,7 +36,7 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
         {
             await socket.ConnectAsync(IPAddress.Loopback, new Uri(url).Port, cancel);
             var stream = new NetworkStream(socket, ownsSocket: true);
-            await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(FormattableString.Invariant($"{(int)head.Kind} {head.Cluster.Value} {head.From.Value} {head.To.Value} {head.Incarnation}\n")), cancel);
+            await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(FormattableString.Invariant($"{(int)head.Kind} {head.Cluster.Value} {head.From.Value} {head.To.Value} {head.Incarnation} {head.Lineage} {head.LineageBasis}\n")), cancel);
             return await LineAsync(stream, cancel) is { Length: > 0 } wrong ? throw new IOException(wrong) : stream;
         }
         catch (SocketException refused)
@@ -84,7 +84,13 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
         try
         {
             var numbers = (await LineAsync(stream, _stop.Token)).Split(' ').Select(static number => ulong.Parse(number, CultureInfo.InvariantCulture)).ToArray();
-            var head = new PeerStreamHead((PeerStreamKind)numbers[0], new ClusterId(numbers[1]), new NodeId(numbers[2]), new NodeId(numbers[3])) { Incarnation = numbers[4], Remote = (socket.RemoteEndPoint as IPEndPoint)?.Address };
+            var head = new PeerStreamHead((PeerStreamKind)numbers[0], new ClusterId(numbers[1]), new NodeId(numbers[2]), new NodeId(numbers[3]))
+            {
+                Incarnation = numbers[4],
+                Lineage = numbers[5],
+                LineageBasis = numbers[6],
+                Remote = (socket.RemoteEndPoint as IPEndPoint)?.Address,
+            };
             var wrong = streams.WhyNot(head);
             await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(wrong + "\n"), _stop.Token);
             if (wrong is null)

@@ -1,4 +1,5 @@
 using Kv.Actors.Bootstrap;
+using Kv.Actors.Membership;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Tests.Node;
 using Kv.Persistence.Io;
@@ -18,7 +19,7 @@ public sealed class RestoreTests : IDisposable
     public async Task Each_backup_is_the_state_at_its_revision_and_a_new_cluster_begins_with_the_newest()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
-        var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 0 }}";
+        var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 0 }}\nkv.cluster.restore-bump-revision = off";
         List<string> before;
         await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "old"), setting))
         {
@@ -36,7 +37,8 @@ public sealed class RestoreTests : IDisposable
             Assert.True(files.Length >= 2);
             Assert.All(files, file =>
             {
-                var restored = RestoredBackup.Read(PhysicalDisk.Instance, file, MemberBootstrap.CreateFounder(node.Settings));
+                var restored = RestoredBackup.Read(
+                    PhysicalDisk.Instance, RestorePlan.Create(PhysicalDisk.Instance, node.Settings with { RestoreFrom = file }, null), LineageOrigin.Restore, [], null, TimeProvider.System);
                 Assert.Equal(before.Take((int)restored.Revision - 1), Records(restored.Root.Kv));         // each revision is one record here
             });
         }
@@ -71,7 +73,7 @@ public sealed class RestoreTests : IDisposable
         }
 
         var file = Directory.GetFiles(backups, "*-2.db")[0];
-        await using var restored = await TestCluster.FoundAsync(hocon: $"kv.cluster.restore-from = \"{file}\"", names: ["a", "b", "c"]);
+        await using var restored = await TestCluster.FoundAsync(hocon: $"kv.cluster {{ restore-from = \"{file}\", restore-bump-revision = off }}", names: ["a", "b", "c"]);
         Assert.Equal(3, await restored.PutAsync(await restored.LeaderAsync(), "more", "1"));
         Assert.All(restored.Nodes.Values, static node => Assert.Equal(3, node.PublishedState.Current.Members.Count));
     }
@@ -81,7 +83,7 @@ public sealed class RestoreTests : IDisposable
     public async Task A_founder_that_starts_late_gets_the_others_data()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
-        var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}";
+        var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}\nkv.cluster.restore-bump-revision = off";
         await using (var old = await KvNodeTests.StartAsync(Path.Combine(_folder, "old"), setting))
         {
             await KvNodeTests.PutAsync(old, "kept", "yes");

@@ -18,6 +18,9 @@ internal sealed class FakeNetwork
     /// <summary>Called for every message; may change it.</summary>
     public Func<PeerMessage, PeerMessage> Rewrite { get; set; } = static message => message;
 
+    /// <summary>Called when a node begins to listen, also to ask the others before it starts.</summary>
+    public Action Attached { get; set; } = static () => { };
+
     /// <summary>The way out of the node at a URL.</summary>
     public IPeerTransport From(string url) => new Transport(this, url);
 
@@ -35,7 +38,11 @@ internal sealed class FakeNetwork
 
     private sealed class Transport(FakeNetwork network, string from) : IPeerTransport
     {
-        public void DeliverTo(IActorRef endpoint) => network._endpoints[from] = endpoint;
+        public void DeliverTo(IActorRef endpoint)
+        {
+            network._endpoints[from] = endpoint;
+            network.Attached();
+        }
 
         public IPeerConnection Connect(ClusterMember member) => new Link(network, from, member.PeerUrls[0]);
     }

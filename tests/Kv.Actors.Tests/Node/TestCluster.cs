@@ -44,12 +44,15 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public string Url(string name)
     {
-        if (!_urls.TryGetValue(name, out var url))
+        lock (_urls)
         {
-            _urls[name] = url = $"http://127.0.0.1:{(_remote ? FreePorts.Next() : 1000 + _urls.Count)}";
-        }
+            if (!_urls.TryGetValue(name, out var url))
+            {
+                _urls[name] = url = $"http://127.0.0.1:{(_remote ? FreePorts.Next() : 1000 + _urls.Count)}";
+            }
 
-        return url;
+            return url;
+        }
     }
 
     /// <summary>Founds a cluster of these members and waits until every one of them is published.</summary>
@@ -71,6 +74,27 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Starts one and waits until it is published.</summary>
     public async Task<KvNode> StartAsync(string name, IReadOnlyList<string>? members = null, string state = "new", bool publish = true, string more = "")
     {
+        var hocon = HoconOf(name, members, state, more);
+        var environment = _remote
+            ? HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls) }
+            : HostServices.Real with { Transport = Network.From(Url(name)), Disk = Disks.GetValueOrDefault(name, HostServices.Real.Disk), ReadStatefulSet = ReadStatefulSet };
+        var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), environment);
+        lock (_urls)
+        {
+            _nodes[name] = node;
+        }
+
+        if (publish)
+        {
+            Assert.Equal(KvError.None, await node.PublishAsync().WaitAsync(Patience));
+        }
+
+        return node;
+    }
+
+    /// <summary>The settings of a member, the strongest first.</summary>
+    public IReadOnlyList<string> HoconOf(string name, IReadOnlyList<string>? members = null, string state = "new", string more = "")
+    {
         string url, initial;
         lock (_urls)
         {
@@ -89,22 +113,11 @@ internal sealed class TestCluster : IAsyncDisposable
               persistence.journal { segment-bytes = 64 KiB, first-segment-bytes = 64 KiB }
             }
             """;
-        var environment = _remote
-            ? HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls) }
-            : HostServices.Real with { Transport = Network.From(url), Disk = Disks.GetValueOrDefault(name, HostServices.Real.Disk), ReadStatefulSet = ReadStatefulSet };
-        var node = await KvNode.StartAsync([more, _hocon, hocon], new NodeMetrics(new MetricsRegistry()), environment);
-        lock (_urls)
-        {
-            _nodes[name] = node;
-        }
-
-        if (publish)
-        {
-            Assert.Equal(KvError.None, await node.PublishAsync().WaitAsync(Patience));
-        }
-
-        return node;
+        return [more, _hocon, hocon];
     }
+
+    /// <summary>The data directory of a member, or another folder that is deleted with the cluster.</summary>
+    public string PathOf(string name) => $"{_root}/{name}";
 
     /// <summary>Stops one as a process that is asked to end.</summary>
     public async Task StopAsync(string name)

@@ -1,0 +1,131 @@
+using Akka.Event;
+using Kv.Actors.Membership;
+using Kv.Actors.Peers;
+using Kv.Actors.Settings;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>The wait of an initial member without data, until another member answers or it may bootstrap the cluster.</summary>
+/// <remarks>
+/// The pods of a StatefulSet are all started alike, those too that are to join a cluster of one. So only the first of them bootstraps, and only when each of the
+/// others has said that it has no data. Any other member bootstraps after a short silence, and learns from its handshakes whether that was right.
+/// </remarks>
+/// <param name="settings">The settings, with the member list of the first start.</param>
+/// <param name="peers">Asks the other members.</param>
+/// <param name="size">Reads the StatefulSet.</param>
+/// <param name="log">Says what the member waits for.</param>
+internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, ClusterSize size, ILoggingAdapter log)
+{
+    /// <summary>Time within which all pods have to say that they have no data; each does so twice a second.</summary>
+    private static readonly TimeSpan _rollCall = TimeSpan.FromSeconds(3);
+
+    private volatile string? _caller;
+
+    /// <summary>Waits.</summary>
+    /// <param name="initial">The identity to bootstrap with.</param>
+    /// <param name="hasServed">The last start found out that the member has served before.</param>
+    /// <param name="hasBackups">Backups show that the cluster has run before, and will refuse an empty one.</param>
+    /// <returns>Another member's answer, or else the identity to bootstrap with.</returns>
+    public async Task<(PeerMessage.MemberListResponse? Answer, MemberIdentity Initial)> RunAsync(MemberIdentity initial, bool hasServed, bool hasBackups)
+    {
+        var first = settings.InitialMembers[0].Name;
+        if (size.HasNames && first != settings.Name)
+        {
+            log.Info("this member waits for another one: {0} bootstraps the cluster", first);
+            return (await AskAsync(Timeout.InfiniteTimeSpan, static _ => false).ConfigureAwait(false), initial);
+        }
+
+        peers.AsksCallers |= hasServed || hasBackups || settings.RestoreFrom.Length > 0;
+        var patience = peers.Others.Count == 0 ? TimeSpan.Zero : hasServed || hasBackups ? PeerQuestions.JoinTimeout : settings.ElectionTimeout;
+        if (size.HasNames && !hasBackups && peers.Others.Count > 0)
+        {
+            return await CallPodsAsync(initial, hasServed, patience).ConfigureAwait(false);
+        }
+
+        if (peers.AsksCallers && peers.CanBeCalled)
+        {
+            return (await ListenAsync(patience > peers.ListenTime ? patience : peers.ListenTime).ConfigureAwait(false), initial);
+        }
+
+        return (patience > TimeSpan.Zero ? await AskAsync(patience, static _ => false).ConfigureAwait(false) : null, initial);
+    }
+
+    /// <summary>Waits until a member answers, or no member with data has called for a while.</summary>
+    private async Task<PeerMessage.MemberListResponse?> ListenAsync(TimeSpan silence)
+    {
+        for (var reported = ""; ;)
+        {
+            _caller = null;
+            if (await AskAsync(silence, static _ => false).ConfigureAwait(false) is { } answer)
+            {
+                return answer;
+            }
+
+            if (_caller is not { } caller)
+            {
+                return null;
+            }
+
+            if (caller != reported)
+            {
+                log.Warning(
+                    "this member has no data, and does not start a new cluster while a member with data calls it: {0}. "
+                    + "If that member has the only copy, run kvactors recover there. If its data is obsolete, stop it",
+                    reported = caller);
+            }
+        }
+    }
+
+    private async Task<(PeerMessage.MemberListResponse? Answer, MemberIdentity Initial)> CallPodsAsync(MemberIdentity initial, bool hasServed, TimeSpan patienceAlone)
+    {
+        var (wanted, reported) = (await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false), "");
+        while (true)
+        {
+            var (roll, before) = (new PodRollCall(settings.Name, [.. settings.InitialMembers.Select(static member => member.Name)]), wanted);
+            var answer = await AskAsync(wanted is { Count: > 1 } ? _rollCall : patienceAlone, question =>
+            {
+                roll.Note(question.Name, question.Rejoins);
+                return before is { Count: > 1 } && roll.Silent(before).Count == 0;
+            }).ConfigureAwait(false);
+            if (answer is not null)
+            {
+                return (answer, initial);
+            }
+
+            wanted = await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
+            if (wanted is null || wanted.Count == 0 || (wanted.Count == 1 && (wanted.Pods > 1 || hasServed)))
+            {
+                continue;                                      // pods that are about to end may have the data
+            }
+
+            var silent = string.Join(' ', roll.Silent(wanted));
+            if (silent.Length == 0)
+            {
+                // One pod leaves out the other initial members. The cluster's id stays that of all.
+                return (null, wanted.Count > 1 ? initial : initial with { Founders = [initial.Founders.First(member => member.Id == initial.Member)] });
+            }
+
+            if (silent != reported)
+            {
+                log.Warning("this member has no data, and does not start a new cluster while a pod that may have data is silent: {0}", reported = silent);
+            }
+        }
+    }
+
+    /// <summary>Asks until a member answers, the time is over, or the question of another member that starts is enough.</summary>
+    private Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout, Predicate<PeerMessage.MemberListRequest> isEnough) =>
+        peers.AskAsync(peers.Question with { Name = settings.Name }, message =>
+        {
+            if (message.Cluster.Value != 0)                    // only a member with data names its cluster
+            {
+                _caller = message switch
+                {
+                    PeerMessage.Ping ping => string.Join(' ', ping.PeerUrls),
+                    PeerMessage.MemberListRequest asker => $"{asker.Name} ({string.Join(' ', asker.PeerUrls)})".TrimStart(),
+                    _ => _caller ?? message.From.ToString(),
+                };
+            }
+
+            return message is PeerMessage.MemberListResponse || (message is PeerMessage.MemberListRequest question && isEnough(question));
+        }, timeout);
+}

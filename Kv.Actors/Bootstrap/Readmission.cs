@@ -1,0 +1,90 @@
+using Akka.Event;
+using Kv.Actors.Membership;
+using Kv.Actors.Peers;
+using Kv.Actors.Settings;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>
+/// Has the cluster admit a member that has no usable data: waits until the leader has put a learner with a new id in its place, or added one. The old id is gone
+/// then, with all that it has voted and acknowledged.
+/// </summary>
+/// <param name="settings">The settings.</param>
+/// <param name="peers">Asks the other members.</param>
+/// <param name="host">The clock and the disk.</param>
+/// <param name="log">Says what the member waits for.</param>
+internal sealed class Readmission(KvSettings settings, PeerQuestions peers, HostServices host, ILoggingAdapter log)
+{
+    private const string Silence = "no other member answers";
+
+    /// <summary>Time for which the member waits. The service manager then starts it again.</summary>
+    private static readonly TimeSpan _timeout = TimeSpan.FromMinutes(2);
+
+    private string _wait = Silence;
+    private long _leaderSeen;
+
+    /// <summary>Asks, and waits for the new id.</summary>
+    /// <param name="reason">Why the member has no usable data.</param>
+    /// <param name="old">The identity of data that is still here and may be the last copy; null without such data.</param>
+    /// <exception cref="InvalidDataException">There is no other member, or the cluster has not admitted this one in time; the message says why.</exception>
+    public async Task<MemberIdentity> RunAsync(string reason, MemberIdentity? old = null)
+    {
+        var save = RecoveryAdvice.Save(settings.DataDir, settings.WalDir);
+        if (peers.Others.Count == 0 && (!peers.CanBeCalled || await peers.AskAsync(peers.ListenTime).ConfigureAwait(false) is null))
+        {
+            throw new InvalidDataException($"{reason}. There is no other member that could repair this one. To save what is left: {save}");
+        }
+
+        log.Warning("this member asks the cluster to admit it without data: {0}", reason);
+        _leaderSeen = host.Clock.GetTimestamp();
+        var ask = peers.Question with { Rejoins = true, Name = settings.Name, Cluster = old?.Cluster ?? default };
+        var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : _timeout;        // members join one at a time, which may take as long as their data does
+        var answer = await peers.AskAsync(ask, message => message is PeerMessage.MemberListResponse list && (IsUnrelated(list, old) || IsAdmitted(list)), patience)
+            .ConfigureAwait(false) ?? throw new InvalidDataException(
+                $"{reason}. The cluster has not admitted this member within {_timeout.TotalMinutes:0} minutes: {_wait}. To replace it by hand: "
+                + RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls));
+        if (IsUnrelated(answer, old))
+        {
+            throw new InvalidDataException(
+                $"{reason}. The cluster of {Sender(answer)} was bootstrapped empty and does not have this member's data, which may be the last copy. Save it first: {save}. "
+                + $"To continue with it, stop that cluster and run kvactors recover here. To give it up: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}");
+        }
+
+        var self = MemberBootstrap.FindHere(answer, settings)!;
+        log.Info("the cluster has admitted this member: its new id is {0}", self.Id);
+        return MemberBootstrap.Joined(self, answer) with { Rejoined = true, StaysLearner = !settings.Size.IsGiven && UnusableData.WasLearner(host.Disk, settings.DataDir) };
+    }
+
+    private static bool IsUnrelated(PeerMessage.MemberListResponse answer, MemberIdentity? old) =>
+        old is { Lineage.IsPending: false } && answer.SenderLineage.Origin == LineageOrigin.Bootstrap && !old.Lineage.Matches(answer.Lineage);
+
+    private static string Sender(PeerMessage.MemberListResponse answer) => answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Label ?? answer.From.ToString();
+
+    private bool IsAdmitted(PeerMessage.MemberListResponse answer)
+    {
+        if (answer.Wait.Length > 0)
+        {
+            _leaderSeen = host.Clock.GetTimestamp();
+            if (answer.Wait != _wait)
+            {
+                log.Warning("this member waits to be admitted: {0}", _wait = answer.Wait);
+            }
+        }
+        else if (host.Clock.GetElapsedTime(_leaderSeen) >= PeerQuestions.JoinTimeout)
+        {
+            _leaderSeen = host.Clock.GetTimestamp();
+            _wait = $"member {Sender(answer)} has data, but knows no leader with --manage-members. "
+                + "If the data of a majority is gone for good, stop that member and run kvactors recover there";
+            log.Warning("this member waits to be admitted: {0}", _wait);
+        }
+
+        var here = MemberBootstrap.FindHere(answer, settings);
+        if (here is { IsLearner: true } && InitialCluster.IsBootstrapped(here))
+        {
+            UnusableData.NoteLearner(host.Disk, settings.DataDir);                 // its new id is a learner in any case
+        }
+
+        return here is not null && !InitialCluster.IsBootstrapped(here);
+    }
+}

@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Kv.Actors.Backups;
+using Kv.Actors.Membership;
+using Kv.Actors.Settings;
+using Kv.Actors.State;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>Which backup a member restores, and which cluster that creates.</summary>
+/// <remarks>
+/// The flags of a cluster that has grown or shrunk differ from member to member, and each set would create a cluster of its own. The backup is the same on all.
+/// <code>
+///  kv.cluster.restore-members is set                 those members
+///  the pods of a StatefulSet                         the flags, which are the same on every pod
+///  the backup has a member at an address known here  the backup's voters; any other member joins afterwards
+///  the backup is from other machines                 the flags, unless the data here has other members
+/// </code></remarks>
+internal sealed record RestorePlan
+{
+    private const string DefaultToken = "etcd-cluster", Choose = "To choose the members, give every member the same --restore-members=NAME=URL,…";
+
+    /// <summary>The backup.</summary>
+    public required StoredBackup Backup { get; init; }
+
+    /// <summary>Newer backups that were passed over, as they are damaged.</summary>
+    public required IReadOnlyList<string> Damaged { get; init; }
+
+    /// <summary>Backups in the member's backup directory that have later data, newest first.</summary>
+    public required IReadOnlyList<StoredBackup> Newer { get; init; }
+
+    /// <summary>The members of the new cluster.</summary>
+    public required ImmutableArray<ClusterMember> Members { get; init; }
+
+    /// <summary>The token that their ids are computed with.</summary>
+    public required string Token { get; init; }
+
+    /// <summary>The identity of this member in it; null if it is none of them.</summary>
+    public MemberIdentity? Initial { get; init; }
+
+    /// <summary>Why this member does not restore the backup; null if it does.</summary>
+    public string? WhyNotHere { get; init; }
+
+    /// <summary>For the operator, if the members are not those in the flags; otherwise null.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>Finds the backup that the settings name, and chooses the members.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="settings">The member's settings.</param>
+    /// <param name="current">The data that the restore replaces; null without any.</param>
+    /// <exception cref="InvalidDataException">There is no backup, or it cannot be used; the message says why.</exception>
+    public static RestorePlan Create(IDisk disk, KvSettings settings, StoreRoot? current)
+    {
+        var flagged = InitialCluster.CreateMembers(settings.InitialMembers, settings.ClusterToken);
+        var owner = BackupOwner.Of(settings, MemberIds.Cluster(flagged.Select(static member => member.Id)));
+        var (backup, damaged) = BackupSearch.Find(disk, settings.RestoreFrom, owner);
+        var (saved, present) = (Voters(backup.Members), Voters(current?.Members ?? MemberSet.Empty));
+        var known = settings.InitialMembers.Concat(present).Concat(settings.RestoreMembers).SelectMany(static member => member.PeerUrls).Concat(settings.AdvertisePeerUrls);
+        var isSamePlace = backup.Members.All.Any(member => member.IsAt(known));
+        var usesSaved = isSamePlace && settings.RestoreMembers.Count == 0 && settings.Size.StatefulSet is not { Length: > 0 };
+        var chosen = usesSaved ? saved : settings.RestoreMembers.Count > 0 ? settings.RestoreMembers : settings.InitialMembers;
+
+        // Members that were added later have neither the token nor the initial members in their flags.
+        var lineage = backup.Lineage;
+        var token = isSamePlace && settings.ClusterToken == DefaultToken && lineage.Token.Length > 0 ? lineage.Token : settings.ClusterToken;
+        var members = InitialCluster.CreateMembers(chosen, token);
+        var keepsId = isSamePlace && lineage.Cluster.Value != 0 && (lineage.Token.Length == 0 || lineage.Token == token);
+        var cluster = keepsId ? lineage.Cluster : MemberIds.Cluster(members.Select(static member => member.Id));
+        var self = members.FirstOrDefault(member => member.IsAt(settings.AdvertisePeerUrls));
+        var whyNot = self is null
+            ? $"the restored cluster has the members {InitialCluster.Text(chosen)}, and {string.Join(',', settings.AdvertisePeerUrls)} is not among them. "
+                + $"Restore the backup on those, and add this member without data afterwards. {Choose}"
+            : usesSaved || settings.RestoreMembers.Count > 0 ? null : WhyNotByFlags(settings, present);
+        return new RestorePlan
+        {
+            Backup = backup,
+            Damaged = damaged,
+            Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, owner),
+            Members = members,
+            Token = token,
+            Initial = whyNot is null ? new MemberIdentity(self!.Id, cluster, members, []) : null,
+            WhyNotHere = whyNot,
+            Note = usesSaved && !HaveSameUrls(saved, settings.InitialMembers) ? $"The members are those in the backup, not those in --initial-cluster. {Choose}" : null,
+        };
+    }
+
+    /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
+    public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.Founders };
+
+    /// <summary>Refuses a backup that a setting names if there is a newer one: the setting may have been left in place long ago.</summary>
+    /// <exception cref="InvalidDataException">There is a newer one; the message names it.</exception>
+    public void RefuseIfOutdated()
+    {
+        if (Newer is [var newest, ..])
+        {
+            throw new InvalidDataException(string.Create(
+                CultureInfo.InvariantCulture,
+                $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is a newer backup: {newest.Path} (revision {newest.Revision}). Nothing was restored. "
+                + $"To restore the newer one, name it in --restore-from. To go back to the older one on purpose, run on every member: kvactors recover --restore-from={Backup.Path}"));
+        }
+    }
+
+    /// <summary>Why the flags cannot be trusted to be the same on every member; null if nothing says so.</summary>
+    private static string? WhyNotByFlags(KvSettings settings, List<InitialMember> present) =>
+        settings.Size.StatefulSet is { Length: > 0 } ? null
+        : present.Count > 0 && !HaveSameUrls(present, settings.InitialMembers)
+            ? $"the backup is from other machines, and --initial-cluster is outdated: this member's data has the members {InitialCluster.Text(present)}. {Choose}"
+        : settings.JoinsExistingCluster && present.Count == 0
+            ? $"the backup is from other machines, and --initial-cluster-state is existing, so other members may have other flags. {Choose}"
+        : null;
+
+    private static List<InitialMember> Voters(MemberSet members) =>
+        [.. members.All.Where(static member => !member.IsLearner).Select(static member => new InitialMember(member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls))];
+
+    private static bool HaveSameUrls(IEnumerable<InitialMember> a, IEnumerable<InitialMember> b) =>
+        a.SelectMany(static member => member.PeerUrls).ToHashSet(StringComparer.Ordinal).SetEquals(b.SelectMany(static member => member.PeerUrls));
+}

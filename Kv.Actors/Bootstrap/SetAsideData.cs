@@ -1,0 +1,179 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Kv.Actors.Membership;
+using Kv.Persistence.Io;
+using Kv.Persistence.Wal;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>Keeps a member's data under other names when it is replaced, and puts it back. The files that are set aside together form a numbered set.</summary>
+/// <remarks><code>
+///  member/snap/….db                   member/snap/….db.set-aside            set 1; set 2 ends in .set-aside-2
+///  member/wal/0000000000000001.kvwal  member/wal/0000000000000001.kvwal.set-aside
+///  member/kvactors-run                member/kvactors-run.set-aside
+///  member/kvactors-member             stays until the next identity replaces it; member/kvactors-member.set-aside is a copy
+/// </code></remarks>
+internal static class SetAsideData
+{
+    private const string Suffix = WalDirectory.AsideSuffix, PutBackNote = "kvactors-putting-back";
+
+    /// <summary>Returns the suffix of a set's files.</summary>
+    public static string SuffixOf(int set) => set == 1 ? Suffix : string.Create(CultureInfo.InvariantCulture, $"{Suffix}-{set}");
+
+    /// <summary>Lists the numbers of the sets, ascending. The last one is the newest.</summary>
+    public static IReadOnlyList<int> Sets(IDisk disk, DataDirectory directory) => [.. Paths(disk, directory).Select(SetOf).Where(static set => set > 0).Distinct().Order()];
+
+    /// <summary>The files in use: checkpoints, log and the member's records, oldest first, without the identity.</summary>
+    public static List<string> Current(IDisk disk, DataDirectory directory) => FilesOf(disk, directory, 0);
+
+    /// <summary>Fails unless the disk has room for another copy of the data. Sets that <see cref="DeleteReplicated"/> deletes do not count.</summary>
+    /// <exception cref="IOException">It has not; the message says how much is missing.</exception>
+    public static void RequireRoom(IDisk disk, DataDirectory directory, Lineage lineage)
+    {
+        var missing = Bytes(disk, Current(disk, directory)) - Bytes(disk, Replicated(disk, directory, lineage)) - disk.Space(directory.Root).FreeBytes;
+        if (missing > 0)
+        {
+            throw new IOException(string.Create(
+                CultureInfo.InvariantCulture,
+                $"the data in {directory.Root} cannot be used, and the disk has no room for the other members' data beside it: {missing} more bytes have to be free. Nothing was changed"));
+        }
+    }
+
+    /// <summary>Deletes the sets of a lineage that runs on other members. A set of any other lineage may be its last copy, and stays.</summary>
+    public static void DeleteReplicated(IDisk disk, DataDirectory directory, Lineage running)
+    {
+        foreach (var path in Replicated(disk, directory, running).OrderBy(IsIdentity))     // the identity last: it says whose the rest is
+        {
+            disk.Delete(path);
+        }
+    }
+
+    /// <summary>Renames all files but the identity, which the caller has to replace.</summary>
+    /// <remarks>
+    /// Without an identity, a start after a crash might bootstrap a new cluster. With the old one it finds that the log is missing. The newest files are renamed
+    /// first, so that what a crash leaves is known to be incomplete.
+    /// </remarks>
+    /// <returns>The number of the new set; 0 if there was nothing to set aside.</returns>
+    public static int SetAside(IDisk disk, DataDirectory directory) => SetAside(disk, directory, Current(disk, directory));
+
+    /// <summary>Sets only the log aside, for a member that continues from its checkpoint.</summary>
+    public static void SetLogAside(IDisk disk, DataDirectory directory) =>
+        SetAside(disk, directory, Current(disk, directory).FindAll(static path => path.Contains(".kvwal", StringComparison.Ordinal)));
+
+    /// <summary>Puts a set back, and sets the files in use aside in its place. After a crash the member does not start until this is done again.</summary>
+    /// <returns>The number of the new set; 0 for none.</returns>
+    public static int PutBack(IDisk disk, DataDirectory directory, int set)
+    {
+        var (note, identity, replaced) = (NoteIn(directory), IdentityFile.PathIn(directory.Root), 0);
+        if (Unfinished(disk, directory) is null)
+        {
+            replaced = SetAside(disk, directory);
+            SmallFile.Write(disk, note, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
+        }
+
+        foreach (var path in FilesOf(disk, directory, set))
+        {
+            disk.Rename(path, path[..^SuffixOf(set).Length]);
+        }
+
+        Sync(disk, directory);
+        if (disk.FileExists(identity) && SmallFile.Read(disk, identity).Length == 0)
+        {
+            disk.Delete(identity);                             // the set had none
+        }
+
+        disk.Delete(note);
+        disk.SyncDirectory($"{directory.Root}/member");
+        return replaced;
+    }
+
+    /// <summary>Returns the set that a crash has left half put back; null for none.</summary>
+    public static int? Unfinished(IDisk disk, DataDirectory directory) =>
+        disk.FileExists(NoteIn(directory)) && int.TryParse(SmallFile.Read(disk, NoteIn(directory)), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;
+
+    /// <summary>Makes the names in all of a member's folders durable.</summary>
+    public static void Sync(IDisk disk, DataDirectory directory)
+    {
+        foreach (var folder in Folders(directory))
+        {
+            disk.SyncDirectory(folder);
+        }
+    }
+
+    private static int SetAside(IDisk disk, DataDirectory directory, List<string> paths)
+    {
+        if (paths.Count == 0)
+        {
+            return 0;
+        }
+
+        var set = Sets(disk, directory) is [.., var last] ? last + 1 : 1;
+        var identity = IdentityFile.PathIn(directory.Root);
+        SmallFile.Write(disk, identity + SuffixOf(set), disk.FileExists(identity) ? SmallFile.Read(disk, identity) : []);
+        foreach (var path in Enumerable.Reverse(paths))
+        {
+            disk.Rename(path, path + SuffixOf(set));
+        }
+
+        Sync(disk, directory);
+        return set;
+    }
+
+    private static List<string> Replicated(IDisk disk, DataDirectory directory, Lineage running) =>
+        [.. Sets(disk, directory).Where(set => running.Id != 0 && LineageOf(disk, directory, set) == running.Id).SelectMany(set => FilesOf(disk, directory, set))];
+
+    private static ulong LineageOf(IDisk disk, DataDirectory directory, int set)
+    {
+        var path = IdentityFile.PathIn(directory.Root) + SuffixOf(set);
+        try
+        {
+            return disk.FileExists(path) ? MemberIdentity.FromJson(SmallFile.Read(disk, path)).Lineage.Id : 0;
+        }
+        catch (Exception unreadable) when (unreadable is JsonException or DamagedFileException)
+        {
+            return 0;                                          // unknown, so the set stays
+        }
+    }
+
+    private static List<string> FilesOf(IDisk disk, DataDirectory directory, int set) => [.. Paths(disk, directory).Where(path => SetOf(path) == set)];
+
+    /// <summary>The member's files, set aside or not. The directory for the log may be any, with files of others in it.</summary>
+    private static IEnumerable<string> Paths(IDisk disk, DataDirectory directory)
+    {
+        foreach (var folder in Folders(directory))
+        {
+            foreach (var name in disk.List(folder))
+            {
+                var isOwn = folder == directory.SnapPath || name.StartsWith("kvactors-", StringComparison.Ordinal) || name.Contains(".kvwal", StringComparison.Ordinal);
+                var stays = name is DataDirectory.FormatName or IdentityFile.Name or ForcedCluster.FileName or WalDirectory.LockName or PutBackNote
+                    || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
+                if (isOwn && !stays && disk.FileExists($"{folder}/{name}"))
+                {
+                    yield return $"{folder}/{name}";
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns the number of a file's set; 0 for a file in use.</summary>
+    private static int SetOf(string path) => Path.GetExtension(path) switch
+    {
+        Suffix => 1,
+        var end when end.StartsWith($"{Suffix}-", StringComparison.Ordinal)
+            && int.TryParse(end.AsSpan(Suffix.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var set) && set > 1 => set,
+        _ => 0,
+    };
+
+    private static bool IsIdentity(string path) => Path.GetFileNameWithoutExtension(path) == IdentityFile.Name;
+
+    private static string NoteIn(DataDirectory directory) => $"{directory.Root}/member/{PutBackNote}";
+
+    private static string[] Folders(DataDirectory directory) => [$"{directory.Root}/member", directory.WalPath, directory.SnapPath];
+
+    private static long Bytes(IDisk disk, IEnumerable<string> paths) => paths.Sum(path =>
+    {
+        using var file = disk.Open(path, DiskOpen.Read);
+        return file.Length;
+    });
+}

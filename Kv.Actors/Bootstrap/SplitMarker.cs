@@ -1,0 +1,49 @@
+using System.Text;
+using Kv.Actors.Membership;
+using Kv.Actors.Settings;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>The file <c>member/kvactors-split</c>: the member has met another lineage and had to stop. It holds the reason, with which later starts are refused.</summary>
+/// <remarks>Without it, a restarted member would serve again until it next meets the other lineage.</remarks>
+internal static class SplitMarker
+{
+    /// <summary>Explains to the operator why the member stops, and how to continue with either side's data.</summary>
+    public static string Reason(Lineage own, LineageSide other, KvSettings settings)
+    {
+        var (data, wal) = (settings.DataDir, settings.WalDir);
+        var join = settings.ManagesMembers
+            ? $"{RecoveryAdvice.SetAside(data, wal, "replaced")}, and start {settings.Name} again"
+            : RecoveryAdvice.Replace(data, wal, name: settings.Name, peerUrls: settings.AdvertisePeerUrls);
+        return $"the cluster is split: {settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}. "
+            + $"{settings.Name} has stopped serving and keeps its files, which may have writes that the other side lacks. Save them first: {RecoveryAdvice.Save(data, wal)}. "
+            + $"To continue with the other side's data: {join}. "
+            + $"To continue with this member's data instead: stop every member of the other side, delete {PathIn(data)} and start {settings.Name} again";
+    }
+
+    /// <summary>Refuses later starts.</summary>
+    public static void Write(IDisk disk, string dataDir, string reason) => SmallFile.Write(disk, PathIn(dataDir), Encoding.UTF8.GetBytes($"{reason}\n"));
+
+    /// <summary>Refuses a start if the file is there.</summary>
+    /// <exception cref="InvalidDataException">It is; the message is its content.</exception>
+    public static void Check(IDisk disk, string dataDir)
+    {
+        if (disk.FileExists(PathIn(dataDir)))
+        {
+            throw new InvalidDataException(Encoding.UTF8.GetString(SmallFile.Read(disk, PathIn(dataDir))).TrimEnd());
+        }
+    }
+
+    /// <summary>Deletes the file, as an operator has chosen this member's data.</summary>
+    public static void Clear(IDisk disk, string dataDir)
+    {
+        if (disk.FileExists(PathIn(dataDir)))
+        {
+            disk.Delete(PathIn(dataDir));
+            disk.SyncDirectory($"{dataDir}/member");
+        }
+    }
+
+    private static string PathIn(string dataDir) => $"{dataDir}/member/kvactors-split";
+}

@@ -1,0 +1,153 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Replication;
+
+namespace Kv.Actors.Peers;
+
+/// <content>Members of another lineage. Their messages are dropped; the two sides ask each other for their member lists, and <see cref="LineageConflict"/> decides.</content>
+internal sealed partial class PeersActor
+{
+    private static readonly TimeSpan QuestionInterval = TimeSpan.FromSeconds(2), QuestionLife = TimeSpan.FromSeconds(10);
+
+    private readonly List<Question> _questions = [];
+    private readonly Dictionary<ulong, MonotonicTime> _votersOfOtherLineage = [];
+    private MonotonicTime? _loggedConflict;
+
+    private Lineage Lineage => _setup.Member.Status.Lineage;
+
+    /// <summary>Whether a message is from a member of this lineage.</summary>
+    private bool IsOwnLineage(PeerMessage message)
+    {
+        var (own, tag) = (Lineage, message.Lineage);
+        if (own.Tag == tag)
+        {
+            return true;
+        }
+
+        if (!own.Matches(tag))
+        {
+            return false;
+        }
+
+        if (own.IsPending && tag.Basis == LineageTag.ReleasedBasis)
+        {
+            // Only a member of this very bootstrap may be of an older release. Any other sender belongs to the cluster that was here before.
+            var isMember = _peers.ContainsKey(message.From.Value) || PublishedMembers().Any(InitialCluster.IsBootstrapped);
+            _setup.Member.HasPeerWithoutLineage |= isMember;
+            return isMember;
+        }
+
+        var isPending = tag.Id == 0 && tag.Basis != LineageTag.ReleasedBasis;
+        return !isPending || !HasBegunAgain(tag, message.From, PublishedMembers(), _members.WasRemoved(message.From));
+    }
+
+    /// <summary>
+    /// Whether a pending member has restored the same backup a second time, instead of coming late to the first restore. A member stores the lineage's id before it
+    /// publishes itself, so one that has served is never pending. An empty one that has served is found out by its handshake.
+    /// </summary>
+    private static bool HasBegunAgain(LineageTag pending, NodeId id, IEnumerable<ClusterMember> members, bool wasRemoved) =>
+        wasRemoved || (pending.Basis != LineageTag.EmptyBasis && members.Any(member => member.Id == id && InitialCluster.IsBootstrapped(member)));
+
+    private void ReceiveFromOtherLineage(PeerMessage message)
+    {
+        _setup.Shared.Metrics.Peers.ReceivedFailures.With(default(NodeId).ToString()).Add();
+        if (message is not PeerMessage.Ping { PeerUrls: [_, ..] } ping)
+        {
+            return;
+        }
+
+        AskOtherLineage(ping.PeerUrls);
+        if (ping.Lineage == default && Lineage.Origin == LineageOrigin.Forced && _members.WasRemoved(ping.From))
+        {
+            Tell(ping.PeerUrls, ping.From, new PeerMessage.Removed());             // the only way to stop a member of a release without lineages
+        }
+    }
+
+    /// <summary>Asks the process at these URLs for its lineage and members. Only its answer counts: a copy elsewhere may use the same URLs in its pings.</summary>
+    private void AskOtherLineage(ImmutableArray<string> urls)
+    {
+        var now = Now;
+        _questions.RemoveAll(question => now.Since(question.At) > QuestionLife);
+        var open = _questions.FindAll(question => now.Since(question.At) < QuestionInterval);
+        if (!KnowsMembers || urls.IsDefaultOrEmpty || open.Count >= _setup.Limits.MaxUnknownMembers || open.Exists(question => question.Urls.SequenceEqual(urls)))
+        {
+            return;
+        }
+
+        var number = _setup.Forwards.Incarnation.RequestIdBase + (ulong)++_started;
+        _questions.Add(new Question(number, urls, now));
+        Tell(urls, default, new PeerMessage.MemberListRequest(_setup.PeerUrls, number));
+    }
+
+    private void Compare(PeerMessage.MemberListResponse answer)
+    {
+        var (status, own) = (_setup.Member.Status, Lineage);
+        if (_questions.Find(question => question.Number == answer.Number) is not { } asked || answer.Cluster != status.Cluster)
+        {
+            return;
+        }
+
+        var hasBegunAgain = own.IsPending && answer.Lineage.Id != 0 && HasBegunAgain(own.Tag, status.Self, answer.Members, answer.RemovedIds.Contains(status.Self.Value));
+        if (!hasBegunAgain && IsOwnLineage(answer) && answer.SenderLineage.Matches(own.Tag))
+        {
+            return;
+        }
+
+        var name = answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Name ?? "";
+        var here = new LineageSide(own, new ClusterMember(status.Self, "", _setup.PeerUrls, [], IsLearner: false), [.. PublishedMembers()]);
+        var there = new LineageSide(answer.SenderLineage, new ClusterMember(answer.From, name, asked.Urls, [], IsLearner: false), answer.Members);
+        if (!LineageConflict.Exists(here, there))
+        {
+            return;
+        }
+
+        Report(there);
+        if (LineageConflict.MustStop(here, there))
+        {
+            Context.Parent.Tell(new NodeSupervisorCommand.OtherLineage(there));
+        }
+        else if (own.IsPending && !there.Lineage.IsPending)
+        {
+            GiveUpIfOutnumbered(here, there);
+        }
+    }
+
+    /// <summary>Ends a pending lineage that cannot begin, because an established one runs in its place.</summary>
+    private void GiveUpIfOutnumbered(LineageSide here, LineageSide there)
+    {
+        if (here.Lineage.StartedEmpty && _setup.Member.Status.Raft.Term <= 1)      // no election yet, so it has acknowledged nothing
+        {
+            Context.Parent.Tell(NodeSupervisorCommand.LostData.Instance);
+            return;
+        }
+
+        var (now, voters) = (Now, here.Members.Where(static member => !member.IsLearner).ToList());
+        if (voters.Find(voter => voter.IsAt(there.Self.PeerUrls)) is { } lost)
+        {
+            _votersOfOtherLineage[lost.Id.Value] = now;
+        }
+
+        if (_votersOfOtherLineage.Values.Count(heard => now.Since(heard) < QuestionLife) > voters.Count / 2)
+        {
+            Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory($"They are of lineage {there.Lineage}, among them {there.Self.Label}"));
+        }
+    }
+
+    private void Report(LineageSide other)
+    {
+        _setup.Shared.Metrics.Peers.LineageConflicts.Add();
+        var now = Now;
+        if (_loggedConflict is not { } logged || now.Since(logged) > QuietAfterLog)
+        {
+            _loggedConflict = now;
+            _log.Error(
+                "a member with this cluster's id has data of another lineage; its messages are ignored",
+                [("remote-peer", other.Self.Label), ("remote-lineage", other.Lineage.Description), ("local-lineage", Lineage.Description)]);
+        }
+    }
+
+    private sealed record Question(ulong Number, ImmutableArray<string> Urls, MonotonicTime At);
+}

@@ -1,0 +1,73 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Xunit;
+
+namespace Kv.Actors.Tests.Membership;
+
+/// <summary>Members are letters: upper case for one that has served, lower case for one that is only listed.</summary>
+public sealed class LineageConflictTests
+{
+    private static readonly Lineage _old = Lineage.Empty with { Id = 10, CreatedAt = 2000 };
+
+    [Theory]
+    [InlineData("Bootstrap", "A", 'A', "ABC", 'B', true)]                  // a grown cluster's first member has lost its volume
+    [InlineData("Bootstrap", "ABc", 'A', "ABC", 'C', true)]                // two of three have lost theirs
+    [InlineData("Bootstrap", "ABC", 'A', "ABCDE", 'D', true)]
+    [InlineData("RestoreAtStart", "A", 'A', "ABC", 'B', true)]             // a flag that was left in place
+    [InlineData("RestoreAtStart", "ABc", 'A', "ABC", 'C', false)]          // a stale member
+    [InlineData("Restore", "ABc", 'A', "ABC", 'C', false)]
+    [InlineData("Forced", "A", 'A', "ABC", 'B', false)]
+    public void One_side_stops_although_the_newer_one_has_the_earlier_date(string origin, string newMembers, char newSelf, string oldMembers, char oldSelf, bool newerStops)
+    {
+        var lineage = new Lineage(20, Enum.Parse<LineageOrigin>(origin), 5) { CreatedAt = 1000 };
+        var (newer, older) = (Side(origin == "Bootstrap" ? lineage : lineage.Replacing(_old), newMembers, newSelf), Side(_old, oldMembers, oldSelf));
+        Assert.Equal((newerStops, !newerStops), (LineageConflict.MustStop(newer, older), LineageConflict.MustStop(older, newer)));
+    }
+
+    [Fact]
+    public void An_old_volume_does_not_stop_a_cluster_in_which_its_address_has_served()
+    {
+        var (newer, older) = (Side(Lineage.Empty with { Id = 20, CreatedAt = 3000 }, "ABC", 'A'), Side(_old, "ABC", 'C'));
+        Assert.Equal((false, true), (LineageConflict.MustStop(newer, older), LineageConflict.MustStop(older, newer)));
+    }
+
+    [Fact]
+    public void A_forced_test_copy_on_other_ports_stops_nobody()
+    {
+        var copy = new LineageSide(new Lineage(20, LineageOrigin.Forced, 5).Replacing(_old), Member('X') with { Id = Member('A').Id }, [Member('A')]);
+        Assert.All("ABC", self => Assert.False(LineageConflict.Exists(Side(_old, "ABC", self), copy)));
+    }
+
+    [Fact]
+    public void A_pending_lineage_stops_nobody() =>
+        Assert.False(LineageConflict.MustStop(Side(_old, "ABC", 'B'), Side(new Lineage(0, LineageOrigin.Restore, 5).Replacing(_old), "abc", 'A')));
+
+    [Fact]
+    public void Exactly_one_side_of_any_conflict_stops()
+    {
+        var (random, conflicts) = (new Prng(37), 0);
+        for (var i = 0; i < 5000; i++)
+        {
+            var a = Draw(1);
+            var b = Draw(2);
+            b = random.NextBool(0.4) ? b with { Lineage = b.Lineage.Replacing(a.Lineage) } : b;
+            var exists = LineageConflict.Exists(a, b);
+            conflicts += exists ? 1 : 0;
+            Assert.True((LineageConflict.MustStop(a, b) ? 1 : 0) + (LineageConflict.MustStop(b, a) ? 1 : 0) == (exists ? 1 : 0), $"draw {i}");
+        }
+
+        Assert.True(conflicts > 1000);
+
+        LineageSide Draw(ulong id)
+        {
+            var self = (char)('A' + random.NextInt(5));
+            var members = string.Concat("ABCDE".Where(name => name == self || random.NextBool(0.5)).Select(name => random.NextBool(0.7) ? name : char.ToLowerInvariant(name)));
+            return Side(new Lineage(id, (LineageOrigin)random.NextInt(5), 5) { CreatedAt = random.NextInt(3) }, members, self);
+        }
+    }
+
+    private static LineageSide Side(Lineage lineage, string members, char self) => new(lineage, Member(self), [.. members.Select(Member)]);
+
+    private static ClusterMember Member(char name) =>
+        new(new NodeId(char.ToUpperInvariant(name)), $"{name}", [$"http://{char.ToLowerInvariant(name)}:2380"], char.IsUpper(name) ? ["http://client"] : [], IsLearner: false);
+}

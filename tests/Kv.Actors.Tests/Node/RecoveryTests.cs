@@ -1,0 +1,145 @@
+using Kv.Actors.Apply;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Xunit;
+
+namespace Kv.Actors.Tests.Node;
+
+/// <summary>Tests restores and recoveries of clusters whose flags are outdated.</summary>
+public sealed class RecoveryTests
+{
+    private const string Token = "kv.cluster.initial-token = first";
+    private static readonly string[] _names = ["a", "b", "c"];
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_restore_of_a_grown_cluster_creates_one_cluster_with_the_flags_of_each_member(bool byCommand)
+    {
+        await using var cluster = new TestCluster();
+        await cluster.StartAsync("a", ["a"], more: Token);
+        await cluster.GrowAsync("b");
+        await cluster.GrowAsync("c");
+        var (id, seen) = (cluster["a"].Status.Cluster, await cluster.PutAsync("a", "k", "saved"));
+        var backup = await cluster.BackUpAsync("a");
+        await cluster.StopAllAsync();
+        (string Name, string[] Members, string State, string More)[] flags = [("a", ["a"], "new", Token), ("b", ["a", "b"], "existing", ""), ("c", _names, "existing", "")];
+        if (byCommand)
+        {
+            var printed = flags.Select(each => cluster.Restore(each.Name, each.Members, backup, each.State, each.More)).ToList();
+            Assert.Equal(3, printed[0].Members.Count);
+            Assert.All(printed, each => Assert.Equal([$"{id}", .. printed[0].Members], [each.Cluster, .. each.Members]));
+        }
+        else
+        {
+            Array.ForEach(_names, cluster.LoseData);
+        }
+
+        await Task.WhenAll(flags.Select(each => cluster.StartAsync(each.Name, each.Members, each.State, more: $"{each.More}\n{(byCommand ? "" : ClusterPast.RestoreFrom(backup))}")));
+        await cluster.PutAsync("a", "more", "1");
+        Assert.Equal(("saved", "1"), (await cluster.GetAsync("b", "k"), await cluster.GetAsync("c", "more")));
+        var keys = cluster["a"].PublishedState.Current.Kv;
+        Assert.True(keys.CompactRevision > seen + 1_000_000_000);
+        Assert.Equal(KvError.Compacted, keys.Range(new RangeQuery(KeyRange.All) { Revision = seen + 14 }).Error);
+        Assert.Single(cluster.Nodes.Values.Select(static node => node.Status.Lineage).Distinct());
+    }
+
+    [Fact]
+    public async Task A_member_that_is_not_in_the_backup_does_not_restore_it_unless_all_are_told_so()
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
+        await cluster.PutAsync("a", "k", "saved");
+        var backup = await cluster.BackUpAsync("a");
+        await cluster.StopAllAsync();
+        var refused = Assert.Throws<InvalidDataException>(() => cluster.Restore("b", _names, backup));
+        Assert.Contains($"has the members a={cluster.Url("a")}, and {cluster.Url("b")} is not among them", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("--restore-members", refused.Message, StringComparison.Ordinal);
+
+        var members = $"kv.cluster.restore-members = [\"a={cluster.Url("a")}\", \"b={cluster.Url("b")}\"]";
+        cluster.Restore("a", ["a"], backup, more: members);
+        cluster.Restore("b", _names, backup, more: members);
+        await Task.WhenAll(cluster.StartAsync("a", ["a"]), cluster.StartAsync("b", _names));
+        Assert.Equal("saved", await cluster.GetAsync("b", "k"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_removed_member_continues_alone_and_its_cluster_grows_again(bool byCommand)
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b"]);
+        await cluster.PutAsync("b", "k", "last copy");
+        var removed = cluster["b"].Status.Self;
+        await cluster.ChangeAsync("a", ConfChangeMapper.Encode(new MemberChange.Remove(removed)));
+        Assert.False((await cluster.EndOfAsync("b")).IsRepairedByRestart);
+        await cluster.StopAsync("a");
+        cluster.LoseData("a");
+        if (byCommand)
+        {
+            cluster.Recovery("b").ForceNewCluster();
+        }
+
+        await cluster.StartAsync("b", more: byCommand ? "" : "kv.cluster.force-new-cluster = on");
+        var self = Assert.Single(cluster["b"].PublishedState.Current.Members.All);
+        Assert.Equal(("b", cluster.Url("b")), (self.Name, Assert.Single(self.PeerUrls)));
+        Assert.NotEqual(removed, self.Id);
+        await cluster.StopAsync("b");
+        await cluster.StartAsync("b");
+        await cluster.GrowAsync("a");
+        Assert.Equal("last copy", await cluster.GetAsync("a", "k"));
+    }
+
+    [Fact]
+    public async Task A_member_that_was_replaced_while_it_was_down_ends_so_that_a_restart_repairs_it()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        var id = cluster["c"].Status.Self;
+        await cluster.StopAsync("c");
+        await cluster.ChangeAsync("a", ConfChangeMapper.Encode(new MemberChange.Remove(id)));
+        await cluster.AddAsync("c");
+        await cluster.StartAsync("c", _names, publish: false);
+        Assert.True(await cluster.EndOfAsync("c") is { IsRemoved: true, IsRepairedByRestart: true });
+        Assert.NotEqual(id, (await cluster.StartAsync("c", _names)).Status.Self);
+    }
+
+    [Fact]
+    public async Task A_flag_does_not_beat_a_newer_backup_and_an_empty_cluster_waits_for_the_backup_directory()
+    {
+        await using var cluster = new TestCluster(hocon: "kv.peer.ping-interval = 100ms");
+        var (directory, unmounted) = (cluster.PathOf("backups"), cluster.PathOf("unmounted"));
+        var backups = $"kv.backup {{ directory = \"{Directory.CreateDirectory(directory).FullName}\", interval = 1s }}";
+        await cluster.StartAsync("a", ["a"], more: backups);
+        var old = await cluster.BackUpAsync("a");
+        await cluster.PutAsync("a", "k", "newer");
+        await TestCluster.UntilAsync(() => Directory.GetFiles(directory, "*Z-2-*.db").Length > 0);
+        await cluster.StopAllAsync();
+        cluster.LoseData("a");
+        Assert.Contains($"but there is a newer backup: {directory}/kvactors-", await cluster.RefusalAsync("a", ["a"], $"{backups}\n{ClusterPast.RestoreFrom(old)}"), StringComparison.Ordinal);
+
+        Directory.Move(directory, unmounted);
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.Network.Attached = () => asked.TrySetResult();
+        var refused = cluster.RefusalAsync("a", ["a"], backups);
+        await asked.Task.WaitAsync(TestCluster.Patience);
+        Directory.Move(unmounted, directory);
+        Assert.Contains("this cluster has run before", await refused, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_restore_is_undone_by_putting_the_data_back()
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
+        var backup = await cluster.BackUpAsync("a");
+        await cluster.PutAsync("a", "k", "not in the backup");
+        await cluster.StopAllAsync();
+        cluster.Restore("a", ["a"], backup);
+        await cluster.StartAsync("a");
+        Assert.Null(await cluster.GetAsync("a", "k"));
+        await cluster.StopAllAsync();
+
+        Assert.Equal(2, cluster.Recovery("a").PutBack(1));
+        await cluster.StartAsync("a");
+        Assert.Equal("not in the backup", await cluster.GetAsync("a", "k"));
+    }
+}

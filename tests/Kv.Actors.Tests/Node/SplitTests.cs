@@ -1,0 +1,182 @@
+using Kv.Actors.Apply;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Peers;
+using Kv.Actors.Protos.Etcdserverpb;
+using Xunit;
+using static Kv.Actors.Tests.Apply.Requests;
+
+namespace Kv.Actors.Tests.Node;
+
+/// <summary>Tests that two histories with the same ids are never taken for one, and that a split ends.</summary>
+public sealed class SplitTests
+{
+    private const string Managed = "kv.cluster.manage = on\nkv.peer.ping-interval = 200ms";
+    private static readonly string[] _names = ["a", "b", "c"];
+
+    /// <summary>The stale member lists the ids that the restore brings back as removed. Over TCP, as the streams name members too.</summary>
+    [Fact]
+    public async Task A_stale_member_is_refused_by_a_restored_cluster_and_cannot_end_it()
+    {
+        await using var cluster = await TestCluster.FoundAsync(remote: true, names: _names);
+        await cluster.PutAsync("a", "k", "saved");
+        foreach (var name in (string[])["a", "b"])
+        {
+            await cluster.ChangeAsync("c", ConfChangeMapper.Encode(new MemberChange.Remove(cluster[name].Status.Self)));
+            await cluster.EndOfAsync(name);
+            cluster.LoseData(name);
+            await cluster.GrowAsync(name);
+        }
+
+        var backup = await cluster.BackUpAsync("c");
+        await cluster.StopAllAsync();
+        cluster.Restore("a", _names, backup);
+        cluster.Restore("b", _names, backup);
+        await cluster.StartAsync("c", _names, publish: false);
+        await Task.WhenAll(cluster.StartAsync("a", _names), cluster.StartAsync("b", _names));
+
+        var end = (await cluster.EndOfAsync("c")).Reason;
+        Assert.StartsWith("the cluster is split: c has data of lineage", end, StringComparison.Ordinal);
+        Assert.Matches(@"member [ab] \(http://127\.0\.0\.1:\d+, id [0-9a-f]+\) has data of lineage [0-9a-f]{16} \(restored by an operator\)", end);
+        Assert.Equal(end, await cluster.RefusalAsync("c", _names));
+        await cluster.PutAsync("a", "k", "new");
+
+        cluster.MoveData("c", "c.replaced");
+        await cluster.StartAsync("c", _names);
+        Assert.Equal("new", await cluster.GetAsync("c", "k"));
+    }
+
+    [Fact]
+    public async Task A_second_restore_of_one_backup_is_another_lineage_with_higher_revisions()
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: _names);
+        await cluster.PutAsync("a", "k", "saved");
+        var backup = await cluster.BackUpAsync("a");
+        await cluster.StopAllAsync();
+        Array.ForEach(_names, name => cluster.Restore(name, _names, backup));
+        await Task.WhenAll(_names.Select(name => cluster.StartAsync(name, _names)));
+        var seen = await cluster.PutAsync("a", "k", "first restore");
+        await cluster.ConvergedAsync();
+        await cluster.StopAllAsync();
+
+        foreach (var name in (string[])["a", "b"])
+        {
+            cluster.LoseData(name);                            // nothing here remembers the first restore
+            cluster.Restore(name, _names, backup);
+        }
+
+        await cluster.StartAsync("c", _names, publish: false);
+        await Task.WhenAll(cluster.StartAsync("a", _names), cluster.StartAsync("b", _names));
+        Assert.Contains("the cluster is split", (await cluster.EndOfAsync("c")).Reason, StringComparison.Ordinal);
+        Assert.Equal("saved", await cluster.GetAsync("a", "k"));
+        Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen);
+    }
+
+    [Fact]
+    public async Task The_first_member_of_a_grown_cluster_hears_it_call_and_is_repaired()
+    {
+        await using var cluster = await GrownAsync();
+        await cluster.StartAsync("a", ["a"]);
+        Assert.Equal("kept", await cluster.GetAsync("a", "k"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_that_bootstrapped_while_cut_off_stops_when_it_is_called(bool hasWrites)
+    {
+        await using var cluster = await GrownAsync();
+        cluster.Isolate("a");
+        var empty = await cluster.StartAsync("a", ["a"]);
+        if (hasWrites)
+        {
+            await cluster.PutAsync("a", "k", "split");
+        }
+
+        cluster.Isolate("a", cut: false);
+        var end = await empty.Ended.WaitAsync(TestCluster.Patience);
+        Assert.Equal(KvError.Stopped, (await empty.ProposeAsync<PutResponse>(Put("k", "late"))).Error);
+        Assert.Equal(!hasWrites, end.IsRepairedByRestart);
+        await cluster.StopAsync("a");
+        if (hasWrites)
+        {
+            Assert.Contains("keeps its files", await cluster.RefusalAsync("a", ["a"]), StringComparison.Ordinal);
+            cluster.MoveData("a", "a.replaced");
+        }
+
+        await cluster.StartAsync("a", ["a"]);
+        Assert.Equal("kept", await cluster.GetAsync("a", "k"));
+    }
+
+    [Fact]
+    public async Task A_backup_in_an_old_flag_does_not_replace_a_cluster_that_can_go_on()
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
+        var flag = ClusterPast.RestoreFrom(await cluster.BackUpAsync("a"));
+        await cluster.GrowAsync("b");
+        await cluster.GrowAsync("c");
+        await cluster.PutAsync("b", "k", "kept");
+        await cluster.ConvergedAsync();
+        await cluster.StopAllAsync();
+        cluster.LoseData("a");
+        await cluster.StartAsync("a", ["a"], more: flag);
+
+        await cluster.StartAsync("b", publish: false);
+        Assert.Contains("(restored by --restore-from), and member b", (await cluster.EndOfAsync("a")).Reason, StringComparison.Ordinal);
+        await cluster.StartAsync("c");
+        Assert.Equal("kept", await cluster.GetAsync("b", "k"));
+    }
+
+    [Fact]
+    public async Task A_majority_that_returns_after_a_recovery_stops()
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: _names);
+        var seen = await cluster.PutAsync("a", "k", "kept");
+        await cluster.StopAllAsync();
+        cluster.Recovery("a").ForceNewCluster();
+        await cluster.StartAsync("a");
+        Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen + 1_000_000_000);
+
+        await Task.WhenAll(cluster.StartAsync("b", publish: false), cluster.StartAsync("c", publish: false));
+        foreach (var name in (string[])["b", "c"])
+        {
+            Assert.Contains("(forced from one member)", (await cluster.EndOfAsync(name)).Reason, StringComparison.Ordinal);
+        }
+
+        Assert.Equal("kept", await cluster.GetAsync("a", "k"));
+    }
+
+    /// <summary>The only member that answers has missed that the id has acknowledged writes.</summary>
+    [Fact]
+    public async Task A_member_that_joins_again_without_its_data_waits_for_the_one_that_knows_it()
+    {
+        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b"]);
+        await cluster.AddAsync("c");
+        await cluster.ConvergedAsync();
+        await cluster.StopAsync("b");
+        cluster["a"].Actors.Peers.Tell(new PeerCommand.Disconnected(cluster["a"].PublishedState.Current.Members.All.Single(static member => member.Name == "b").Id), null);
+        await cluster.StartAsync("c", _names, state: "existing");
+        await cluster.PutAsync("a", "k", "acknowledged");
+        await cluster.StopAllAsync();
+        cluster.LoseData("c");
+
+        await cluster.StartAsync("b", publish: false);
+        var empty = await cluster.StartAsync("c", _names, state: "existing", publish: false);
+        Assert.NotEqual(KvError.None, (await cluster["b"].Reads.LinearizableAsync(CancellationToken.None)).Error);     // waits much longer than an election takes
+        Assert.False(empty.HasCurrentData);
+        await cluster.StartAsync("a");
+        Assert.Equal("acknowledged", await cluster.GetAsync("b", "k"));
+    }
+
+    /// <summary>A cluster of three that began with a, which has lost its volume.</summary>
+    private static async Task<TestCluster> GrownAsync()
+    {
+        var cluster = await TestCluster.FoundAsync(hocon: Managed, names: ["a"]);
+        await cluster.PutAsync("a", "k", "kept");
+        await cluster.GrowAsync("b");
+        await cluster.GrowAsync("c");
+        await cluster.StopAsync("a");
+        cluster.LoseData("a");
+        return cluster;
+    }
+}
