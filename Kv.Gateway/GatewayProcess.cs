@@ -199,7 +199,9 @@ internal static class GatewayProcess
                     return (0, null);
                 }
 
-                return (1, () => log.StartFailed(failure));
+                return node.Ended.IsCompleted && await node.Ended.ConfigureAwait(false) is { IsRepairedByRestart: true } repair
+                    ? (1, () => log.RestartRepairs(repair.Reason))
+                    : (1, () => log.StartFailed(failure));
             }
 
             using var program = new ProgramFiles(ProgramFiles.Own, log.ProgramExchanged, clock);
@@ -373,13 +375,18 @@ internal static class GatewayProcess
         }
 
         var end = await node.Ended.ConfigureAwait(false);
+        if (end.IsRepairedByRestart)
+        {
+            return (1, () => log.RestartRepairs(end.Reason));
+        }
+
         if (end.IsRemoved)
         {
             log.Removed(node.Status.Self);                     // as it was told to: no failure
             return (0, null);
         }
 
-        return (1, () => log.NodeFailed(new InvalidOperationException(end.Reason)));
+        return (1, () => log.NodeEnded(end.Reason));
     }
 
     /// <summary>Hands leadership over before the process ends, and logs in etcd's words what became of it.</summary>

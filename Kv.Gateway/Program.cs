@@ -25,12 +25,16 @@ internal static class Program
 
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(static pair => (string)pair.Key, static pair => (string?)pair.Value ?? "", StringComparer.Ordinal);
-        var recovers = args is [RecoverCommand.Name, ..];
-        var flags = recovers ? [.. args[1..].Where(static flag => flag != RecoverCommand.YesFlag)] : args;
-        switch (ConfigSources.Resolve(flags, environment, File.ReadAllText))
+        RecoverRequest? recover = null;
+        if (args is [RecoverCommand.Name, .. var rest] && RecoverRequest.TryRead(rest, out recover) is { } wrong)
         {
-            case ConfigResult.Run recovery when recovers:
-                return await new RecoverCommand(recovery.Options, args.Contains(RecoverCommand.YesFlag), Console.In, StandardStream.Text(StandardStream.Output())).RunAsync();
+            return GatewayProcess.Refuse(wrong);
+        }
+
+        switch (ConfigSources.Resolve(recover?.Flags ?? args, environment, File.ReadAllText))
+        {
+            case ConfigResult.Run recovery when recover is not null:
+                return await new RecoverCommand(recovery.Options, recover, Console.In, StandardStream.Text(StandardStream.Output())).RunAsync();
             case ConfigResult.Print print:
                 StandardStream.Text(StandardStream.Output()).WriteLine(print.Text);
                 return 0;

@@ -82,7 +82,7 @@ public static class CommandLine
         }
     }
 
-    private static ConfigResult.Refused Syntax(string text) => new(2, $"{text}\nSee 'Kv.Gateway --help'.");
+    private static ConfigResult.Refused Syntax(string text) => new(2, $"{text}\nSee 'kvactors --help'.");
 
     private static ConfigResult.Refused Invalid(string text) => ConfigResult.Refused.Flags(text);
 }

@@ -30,7 +30,7 @@ public abstract record ConfigResult
         public string? Mistake { get; private init; }
 
         /// <summary>Creates the refusal of flags that can be parsed but are contradictory or out of bounds.</summary>
-        public static Refused Flags(string mistake) => new(1, $"error verifying flags, {mistake}. See 'Kv.Gateway --help'.") { Mistake = mistake };
+        public static Refused Flags(string mistake) => new(1, $"error verifying flags, {mistake}. See 'kvactors --help'.") { Mistake = mistake };
     }
 }
 

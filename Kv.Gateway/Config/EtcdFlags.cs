@@ -226,13 +226,15 @@ public static class EtcdFlags
             Yes("take-over-user", Text, TakingOver, "kv.takeover.user", "A user of that cluster with the role root."),
             Yes("take-over-password-file", Text, TakingOver, "kv.takeover.password-file", "File whose first line is that user's password."),
 
-            Yes("manage-members", Bool, Backups, "kv.cluster.manage", "Takes members in again that have lost their data, whose files are damaged, or whose data differ from the others'. Set it on every member."),
+            Yes("manage-members", Bool, Backups, "kv.cluster.manage", "Repairs members that have lost their data, whose files are damaged, or whose data differ from the others'. Set it on every member."),
             Yes("cluster-size", Text, Backups, "kv.cluster.size", "Number of members that the cluster shall have, or statefulset/NAME in Kubernetes: members join and leave by themselves to fit it. Needs --manage-members. 0 leaves it to operators."),
             Yes("backup-dir", Text, Backups, "kv.backup.directory", "Directory that gets scheduled backups of all data, in the format of 'etcdctl snapshot save'. Members may share one. Empty means none."),
             Yes("backup-interval", Duration, Backups, "kv.backup.interval", "Time between two backups. At least 1s."),
             Yes("backup-keep", Count, Backups, "kv.backup.keep", "Number of backups to keep. 0 keeps all.") with { Max = int.MaxValue },
             Yes("backup-keep-for", Duration, Backups, "kv.backup.keep-for", "Age at which backups are deleted. 0 means no limit. As many stay as are written in that time."),
-            Yes("restore-from", Text, Backups, "kv.cluster.restore-from", "Backup that a new cluster begins with: a file, or a directory whose newest one is used. Only used at the first start."),
+            Yes("restore-from", Text, Backups, "kv.cluster.restore-from", "Backup that a new cluster begins with: a file, or a directory whose newest one is used. Only used by a member without data."),
+            Yes("restore-members", FlagKind.List, Backups, "kv.cluster.restore-members", "Members of the restored cluster, as name=peer URL. Empty means those in the backup, or --initial-cluster on other machines."),
+            Yes("restore-bump-revision", Bool, Backups, "kv.cluster.restore-bump-revision", "A restore raises the revision and compacts the history, so that watchers reload."),
 
             Yes("unsafe-no-fsync", Bool, Safety, "kv.wal.unsafe-no-fsync", "Acknowledges writes before they are on disk. A crash of the machine then loses them."),
             Yes("force-new-cluster", Bool, Safety, "kv.cluster.force-new-cluster", "Keeps the data, removes all other members and starts as a cluster of one."),

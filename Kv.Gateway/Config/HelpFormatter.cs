@@ -35,19 +35,21 @@ public static class HelpFormatter
     public static string Help()
     {
         var text = new StringBuilder("""
-            Usage: Kv.Gateway [flags]
+            Usage: kvactors [flags]
               Starts a KvActors server, which any etcd v3 client can use.
 
             Examples:
-              Kv.Gateway
+              kvactors
                 One member on http://localhost:2379, its data in default.etcd.
-              Kv.Gateway --name=a --data-dir=/var/lib/kv --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://10.0.0.1:2379
+              kvactors --name=a --data-dir=/var/lib/kv --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://10.0.0.1:2379
                 One member that other machines reach.
-              Kv.Gateway --try-cluster=3
+              kvactors --try-cluster=3
                 Three members on this machine, to try things out.
-              Kv.Gateway recover --data-dir=/var/lib/kv
-                After a disaster: has a stopped member go on alone, or from a backup (--restore-from). It first says what would be
-                lost, and asks.
+              kvactors recover --data-dir=/var/lib/kv
+                After a disaster: has a stopped member continue alone, or from a backup (--restore-from). It first says what would be
+                lost, and asks (--yes answers in scripts).
+              kvactors recover --put-back[=NUMBER] --data-dir=/var/lib/kv
+                Puts data back that a restore or a repair has set aside.
               kvactors backups /var/backups/kvactors
                 Lists and verifies the backups in a directory, and marks the one that a restore would take.
 

@@ -91,7 +91,7 @@ internal sealed class ConsulStore
     public async ValueTask<ConsulState> FindStateAsync(ConsulRequest request)
     {
         CheckDatacenter(request);
-        var root = request.IsStale ? Node.PublishedState.Current : await ConfirmedAsync(request.Http.RequestAborted).ConfigureAwait(false);
+        var root = request.IsStale && Node.HasCurrentData ? Node.PublishedState.Current : await ConfirmedAsync(request.Http.RequestAborted).ConfigureAwait(false);
         return root.Kv.IsPartial ? throw ConsulRefusal.Of(KvError.TakeoverCopying) : new ConsulState(root, await _users.FindAccessAsync(request, root).ConfigureAwait(false));
     }
 

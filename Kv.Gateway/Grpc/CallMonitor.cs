@@ -36,7 +36,13 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     /// <inheritdoc/>
     public Status? Refusal(string path, ICallClient client)
     {
-        var raft = status().Raft;
+        var member = status();
+        if (!member.HasCurrentData && MemberStateCheck.ReadsData(path))
+        {
+            return ErrorMap.Status(KvError.NoLeader);
+        }
+
+        var raft = member.Raft;
         if (!raft.IsLearner && raft.HasLeader)
         {
             return null;

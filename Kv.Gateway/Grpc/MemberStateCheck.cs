@@ -30,6 +30,11 @@ internal static class MemberStateCheck
         return !raft.HasLeader && LeaderLossMonitor.IsAsked(hasLeader) ? KvError.NoLeader : KvError.None;
     }
 
+    /// <summary>Whether a call may answer from this member's own keys, so that a member which waits for the cluster's data must refuse it.</summary>
+    public static bool ReadsData(string path) =>
+        path is RangeCall or SnapshotCall or "/etcdserverpb.KV/RangeStream" or "/etcdserverpb.KV/Txn" or "/etcdserverpb.Watch/Watch"
+            or "/v3electionpb.Election/Leader" or "/v3electionpb.Election/Observe";
+
     /// <summary>Checks a range: a learner answers serializable ones only, as its state may be old.</summary>
     public static KvError CheckRange(RaftView raft, RangeRequest request) =>
         raft.IsLearner && !request.Serializable ? KvError.NotSupportedForLearner : KvError.None;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Actors.Node;
+using Kv.Actors.State;
 using Kv.Gateway.Config;
 using Kv.Persistence.Io;
 
@@ -7,20 +8,21 @@ namespace Kv.Gateway.Hosting;
 
 /// <summary>The command <c>recover</c>: ends a disaster on a stopped member, after it has said what that costs and was told to go on.</summary>
 /// <remarks><code>
-///  recover FLAGS                       a majority of the members is gone: this one goes on alone
-///  recover --restore-from=BACKUP FLAGS the whole cluster is gone: this member begins a new one with a backup
+///  recover FLAGS                         a majority of the members is gone: this one continues alone
+///  recover --restore-from=BACKUP FLAGS   the whole cluster is gone: this member begins a new one with a backup
+///  recover --put-back[=NUMBER] FLAGS     undoes a restore or a repair on this member
 /// </code></remarks>
 /// <param name="options">The member's options.</param>
-/// <param name="isConfirmed">Whether nobody is asked.</param>
+/// <param name="request">What the command line asks for.</param>
 /// <param name="input">Has the answer.</param>
 /// <param name="output">Gets the text.</param>
-internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, TextReader input, TextWriter output)
+internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest request, TextReader input, TextWriter output)
 {
     /// <summary>The word that the command line begins with.</summary>
     public const string Name = "recover";
 
-    /// <summary>The flag that answers the question.</summary>
-    public const string YesFlag = "--yes";
+    private const string Bumped = "The revision is raised by at least a billion and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
+        NotBumped = "Revisions go back unnoticed: restart all clients that watch or remember revisions, such as those of Kubernetes.";
 
     /// <summary>Runs the command.</summary>
     /// <returns>The exit code: 1 if nothing was changed.</returns>
@@ -29,34 +31,42 @@ internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, 
         MemberRecovery? recovery = null;
         try
         {
-            recovery = new MemberRecovery([options.HoconOverlay, options.HoconText], PhysicalDisk.Instance, TimeProvider.System);
-            return recovery.Restores ? await RestoreAsync(recovery).ConfigureAwait(false) : await GoOnAloneAsync(recovery).ConfigureAwait(false);
+            recovery = new MemberRecovery([request.Hocon, options.HoconOverlay, options.HoconText], PhysicalDisk.Instance, TimeProvider.System);
+            var step = request.PutBack is { } set ? PutBackAsync(recovery, set) : recovery.Restores ? RestoreAsync(recovery) : ContinueAloneAsync(recovery);
+            return await step.ConfigureAwait(false) ? 0 : 1;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             await output.WriteLineAsync(recovery is { HasBegun: true }
-                ? $"the backup is not restored yet: {failure.Message}. Run this command again. The data that were here are kept (*.set-aside)"
+                ? $"the recovery is not complete: {failure.Message}. Run this command again. The data that was here is kept (*.set-aside)"
                 : $"nothing was changed: {failure.Message}").ConfigureAwait(false);
             return 1;
         }
     }
 
-    private async Task<int> GoOnAloneAsync(MemberRecovery recovery)
-    {
-        var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
-        var content = await ContentAsync().ConfigureAwait(false);
-        await output.WriteLineAsync($"""
-            {options.DataDir} holds {content}.{(content.Revision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.")}
+    private static string Describe(StoreRoot state) => string.Create(CultureInfo.InvariantCulture, $"revision {state.Kv.CurrentRevision}, {state.Kv.Stats.Keys} keys");
 
-            If you go on, this member becomes a cluster of its own:
-            - {others} are removed for good. Never start them again with their data.
-            - Writes that only they have are lost. Before you go on, run this command on each of them whose disk is left, answer no,
+    private static string Lines(string start, IEnumerable<string> lines) => string.Concat(lines.Select(line => $"\n{start}{line}"));
+
+    private async Task<bool> ContinueAloneAsync(MemberRecovery recovery)
+    {
+        var state = await ReadAsync(suffix: "").ConfigureAwait(false);
+        recovery.UseCurrent(state);
+        var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
+        await output.WriteLineAsync($"""
+            {options.DataDir} holds {Describe(state)}.{(state.Kv.CurrentRevision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.")}
+            Its lineage is {MemberRecovery.LineageOf(state)}.
+
+            If you continue, {options.Name} becomes a cluster of one:
+            - {others} are removed for good. If one is started with its old data, it stops.{Lines("    ", recovery.OtherLabels)}
+            - Writes that only they have are lost. Before you continue, run this command on each of them whose disk is left, answer no,
               and choose the one with the highest revision.
+            - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """).ConfigureAwait(false);
         if (!await IsWantedAsync().ConfigureAwait(false))
         {
-            return 1;
+            return false;
         }
 
         recovery.ForceNewCluster();
@@ -64,54 +74,98 @@ internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, 
             Start this member as usual: it then serves alone. Add the others as new members, on machines without data:
             etcdctl member add NAME --peer-urls=URL
             """).ConfigureAwait(false);
-        return 0;
+        return true;
     }
 
-    private async Task<int> RestoreAsync(MemberRecovery recovery)
+    private async Task<bool> RestoreAsync(MemberRecovery recovery)
     {
+        var (state, content) = await TryReadAsync(suffix: "").ConfigureAwait(false);
+        if (state is not null)
+        {
+            recovery.UseCurrent(state);
+        }
+
         var backup = recovery.ReadBackup();
-        string here;
-        try
-        {
-            here = $"{options.DataDir} holds {await ContentAsync().ConfigureAwait(false)}: it is set aside (*.set-aside)";
-        }
-        catch (DirectoryNotFoundException)
-        {
-            here = $"{options.DataDir} holds no data";
-        }
-        catch (Exception unreadable) when (unreadable is InvalidDataException or DamagedFileException or LostStateException)
-        {
-            here = $"{options.DataDir} holds data that cannot be read ({unreadable.Message}): they are set aside (*.set-aside)";
-        }
-
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
-            {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.
+            {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}
 
-            If you go on, this member begins a new cluster with it:
+            If you continue, this member begins the cluster {backup.Cluster} with it, which has these members:{Lines("    ", backup.Members)}
+            - Run this command with the same backup on each of them. Each must print this cluster id and these members.
             - All changes after revision {backup.Revision} are lost.
-            - {here}.
-            - Every member needs the same backup: run this command on each of them before you start the first.
+            - {options.DataDir} holds {(content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back")}.
+            - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """)).ConfigureAwait(false);
         if (!await IsWantedAsync().ConfigureAwait(false))
         {
-            return 1;
+            return false;
         }
 
         recovery.Restore();
-        await output.WriteLineAsync("Start the members as usual once this is done on all of them.").ConfigureAwait(false);
-        return 0;
+        await output.WriteLineAsync("Start the members as usual once this is done on all of them. The cluster serves when a majority of them runs.").ConfigureAwait(false);
+        return true;
     }
 
-    private Task<Content> ContentAsync() => StoppedMember.ReadAsync(options, Path.Combine(options.DataDir, "recover.data"), static node =>
+    private async Task<bool> PutBackAsync(MemberRecovery recovery, int wanted)
     {
-        var kv = node.PublishedState.Current.Kv;
-        return Task.FromResult(new Content(kv.CurrentRevision, kv.Stats.Keys));
-    });
+        var sets = recovery.ListSetAside();
+        if (sets.Count == 0)
+        {
+            throw new InvalidDataException($"{options.DataDir} has no data that was set aside");
+        }
+
+        foreach (var (name, suffix) in sets.Select(static set => (FormattableString.Invariant($"Set {set.Number} (*{set.Suffix})"), set.Suffix)).Append(("The data in use", "")))
+        {
+            var (state, content) = await TryReadAsync(suffix).ConfigureAwait(false);
+            await output.WriteLineAsync($"{name}: {content ?? "no data"}{(state is null ? "" : $", lineage {MemberRecovery.LineageOf(state)}")}").ConfigureAwait(false);
+        }
+
+        var number = wanted == RecoverRequest.Newest ? sets[^1].Number : wanted;
+        if (!sets.Any(set => set.Number == number))
+        {
+            throw new InvalidDataException(FormattableString.Invariant($"there is no set {number} to put back"));
+        }
+
+        await output.WriteLineAsync(FormattableString.Invariant(
+            $"\nIf you continue, set {number} is put back (--put-back=NUMBER chooses another), and the data in use is set aside. Nothing is deleted.\n")).ConfigureAwait(false);
+        if (!await IsWantedAsync().ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        recovery.PutBack(number);
+        await output.WriteLineAsync("""
+            The data is back. To save it, use kvactors --save-snapshot. To serve it, stop the other members and run kvactors recover here.
+            To undo a restore of the whole cluster, put the data back on every member, start them, and restart all clients that watch.
+            """).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Reads the data in use, or a set. Only counts and members of the state may be used: its files are closed.</summary>
+    private Task<StoreRoot> ReadAsync(string suffix) =>
+        StoppedMember.ReadAsync(options, new MemberCopy(Path.Combine(options.DataDir, "recover.data"), suffix), static node => Task.FromResult(node.PublishedState.Current));
+
+    /// <returns>The state if it can be read, and a description unless there is no data.</returns>
+    private async Task<(StoreRoot? State, string? Content)> TryReadAsync(string suffix)
+    {
+        try
+        {
+            var state = await ReadAsync(suffix).ConfigureAwait(false);
+            return (state, Describe(state));
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return default;
+        }
+        catch (Exception unreadable) when (unreadable is InvalidDataException or DamagedFileException or LostStateException)
+        {
+            return (null, $"data that cannot be read ({unreadable.Message})");
+        }
+    }
 
     private async Task<bool> IsWantedAsync()
     {
-        if (isConfirmed)
+        if (request.IsConfirmed)
         {
             return true;
         }
@@ -122,12 +176,7 @@ internal sealed class RecoverCommand(KvServerOptions options, bool isConfirmed, 
             return true;
         }
 
-        await output.WriteLineAsync($"nothing was changed ({YesFlag} answers the question in scripts)").ConfigureAwait(false);
+        await output.WriteLineAsync("nothing was changed (--yes answers the question in scripts)").ConfigureAwait(false);
         return false;
-    }
-
-    private sealed record Content(long Revision, long Keys)
-    {
-        public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"revision {Revision}, {Keys} keys");
     }
 }

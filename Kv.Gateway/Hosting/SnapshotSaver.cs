@@ -23,7 +23,8 @@ internal static class SnapshotSaver
                 throw new IOException($"{(File.Exists(file) ? file : copy)} exists already: name another file");
             }
 
-            await output.WriteLineAsync(await StoppedMember.ReadAsync(options, copy, node => SaveAsync(options, node, file)).ConfigureAwait(false)).ConfigureAwait(false);
+            var saved = await StoppedMember.ReadAsync(options, new MemberCopy(copy, SalvagesLog: true), node => SaveAsync(options, node, file)).ConfigureAwait(false);
+            await output.WriteLineAsync(saved).ConfigureAwait(false);
             return 0;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)

@@ -1,40 +1,42 @@
-using Kv.Actors.Bootstrap;
-using Kv.Actors.Metrics;
-using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
-using Kv.Gateway.Unix;
 using Kv.Persistence.Io;
 using Kv.Persistence.Wal;
 
 namespace Kv.Gateway.Hosting;
 
+/// <summary>Which of a stopped member's files are read, and where they are copied to.</summary>
+/// <param name="Path">Where the copy is made. It is deleted afterwards, and before if a run that was killed has left one.</param>
+/// <param name="Suffix">That of a set of files that were set aside; empty for the files in use.</param>
+/// <param name="SalvagesLog">Whether a damaged log is read up to the damage.</param>
+internal sealed record MemberCopy(string Path, string Suffix = "", bool SalvagesLog = false);
+
 /// <summary>Reads what the directory of a stopped member holds, also where the member itself refuses to start.</summary>
 /// <remarks>
-/// A lone member without network is started on a copy, so that the directory stays as it is. What the log holds counts, committed or not. Checkpoints are never written
+/// A node without network is started on a copy, so that the directory stays as it is. What the log holds counts, committed or not. Checkpoints are never written
 /// again once they are there, and are linked, not copied.
 /// </remarks>
 internal static class StoppedMember
 {
     /// <summary>Reads it.</summary>
     /// <param name="options">Name the directories.</param>
-    /// <param name="copy">Where the copy is made. It is deleted afterwards, and before if a run that was killed has left one.</param>
+    /// <param name="copy">The files to read.</param>
     /// <param name="read">Reads the member that has been started on the copy.</param>
     /// <exception cref="IOException">The member runs, has no data, or there is no room for the copy.</exception>
     /// <exception cref="InvalidDataException">The data cannot be read; the message says why.</exception>
-    public static async Task<T> ReadAsync<T>(KvServerOptions options, string copy, Func<KvNode, Task<T>> read)
+    public static async Task<T> ReadAsync<T>(KvServerOptions options, MemberCopy copy, Func<KvNode, Task<T>> read)
     {
         using var unused = Lock(options.DataDir);
         try
         {
-            Delete(copy);
+            Delete(copy.Path);
             Copy(options.DataDir, options.WalDir ?? Path.Combine(options.DataDir, "member", "wal"), copy);
             return await StartAsync(options, copy, read).ConfigureAwait(false);
         }
         finally
         {
-            Delete(copy);
+            Delete(copy.Path);
         }
     }
 
@@ -64,57 +66,53 @@ internal static class StoppedMember
         }
     }
 
-    private static void Copy(string dataDir, string walDir, string copy)
+    private static void Copy(string dataDir, string walDir, MemberCopy copy)
     {
-        var (member, target) = (Path.GetFullPath(Path.Combine(dataDir, "member")), Path.Combine(copy, "member"));
-        var checkpoints = Path.Combine(member, "snap") is var snap && Directory.Exists(snap) ? Directory.GetFiles(snap) : [];
-        var segments = Directory.Exists(walDir) ? Directory.GetFiles(walDir).Where(static path => !path.EndsWith(".spare", StringComparison.Ordinal) && !Path.GetFileName(path).Contains(WalDirectory.AsideSuffix, StringComparison.Ordinal)).ToArray() : [];
-        if (!checkpoints.Concat(segments).Any(static path => Path.GetExtension(path) is ".db" or ".gz" or ".kvwal"))
+        var (member, target) = (Path.GetFullPath(Path.Combine(dataDir, "member")), Path.Combine(copy.Path, "member"));
+        var checkpoints = Files(Path.Combine(member, "snap"), copy.Suffix);
+        var segments = Files(walDir, copy.Suffix).FindAll(static file => file.Name.EndsWith(".kvwal", StringComparison.Ordinal));
+        if (segments.Count == 0 && !checkpoints.Exists(static file => Path.GetExtension(file.Name) is ".db" or ".gz"))
         {
-            throw new DirectoryNotFoundException($"{dataDir} holds neither a checkpoint nor a log in {walDir}");     // a member without data would found a cluster
+            throw new DirectoryNotFoundException($"{dataDir} holds neither a checkpoint nor a log in {walDir}");
         }
 
         Directory.CreateDirectory(Path.Combine(target, "snap"));
         Directory.CreateDirectory(Path.Combine(target, "wal"));
-        foreach (var path in Directory.GetFiles(member, "kvactors-*"))
+        var records = Files(member, copy.Suffix).Concat(Files(member, "").Where(static file => file.Name == DataDirectory.FormatName)).Distinct();
+        foreach (var (path, name) in records.Where(static file => file.Name is DataDirectory.FormatName or "kvactors-member" or "kvactors-release"))
         {
-            File.Copy(path, Path.Combine(target, Path.GetFileName(path)));
+            File.Copy(path, Path.Combine(target, name));
         }
 
-        File.Delete(Path.Combine(target, ForcedCluster.FileName));
-        foreach (var path in checkpoints)
+        foreach (var (path, name) in checkpoints)
         {
-            File.CreateSymbolicLink(Path.Combine(target, "snap", Path.GetFileName(path)), path);
+            File.CreateSymbolicLink(Path.Combine(target, "snap", name), path);
         }
 
-        foreach (var path in segments)
+        foreach (var (path, name) in segments)
         {
-            File.Copy(path, Path.Combine(target, "wal", Path.GetFileName(path)));
+            File.Copy(path, Path.Combine(target, "wal", name));
         }
     }
 
-    private static async Task<T> StartAsync<T>(KvServerOptions options, string copy, Func<KvNode, Task<T>> read)
+    /// <summary>Lists the files of one set in a folder, each with its name without the suffix.</summary>
+    private static List<(string Path, string Name)> Files(string folder, string suffix) =>
+    [
+        .. (Directory.Exists(folder) ? Directory.GetFiles(folder) : []).Where(path => path.EndsWith(suffix, StringComparison.Ordinal))
+            .Select(path => (Path: path, Name: Path.GetFileName(path)[..^suffix.Length]))
+            .Where(static file => !file.Name.Contains(WalDirectory.AsideSuffix, StringComparison.Ordinal)),
+    ];
+
+    private static async Task<T> StartAsync<T>(KvServerOptions options, MemberCopy copy, Func<KvNode, Task<T>> read)
     {
         using var sink = LogSink.Open(KvLogLevel.Warn, LogFormat.PlainPrompt, ["stderr"]);
-        using (var error = StandardStream.Text(StandardStream.Error()))
-        {
-            await error.WriteLineAsync("A copy of the data is started as a member of its own. What it warns of is about that copy.").ConfigureAwait(false);
-        }
-
         KvLoggerActor.Use(KvNode.SystemName, sink);
         try
         {
-            var own = HoconOverlay.Text("kv.data-dir", copy) + "kv { wal-dir = \"\", cluster.force-new-cluster = true, peer.listen-urls = [], backup.directory = \"\" }\n";
-            await using var node = await KvNode.StartAsync([own, options.HoconOverlay, KvLoggerActor.Hocon(KvLogLevel.Warn)], new NodeMetrics(new MetricsRegistry()), HostServices.Real).ConfigureAwait(false);
-            var published = node.PublishAsync();
-            if (await Task.WhenAny(published, node.Ended).ConfigureAwait(false) != published)
-            {
-                throw new InvalidDataException((await node.Ended.ConfigureAwait(false)).Reason);
-            }
-
-            return await published.ConfigureAwait(false) is var error and not KvError.None
-                ? throw new InvalidDataException($"the data could not be read: {error}")
-                : await read(node).ConfigureAwait(false);
+            var own = HoconOverlay.Text("kv.data-dir", copy.Path)
+                + "kv { wal-dir = \"\", peer.listen-urls = [], backup.directory = \"\", akka.cluster = off, cluster { manage = off, size = 0 } }\n";
+            await using var node = await MemberRecovery.OpenCopyAsync([own, options.HoconOverlay, KvLoggerActor.Hocon(KvLogLevel.Warn)], copy.SalvagesLog).ConfigureAwait(false);
+            return await read(node).ConfigureAwait(false);
         }
         finally
         {

@@ -79,6 +79,14 @@ public static class Log
     public static void NodeFailed(this ILogger log, Exception exception) =>
         Write(log, LogLevel.Critical, 12, "the node has failed; stopping the process", [], exception);
 
+    /// <summary>Logs why the node cannot continue, which ends the process. The reason is known, so there is no stack trace.</summary>
+    public static void NodeEnded(this ILogger log, string reason) =>
+        Write(log, LogLevel.Critical, 140, "the node has failed; stopping the process", [("error", reason)]);
+
+    /// <summary>Logs that the process ends as a normal step of the member's repair.</summary>
+    public static void RestartRepairs(this ILogger log, string reason) =>
+        Write(log, LogLevel.Warning, 141, "this member stops to be repaired; start it again", [("reason", reason)]);
+
     /// <summary>Logs that the node cannot be started, which ends the process.</summary>
     public static void StartFailed(this ILogger log, string error) =>
         Write(log, LogLevel.Critical, 13, "the server cannot start", [("error", error)]);

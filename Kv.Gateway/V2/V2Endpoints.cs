@@ -69,6 +69,11 @@ internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProv
         try
         {
             _ = TreeOf(node().PublishedState.Current);
+            if (!node().HasCurrentData)
+            {
+                throw new V2Refusal(V2Refusal.RaftError, ErrorMap.Text(KvError.NoLeader));
+            }
+
             _stats.CountExpired();
             var form = http.Request.HasFormContentType ? await FormAsync(http.Request).ConfigureAwait(false) : FormCollection.Empty;
             request = V2Request.Read(method, path, name => form.TryGetValue(name, out var value) || http.Request.Query.TryGetValue(name, out value) ? value[0] : null);

@@ -69,6 +69,12 @@ groups:
         annotations:
           summary: "A member's data differ from the others', says {{ $labels.instance }}"
           description: "The leader's log names the member and the first keys that differ (\"found data inconsistency\")."
+      - alert: KvClusterSplit
+        expr: increase(kvactors_lineage_conflicts_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has met a member with the same cluster id and data of another lineage"
+          description: "Its log names that member. One of the two has stopped, and its last log line says what to do. See \"A split cluster\" in docs/recovery.md."
       - alert: KvMemberReplaced
         expr: increase(kvactors_replaced_members_total[1h]) > 0
         labels: { severity: warning }

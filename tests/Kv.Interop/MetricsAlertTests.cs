@@ -142,6 +142,15 @@ public sealed partial class MetricsAlertTests : IDisposable
                 "found data inconsistency: raising the CORRUPT alarm for member [0-9a-f]+: the first keys that differ are from .{1,3}app/4.{1,3} to before .{1,3}app/5", string.Join('\n', members.Select(static member => member.Log)));
             await differing.LaunchAsync();
             await prometheus.FiredAsync("KvMembersDiffer", "KvMemberReplaced");
+
+            // An operator takes the others for lost, and has one member continue alone.
+            await members[0].KillAsync();
+            members[0].UseFlags("--force-new-cluster");
+            await members[0].LaunchAsync();
+            Assert.Equal(1, await members[1].EndAsync());
+            Assert.Contains($"and member a ({members[0].PeerUrl}, id ", members[1].Log.Split('\n')[^1], StringComparison.Ordinal);
+            await prometheus.FindsAsync("kvactors_lineage_conflicts_total > 0");
+            await prometheus.FiredAsync("KvClusterSplit");
         }
         finally
         {

@@ -59,11 +59,85 @@ public sealed class RecoverCommandTests
         Assert.Contains("holds revision 3, 2 keys: it is set aside", done, StringComparison.Ordinal);
         await member.LaunchAsync();
         Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", member.Endpoint, "get", "", "--prefix"));
+        Assert.Contains($"default ({member.PeerUrl}, id ", done, StringComparison.Ordinal);
+        var resumed = await TryCtlAsync("--endpoints", member.Endpoint, "watch", "", "--prefix", "--rev=4");            // a watcher that has seen the lost write
+        Assert.Contains("required revision has been compacted", resumed.Error, StringComparison.Ordinal);
+
+        await member.KillAsync();
+        var listed = (await RecoverAsync("yes", "--put-back", $"--data-dir={member.DataDir}")).Succeeded();
+        Assert.Contains("Set 1 (*.set-aside): revision 3, 2 keys, lineage ", listed, StringComparison.Ordinal);
+
+        // A backup that was left in the settings is no request to restore it.
+        var settings = Path.Combine(member.Scratch, "member.conf");
+        await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = \"{backup}\"", TestContext.Current.CancellationToken);
+        var alone = await RecoverAsync("", "--yes", $"--data-dir={member.DataDir}", "--hocon", settings);
+        Assert.Contains("holds revision 3, 2 keys.", alone.Succeeded(), StringComparison.Ordinal);
+        Assert.DoesNotContain("forcing", alone.Error, StringComparison.Ordinal);
+        await member.LaunchAsync();
+        Assert.Equal("kept\nyes\nlater\nyes\n", await CtlAsync("--endpoints", member.Endpoint, "get", "", "--prefix"));
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task The_data_of_a_removed_member_is_saved_also_from_a_damaged_log()
+    {
+        var members = await KvServer.StartClusterAsync(2, "--strict-reconfig-check=false");
+        await using var stays = members[0];
+        await using var removed = members[1];
+        await CtlAsync("--endpoints", removed.Endpoint, "put", "before", "the damage");
+        await CtlAsync("--endpoints", removed.Endpoint, "put", "damaged", "this value");
+        await CtlAsync("--endpoints", removed.Endpoint, "put", "after", "the damage");
+        var id = (await CtlAsync("--endpoints", stays.Endpoint, "member", "list")).Split('\n').Single(line => line.Contains(removed.PeerUrl, StringComparison.Ordinal)).Split(',')[0];
+        await CtlAsync("--endpoints", stays.Endpoint, "member", "remove", id);
+        Assert.Equal(0, await removed.EndAsync());
+        Assert.EndsWith("revision 4, 3 keys\n", await SaveAsync("whole.db"), StringComparison.Ordinal);
+
+        var log = Directory.GetFiles(Path.Combine(removed.DataDir, "member", "wal"), "*.kvwal").Single();
+        var bytes = await File.ReadAllBytesAsync(log, TestContext.Current.CancellationToken);
+        bytes[bytes.AsSpan().IndexOf("this value"u8)] ^= 1;
+        await File.WriteAllBytesAsync(log, bytes, TestContext.Current.CancellationToken);
+        Assert.EndsWith("revision 2, 1 keys\n", await SaveAsync("part.db"), StringComparison.Ordinal);
+
+        async Task<string> SaveAsync(string file) =>
+            (await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), $"--data-dir={removed.DataDir}", $"--save-snapshot={Path.Combine(removed.Scratch, file)}"])).Succeeded();
+    }
+
+    /// <summary>Kubernetes' manual gives the restore no flags, and OpenShift gives it a token that the server never sees.</summary>
+    [InteropFact("etcdctl")]
+    public async Task A_directory_that_etcds_tool_restored_starts_with_any_flags()
+    {
+        await using var member = await KvServer.StartAsync();
+        var backup = Path.Combine(member.Scratch, "backup.db");
+        await CtlAsync("--endpoints", member.Endpoint, "put", "kept", "yes");
+        await CtlAsync("--endpoints", member.Endpoint, "snapshot", "save", backup);
+        string[] own = ["--initial-cluster-token=random", $"--initial-cluster=default={member.PeerUrl}", $"--initial-advertise-peer-urls={member.PeerUrl}"];
+        foreach (var flags in (string[][])[[], own])
+        {
+            await member.KillAsync();
+            Directory.Delete(member.DataDir, recursive: true);
+            await CtlAsync(["snapshot", "restore", backup, $"--data-dir={member.DataDir}", .. flags]);
+            await member.LaunchAsync();
+            Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", member.Endpoint, "get", "kept"));
+        }
+    }
+
+    [InteropFact("etcdctl")]
+    public async Task A_member_that_waits_for_the_others_does_not_answer_that_there_are_no_keys()
+    {
+        await using var member = KvServer.Prepare("a");
+        var other = $"http://127.0.0.1:{FreePorts.Next()}";
+        member.UseFlags($"--initial-cluster=a={member.PeerUrl},b={other}", "--experimental-wait-cluster-ready-timeout=10ms");
+        await member.LaunchAsync();
+        var read = await TryCtlAsync("--endpoints", member.Endpoint, "--command-timeout=2s", "get", "k", "--consistency=s");
+        Assert.NotEqual(0, read.ExitCode);
+        Assert.Contains("code = Unavailable desc = etcdserver: no leader", read.Error, StringComparison.Ordinal);
+        await member.LogHasAsync($"b ({other}, id ");
     }
 
     private static Task<CommandResult> RecoverAsync(string answer, params string[] flags) =>
         Command.RunAsync("bash", ["-c", "answer=$1; shift; echo \"$answer\" | \"$@\"", "bash", answer, KvServer.Host, KvServer.Assembly(), "recover", .. flags]);
 
-    private static async Task<string> CtlAsync(params string[] arguments) =>
-        (await Command.RunAsync("etcdctl", arguments, variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
+    private static async Task<string> CtlAsync(params string[] arguments) => (await TryCtlAsync(arguments)).Succeeded();
+
+    private static Task<CommandResult> TryCtlAsync(params string[] arguments) =>
+        Command.RunAsync("etcdctl", arguments, variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
 }

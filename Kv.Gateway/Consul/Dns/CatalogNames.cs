@@ -19,13 +19,16 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
 
     private volatile Known _known = new(-1);
 
+    /// <summary>Whether the member has the cluster's data. Without it, a name that exists would be answered as unknown.</summary>
+    public Func<bool> HasData { get; init; } = static () => true;
+
     /// <inheritdoc/>
     public bool IsReadable
     {
         get
         {
             var root = current();
-            return !root.Kv.IsPartial && (!root.Auth.IsEnabled
+            return HasData() && !root.Kv.IsPartial && (!root.Auth.IsEnabled
                 || (user.Length > 0 && root.Auth.FindAccess(user, out var access) == KvError.None && CanRead(access)));
 
             static bool CanRead(KeyAccess access) => KeyRange.Prefix("consul/") is var keys && access.CanRead(keys.Key, keys.End);

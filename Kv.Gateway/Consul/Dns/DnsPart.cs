@@ -21,7 +21,7 @@ internal sealed class DnsPart(ConsulStore store, IPEndPoint address, ILogger log
     public override Task StartAsync()
     {
         var settings = store.Settings;
-        var names = new CatalogNames(() => store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser);
+        var names = new CatalogNames(() => store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser) { HasData = () => store.Node.HasCurrentData };
         var forwarder = settings.DnsForwarders.Count == 0 ? null : new DnsForwarder(settings.DnsForwarders, store.Clock);
         _server = new DnsServer(address, new DnsResponder(names, settings.DnsDomain, settings.Datacenter, forwarder is not null, store.Clock), forwarder, store.Clock, log);
         try

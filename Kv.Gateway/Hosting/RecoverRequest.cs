@@ -1,0 +1,69 @@
+using System.Globalization;
+using Kv.Gateway.Config;
+
+namespace Kv.Gateway.Hosting;
+
+/// <summary>The step that a command line of <c>recover</c> asks for. Files and variables have no say in it: a setting there may have been left in place long ago.</summary>
+/// <param name="Flags">The other arguments: the member's flags.</param>
+internal sealed record RecoverRequest(IReadOnlyList<string> Flags)
+{
+    /// <summary>Value of <see cref="PutBack"/> for the set that was set aside last.</summary>
+    public const int Newest = 0;
+
+    /// <summary>Whether nobody is asked.</summary>
+    public bool IsConfirmed { get; private init; }
+
+    /// <summary>Number of the set to put back; null for another step.</summary>
+    public int? PutBack { get; private init; }
+
+    /// <summary>The restore settings of the command line, stronger than all others. They count with <c>--config-file</c> too.</summary>
+    public string Hocon { get; private init; } = "";
+
+    /// <summary>Reads the arguments after <c>recover</c>.</summary>
+    /// <returns>Null, or why they are refused.</returns>
+    public static ConfigResult.Refused? TryRead(IEnumerable<string> arguments, out RecoverRequest request)
+    {
+        var flags = new List<string>();
+        request = new RecoverRequest(flags);
+        foreach (var argument in arguments)
+        {
+            switch (argument.Split('=', 2))
+            {
+                case ["--yes" or "-yes"]:
+                    request = request with { IsConfirmed = true };
+                    break;
+                case ["--put-back" or "-put-back"]:
+                    request = request with { PutBack = Newest };
+                    break;
+                case ["--put-back" or "-put-back", var text]:
+                    if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)
+                    {
+                        return new ConfigResult.Refused(2, $"invalid value \"{text}\" for flag -put-back: it must be the number of a set, which kvactors recover --put-back lists");
+                    }
+
+                    request = request with { PutBack = number };
+                    break;
+                default:
+                    flags.Add(argument);
+                    break;
+            }
+        }
+
+        var given = new Dictionary<EtcdFlag, string>();
+        if (CommandLine.TryRead(flags, given) is { } refused)
+        {
+            return refused;
+        }
+
+        var backup = EtcdFlags.Find("restore-from")!;
+        if (given.TryGetValue(backup, out var from) && (from.Length == 0 || request.PutBack is not null))
+        {
+            return new ConfigResult.Refused(2, from.Length == 0 ? "--restore-from is empty: name a backup, or leave the flag out" : "--put-back and --restore-from cannot be given together");
+        }
+
+        given.TryAdd(backup, "");
+        var own = given.Where(static pair => pair.Key.Name.StartsWith("restore-", StringComparison.Ordinal));
+        request = request with { Hocon = string.Concat(own.Select(static pair => $"{pair.Key.HoconKey} = {HoconOverlay.Value(pair.Key, pair.Value)}\n")) };
+        return null;
+    }
+}
