@@ -21,11 +21,19 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
     public async Task<KvMembership> EnterAsync(CancellationToken cancellationToken = default)
     {
         var id = $"{Guid.NewGuid():n}";
+
+        // Arrivals are followed from before the join. If its answer is lost and it is repeated, the others may have entered and finished in between.
+        var before = await ReadAsync(cancellationToken).ConfigureAwait(false);
         var (inside, members) = await JoinAsync(id, cancellationToken).ConfigureAwait(false);
-        var (there, seen) = (members.Select(static member => member.Key).ToHashSet(), members.Revision);
+        if (AreAll([.. members.Select(static member => member.Key)]))
+        {
+            return inside;
+        }
+
+        var (there, seen) = (before.Select(static member => member.Key).ToHashSet(), before.Revision);
         try
         {
-            while (!AreAll(there))
+            while (true)
             {
                 using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, inside.Lost);
                 try
@@ -45,8 +53,6 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
                     (inside, _) = await JoinAsync(id, cancellationToken).ConfigureAwait(false);
                 }
             }
-
-            return inside;
         }
         catch
         {
@@ -69,6 +75,22 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
             }
 
             await client.WaitForAsync(_keys, KvEventKind.Delete, left.Revision, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Reads the keys of the processes that have arrived, retrying until a server answers.</summary>
+    private async Task<KvEntryList> ReadAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                return await client.ListAsync(_keys, new KvReadOptions { KeysOnly = true }, cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvUnavailableException)
+            {
+                // The client has already waited for its timeout.
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Kv.Client.Recipes;
 using Xunit;
 
@@ -61,6 +62,27 @@ public sealed class RecipesTests(SharedServers servers)
         }
 
         Task<KvMembership> EnterAsync() => new KvDoubleBarrier(kv, "barrier/c", count: 2, TimeSpan.FromSeconds(2)).EnterAsync();
+    }
+
+    /// <summary>Found under faults: the repeated join showed only its own key, so the last process waited to enter while the others waited to leave.</summary>
+    [Theory, EachServer]
+    public async Task The_last_process_enters_a_double_barrier_when_its_join_is_answered_after_the_others_have_finished(ServerKind kind)
+    {
+        await using var kv = await servers.ConnectAsync(kind);
+        await using var port = new MutedPort(await servers.UrlAsync(kind), new Regex("barrier/d/[0-9a-f]{32}-"));
+        await using var cutOff = new KvClient(port.Url);
+        var (early, late) = (new KvDoubleBarrier(kv, "barrier/d", count: 2), new KvDoubleBarrier(cutOff, "barrier/d", count: 2));
+        var entering = early.EnterAsync();
+        await new KvGroup(kv, "barrier/d").WatchAsync().FirstAsync(static members => members.Count == 1).AsTask().WaitAsync(_patience);
+        var enteringLate = late.EnterAsync();
+        var finished = await entering.WaitAsync(_patience);
+        await finished.DisposeAsync();
+        var leaving = early.LeaveAsync(finished);
+
+        port.Reset();
+
+        await late.LeaveAsync(await enteringLate.WaitAsync(_patience));
+        await leaving.WaitAsync(_patience);
     }
 
     [Theory, EachServer]
