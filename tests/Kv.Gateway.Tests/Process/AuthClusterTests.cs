@@ -74,7 +74,9 @@ public sealed class AuthClusterTests
     [Fact]
     public async Task Auth_is_switched_while_clients_write_and_one_member_hears_of_it_late()
     {
-        var servers = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4");
+        // With the strict check, a cluster whose links are younger than 5 s answers "unhealthy cluster" if the late member needs over 3 s to catch up.
+        // Without it, only the auth check stands between the stranger and a new member. The long election timeout keeps the leader on a busy machine.
+        var servers = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4", "--strict-reconfig-check=false", "--election-timeout=5000");
         var channels = servers.Select(static server => GrpcChannel.ForAddress($"http://{server.Endpoint}")).ToList();
         try
         {
