@@ -22,11 +22,10 @@ internal sealed class EachServerAttribute : DataAttribute
 {
     public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker)
     {
-        var isMissing = !Command.Exists("etcd") && Environment.GetEnvironmentVariable("KV_INTEROP") != "required";
         return ValueTask.FromResult<IReadOnlyCollection<ITheoryDataRow>>(
         [
             new TheoryDataRow<ServerKind>(ServerKind.KvActors),
-            new TheoryDataRow<ServerKind>(ServerKind.Etcd) { Skip = isMissing ? "not run: etcd is not installed; .ci/run installs it" : null },
+            new TheoryDataRow<ServerKind>(ServerKind.Etcd) { Skip = Prerequisites.SkipReason("etcd") },
         ]);
     }
 

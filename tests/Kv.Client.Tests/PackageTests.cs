@@ -82,6 +82,7 @@ public sealed class PackageTests(SharedServers servers)
                     ["DOTNET_CLI_HOME"] = parent.FullName,
                     ["NUGET_PACKAGES"] = packages,
                     ["DOTNET_NOLOGO"] = "1",
+                    ["RunAnalyzers"] = "false",                    // they take most of the time to build the clone, and `dotnet build` has run them
                     ["MSBUILDDISABLENODEREUSE"] = "1",
                 },
                 limit: TimeSpan.FromMinutes(5));

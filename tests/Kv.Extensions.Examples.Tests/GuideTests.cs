@@ -21,6 +21,7 @@ public sealed partial class GuideTests : IDisposable
     [Fact]
     public async Task It_leads_to_an_extension_in_the_service_and_a_test_in_the_simulation()
     {
+        Prerequisites.Require("etcdctl");
         var (root, build) = Build();
         var (project, file, code) = ("", "", (StringBuilder?)null);
         KvServer? server = null;

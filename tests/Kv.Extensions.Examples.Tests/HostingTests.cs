@@ -47,11 +47,7 @@ public sealed class HostingTests : IDisposable
     [Fact]
     public async Task Etcdctl_talks_to_a_member_in_an_application_s_host_beside_the_application_s_actors()
     {
-        if (!Command.Exists("etcdctl") && Environment.GetEnvironmentVariable("KV_INTEROP") != "required")
-        {
-            Assert.Skip("not run: etcdctl is not installed; .ci/run installs it");
-        }
-
+        Prerequisites.Require("etcdctl");
         for (var run = 1; run <= 2; run++)                     // the second on what the first has left
         {
             using var host = Build(static akka => akka.WithActors(static (system, _) =>

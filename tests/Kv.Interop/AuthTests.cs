@@ -161,7 +161,7 @@ public sealed partial class AuthTests : IDisposable
     {
         await using var server = await KvServer.StartAsync("--bcrypt-cost=4");
         await PrepareAsync(server.Endpoint);
-        Assert.Equal("own keys\nothers refused\nwatch\n", (await Command.RunAsync("/usr/bin/python3", [Script("user.py"), server.Endpoint])).Succeeded());
+        Assert.Equal("own keys\nothers refused\nwatch\n", (await Command.RunAsync(Prerequisites.Python, [Script("user.py"), server.Endpoint])).Succeeded());
     }
 
     [InteropFact("node:etcd3", "etcdctl")]

@@ -15,7 +15,7 @@ public sealed partial class InstallTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [InteropFact("dpkg-deb", "unshare")]
+    [InteropFact("dpkg-deb", "apt-get", "unshare", "python3", "/usr/bin/etcdctl")]
     public async Task The_debian_package_serves_at_once_and_keeps_data_through_update_and_removal()
     {
         if (await ThrowawayMachine.ObstacleAsync() is { } obstacle)
@@ -61,7 +61,7 @@ public sealed partial class InstallTests : IDisposable
         Assert.Contains("kvactors: version 0.1.0 goes on serving until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
     }
 
-    [InteropFact("lintian", "systemd-analyze")]
+    [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3")]
     public async Task The_debian_package_passes_debian_s_own_checks()
     {
         var made = (await Command.RunAsync(
@@ -73,7 +73,7 @@ public sealed partial class InstallTests : IDisposable
         Assert.InRange(double.Parse(Exposure.Match(security).Value, CultureInfo.InvariantCulture), 0, 2.0);
     }
 
-    [InteropFact("umoci", "skopeo")]
+    [InteropFact("umoci", "skopeo", "dpkg-deb", "apt-get", "python3")]
     public async Task The_image_starts_where_etcd_s_did_without_root_and_with_a_read_only_root()
     {
         if (await KubeNodes.ObstacleAsync() is { } obstacle)

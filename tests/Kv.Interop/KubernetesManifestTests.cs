@@ -8,11 +8,13 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>The manifest and the commands of docs/kubernetes.md, under the real StatefulSet and disruption controllers.</summary>
+[Heavy]
 public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : IDisposable
 {
     private const int Writers = 20, WritesEachSecond = 50;
@@ -20,7 +22,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [InteropFact("kube-controller-manager", "kubectl")]
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "openssl")]
     public Task The_manual_s_members_serve_with_tls_and_go_on_through_restarts_and_a_drain() => RunAsync(async (nodes, run) =>
     {
         var started = Stopwatch.GetTimestamp();
@@ -52,7 +54,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     });
 
     /// <summary>From one member to three, five and back to one; then all pods go, and come back.</summary>
-    [InteropFact("kube-controller-manager", "kubectl")]
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", IsSlow = true)]
     public Task The_members_are_as_many_as_the_replicas_and_survive_a_deleted_volume() => RunAsync(async (nodes, run) =>
     {
         await run("sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml && kubectl apply -f kvactors.yaml && kubectl rollout status statefulset/kvactors && kubectl exec kvactors-0 -- etcdctl put greeting hello");

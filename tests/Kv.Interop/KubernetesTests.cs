@@ -2,11 +2,13 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>A Kubernetes control plane keeps its objects in this service, over TLS with client certificates and with the flags that kubeadm gives etcd.</summary>
+[Heavy]
 public sealed partial class KubernetesTests : IDisposable
 {
     private const string Work = "/api/v1/namespaces/work", Maps = $"{Work}/configmaps", Many = $"{Maps}?labelSelector=many", Deployments = "/apis/apps/v1/namespaces/work/deployments";
@@ -57,7 +59,7 @@ public sealed partial class KubernetesTests : IDisposable
         await AssertHealthyAsync(kube);
     }
 
-    [InteropFact("kube-apiserver")]
+    [InteropFact("kube-apiserver", IsSlow = true)]
     public async Task An_api_server_writes_and_watches_on_while_each_of_three_members_is_killed_in_turn()
     {
         var members = await KvServer.StartClusterAsync(3, StoreFlags());
@@ -88,7 +90,7 @@ public sealed partial class KubernetesTests : IDisposable
         }
     }
 
-    [InteropFact("kube-apiserver", "etcd")]
+    [InteropFact("kube-apiserver", "etcd", IsSlow = true)]
     public async Task An_api_server_whose_etcd_is_taken_over_writes_and_watches_on()
     {
         await using var etcd = await EtcdServer.StartAsync();

@@ -10,7 +10,7 @@ public sealed class LibraryTests
     public async Task Pythons_etcd3_works_unchanged()
     {
         await using var server = await KvServer.StartAsync();
-        var printed = (await Command.RunAsync("/usr/bin/python3", [Script("client.py"), server.Endpoint, Path.Combine(server.Scratch, "py.db")])).Succeeded();
+        var printed = (await Command.RunAsync(Prerequisites.Python, [Script("client.py"), server.Endpoint, Path.Combine(server.Scratch, "py.db")])).Succeeded();
         Assert.EndsWith("status, members, snapshot\n", printed, StringComparison.Ordinal);
     }
 
@@ -26,7 +26,7 @@ public sealed class LibraryTests
     public async Task A_stop_is_unavailable_to_pythons_streams()
     {
         await using var server = await KvServer.StartAsync();
-        var printed = (await Command.RunAsync("/usr/bin/python3", [Script("stop.py"), server.Endpoint, $"{server.Id}"])).Succeeded();
+        var printed = (await Command.RunAsync(Prerequisites.Python, [Script("stop.py"), server.Endpoint, $"{server.Id}"])).Succeeded();
         Assert.Equal("""
             UNAVAILABLE etcdserver: server stopped
             UNAVAILABLE etcdserver: server stopped

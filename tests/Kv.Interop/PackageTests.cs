@@ -39,9 +39,8 @@ public sealed class PackageTests : IDisposable
                 export MSBUILDDISABLENODEREUSE=1
                 cd '{{_folder}}'
                 pack() { dotnet pack "{{repository}}/$1" --no-build -c {{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}} -o release/nuget -v q "${@:2}" >&2; }
-                pack Kv.Gateway -p:KvTool=true -p:Version=0.1.0 & packing=$!
+                pack Kv.Gateway -p:KvTool=true -p:Version=0.1.0
                 pack clients/Kv.Client -p:Version=99.0.0
-                wait $packing
                 cp -r app other
                 cd release
                 {{tool.Replace("--global", "--tool-path ../tools", StringComparison.Ordinal).Replace("\nkvactors", "\nPATH=$PWD/../tools:$PATH kvactors > ../log 2>&1 &", StringComparison.Ordinal)}}
@@ -64,6 +63,7 @@ public sealed class PackageTests : IDisposable
                 ["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false",
                 ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
                 ["UseSharedCompilation"] = "false",            // a compiler that stays would keep this command's output open
+                ["RunAnalyzers"] = "false",
                 ["NUGET_PACKAGES"] = Path.Combine(_folder, "packages"),
                 ["NUGET_FALLBACK_PACKAGES"] = await PackagesAsync(repository),
                 ["ETCD_DATA_DIR"] = Path.Combine(_folder, "data"),
@@ -73,7 +73,7 @@ public sealed class PackageTests : IDisposable
                 ["ETCDCTL_ENDPOINTS"] = $"127.0.0.1:{port}",
                 ["ETCDCTL_API"] = "3",
             },
-            limit: TimeSpan.FromMinutes(2));
+            limit: TimeSpan.FromMinutes(3.5));
         Assert.True(run.ExitCode == 0, $"{run.Output}\n{run.Error}");
         Assert.Contains("'kvactors' (version '0.1.0') was successfully installed", run.Output, StringComparison.Ordinal);
         Assert.Contains("OK\nhello\n", run.Output, StringComparison.Ordinal);

@@ -26,7 +26,7 @@ public sealed class PatroniTests : IAsyncLifetime
         Directory.Delete(_folder, recursive: true);
     }
 
-    [InteropFact("patroni", "psql", Timeout = 900_000)]
+    [InteropFact("patroni", Timeout = 900_000)]
     public async Task A_cluster_is_founded_fails_over_and_survives_an_outage_of_the_store()
     {
         var first = await StartAsync("a");
@@ -94,7 +94,6 @@ public sealed class PatroniTests : IAsyncLifetime
         {
             var server = new Postgres(Path.Combine(folder, name));
             Directory.CreateDirectory(server._folder);
-            var programs = Directory.GetDirectories("/usr/lib/postgresql").Order(StringComparer.Ordinal).Last();
             var settings = Path.Combine(server._folder, "patroni.yml");
             await File.WriteAllTextAsync(settings, $$"""
                 scope: kv
@@ -108,7 +107,7 @@ public sealed class PatroniTests : IAsyncLifetime
                   listen: "127.0.0.1:{{server._port}}"
                   connect_address: "127.0.0.1:{{server._port}}"
                   data_dir: "{{server._folder}}/data"
-                  bin_dir: "{{programs}}/bin"
+                  bin_dir: "{{Prerequisites.PostgresPrograms}}"
                   pgpass: "{{server._folder}}/pgpass"
                   authentication: { superuser: { username: postgres, password: p }, replication: { username: follower, password: p } }
                   parameters: { unix_socket_directories: "{{server._folder}}", fsync: "off" }

@@ -34,7 +34,7 @@ public sealed partial class TlsTests : IDisposable
         await using var server = await StartAsync();
         var (cert, key) = _known.Make("python");
         var printed = (await Command.RunAsync(
-            "/usr/bin/python3", [Script("client.py"), server.Endpoint, Path.Combine(server.Scratch, "py.db"), _known.AuthorityFile, cert, key])).Succeeded();
+            Prerequisites.Python, [Script("client.py"), server.Endpoint, Path.Combine(server.Scratch, "py.db"), _known.AuthorityFile, cert, key])).Succeeded();
         Assert.EndsWith("status, members, snapshot\n", printed, StringComparison.Ordinal);
     }
 

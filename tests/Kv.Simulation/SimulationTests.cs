@@ -3,11 +3,13 @@ using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Planted;
 using Kv.Testing;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Simulation;
 
 /// <summary>Runs whole nodes under virtual time: seeds that must pass, and the proof that a seed always gives the same history.</summary>
+[Heavy]
 public class SimulationTests(ITestOutputHelper output)
 {
     // CI has little time, and its machine may be busy: seeds that are asked for by name are all run.

@@ -1,15 +1,20 @@
 namespace Kv.Testing;
 
-/// <summary>Lengths of random runs: short ones on every push, full ones with <c>KV_TESTS=long</c>.</summary>
+/// <summary>How much is tested: <c>KV_TESTS</c> is <c>short</c> (the default), <c>all</c> (with the slow tests) or <c>long</c> (also full-length random runs).</summary>
 public static class TestLength
 {
-    /// <summary>Whether full runs are asked for.</summary>
-    public static bool IsLong { get; } = Environment.GetEnvironmentVariable("KV_TESTS") switch
+    private static readonly string _level = Environment.GetEnvironmentVariable("KV_TESTS") switch
     {
-        null or "" or "short" => false,
-        "long" => true,
-        var other => throw new InvalidOperationException($"KV_TESTS is \"{other}\"; it may be short or long"),
+        null or "" => "short",
+        ("short" or "all" or "long") and var level => level,
+        var other => throw new InvalidOperationException($"KV_TESTS is \"{other}\"; it may be short, all or long"),
     };
+
+    /// <summary>Whether full runs are asked for.</summary>
+    public static bool IsLong => _level == "long";
+
+    /// <summary>Whether the slow tests run too: costly variants of a capability that also has a test in the default run.</summary>
+    public static bool IncludesSlow => _level != "short";
 
     /// <summary>Chooses between the length of a push and that of a full run.</summary>
     public static int Of(int brief, int full) => IsLong ? full : brief;

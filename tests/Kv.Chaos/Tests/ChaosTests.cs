@@ -38,13 +38,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
     [Fact]
     public async Task The_harness_finds_nothing_in_a_calm_etcd()
     {
-        if (!Command.Exists("etcd"))
-        {
-            Assert.NotEqual("required", Environment.GetEnvironmentVariable("KV_INTEROP"));
-            output.WriteLine("not run: etcd is not installed");
-            return;
-        }
-
+        Prerequisites.Require("etcd");
         var report = await ChaosRun.RunAsync(Options(ServerKind.Etcd, 5) with { Faults = false, FillDisk = false });
         output.WriteLine(report.Summary());
         Assert.True(report.Violations.Count == 0, report.Summary());

@@ -17,10 +17,9 @@ public sealed class RecipeTests(ITestOutputHelper output)
     [InlineData("etcd")]
     public async Task Locks_elections_queues_barriers_and_groups_keep_their_promises_under_faults(string server)
     {
-        if (server == "etcd" && !Command.Exists("etcd"))
+        if (server == "etcd")
         {
-            Assert.NotEqual("required", Environment.GetEnvironmentVariable("KV_INTEROP"));
-            Assert.Skip("not run: etcd is not installed; .ci/run installs it");
+            Prerequisites.Require("etcd");
         }
 
         var seed = Environment.GetEnvironmentVariable("KV_CHAOS_SEED") is { Length: > 0 } given ? int.Parse(given, CultureInfo.InvariantCulture) : Random.Shared.Next(1_000_000);

@@ -1,17 +1,22 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Updates a running cluster from the first release to this build.</summary>
+/// <summary>Updates a running cluster from a release to this build.</summary>
 public sealed class UpdateTests(ITestOutputHelper output)
 {
-    [Fact]
-    public async Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back()
+    /// <summary>Each release has to be built first, so the default run updates from the latest only.</summary>
+    public static TheoryData<string> Releases => TestLength.IncludesSlow ? [ReleasedBuild.Latest, ReleasedBuild.First] : [ReleasedBuild.Latest];
+
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public async Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back(string release)
     {
         var report = await ChaosRun.RunAsync(new ChaosOptions
         {
-            Build = await ReleasedBuild.AssemblyAsync(),
+            Build = await ReleasedBuild.AssemblyAsync(release),
             UpdateTo = KvServer.Assembly(),
             Time = TimeSpan.FromMinutes(2),                    // it ends with the update
             Seed = Random.Shared.Next(1_000_000),

@@ -11,11 +11,7 @@ public sealed class ChangedSettingsTests
     [Theory, EachServer]
     public async Task Health_tells_why_calls_are_refused_and_a_new_password_is_taken_from_the_settings(ServerKind kind)
     {
-        if (!Command.Exists("etcdctl") && Environment.GetEnvironmentVariable("KV_INTEROP") != "required")
-        {
-            Assert.Skip("not run: etcdctl is not installed; .ci/run installs it");
-        }
-
+        Prerequisites.Require("etcdctl");
         await using var server = await Server.StartAsync(kind, "--bcrypt-cost=4");
         var settings = new ConfigurationManager { ["Kv:Client:Endpoints"] = server.Url };
         var services = new ServiceCollection().AddLogging().AddSingleton<IConfiguration>(settings);

@@ -100,11 +100,7 @@ public sealed class KvLockTests(SharedServers servers)
     [Theory, EachServer]
     public async Task Etcdctl_waits_for_the_same_lock(ServerKind kind)
     {
-        if (!Command.Exists("etcdctl") && Environment.GetEnvironmentVariable("KV_INTEROP") != "required")
-        {
-            Assert.Skip("not run: etcdctl is not installed; .ci/run installs it");
-        }
-
+        Prerequisites.Require("etcdctl");
         await using var kv = await servers.ConnectAsync(kind);
         var held = await new KvLockProvider(kv).CreateLock("lock/f").AcquireAsync();
         var other = Command.RunAsync(

@@ -37,13 +37,13 @@ public sealed partial class LocalClusterRunnerTests : IDisposable
             var kv = new KV.KVClient(channel);
             await kv.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") });
 
-            (await Command.RunAsync("kill", ["-9", b.Groups["pid"].Value])).Succeeded();
+            Assert.True(Signals.Send(int.Parse(b.Groups["pid"].Value, CultureInfo.InvariantCulture), Signals.Kill));
             await SaysAsync(@"b has ended \(exit code 137\); it is started again in 5 s");
             await SaysAsync("b is started again, pid [0-9]+");
             await SaysAsync("the cluster is healthy; . leads");
             Assert.Equal("v", (await kv.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("k") })).Kvs.Single().Value.ToStringUtf8());
 
-            (await Command.RunAsync("kill", ["-TERM", cluster.Id.ToString(CultureInfo.InvariantCulture)])).Succeeded();
+            Assert.True(Signals.Send(cluster.Id, Signals.Terminate));
             await SaysAsync("stopped");
             await cluster.WaitForExitAsync().WaitAsync(_patience);
             Assert.Equal(0, cluster.ExitCode);

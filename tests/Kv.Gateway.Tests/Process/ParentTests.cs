@@ -91,7 +91,7 @@ public sealed class ParentTests : IDisposable
             log.AppendLine(await process.StandardError.ReadLineAsync(patience.Token));
         }
 
-        (await Command.RunAsync("kill", ["-TERM", $"{process.Id}"])).Succeeded();
+        Assert.True(Signals.Send(process.Id, Signals.Terminate));
         await process.WaitForExitAsync().WaitAsync(Soon);
         log.Append(await process.StandardError.ReadToEndAsync());
         Assert.Equal(KvServer.EndedByTerm, process.ExitCode);

@@ -12,7 +12,7 @@ public sealed class BadInputTests
 {
     private static readonly TimeSpan _patience = PatientTestKit.Patience;
 
-    [InteropFact("etcd")]
+    [InteropFact("etcd-3.4")]
     public async Task Bad_input_gets_etcds_answer_and_leaves_both_servers_with_the_same_data()
     {
         var starting = KvServer.StartAsync();

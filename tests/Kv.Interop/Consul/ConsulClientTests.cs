@@ -22,7 +22,7 @@ public sealed class ConsulClientTests
     public async Task Pythons_consul_works_unchanged()
     {
         await using var server = await ConsulApiServer.StartAsync();
-        var printed = (await Command.RunAsync("/usr/bin/python3", [Script("consul_keys.py"), $"{server.Address.Port}"])).Succeeded();
+        var printed = (await Command.RunAsync(Prerequisites.Python, [Script("consul_keys.py"), $"{server.Address.Port}"])).Succeeded();
         Assert.EndsWith("session\n", printed, StringComparison.Ordinal);
     }
 

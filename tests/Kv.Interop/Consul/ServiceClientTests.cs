@@ -100,7 +100,7 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
     [InteropFact("python:consul")]
     public async Task Pythons_consul_registers_and_finds_a_service()
     {
-        var printed = (await Command.RunAsync("/usr/bin/python3", ["-c", """
+        var printed = (await Command.RunAsync(Prerequisites.Python, ["-c", """
             import sys, consul
             c = consul.Consul(host='127.0.0.1', port=int(sys.argv[1]))
             c.agent.service.register('mail', service_id='mail-1', address='10.0.0.7', port=25, tags=['eu'], check=consul.Check.ttl('30s'))

@@ -1,11 +1,13 @@
 using System.Text.Json;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Interop.Ui;
 
 /// <summary>Visits the page under /ui/ in Chromium. The scripts beside this file say what a visitor does there; each uses one browser for all of it.</summary>
+[Heavy]
 public sealed class UiPageTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(3);
@@ -13,7 +15,7 @@ public sealed class UiPageTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [InteropFact("chromium", "node:playwright-core", "etcdctl")]
+    [InteropFact("chromium", "etcdctl", IsSlow = true)]
     public async Task Everything_on_the_page_works_with_three_members()
     {
         var members = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4", "--max-txn-ops=20000");
@@ -30,7 +32,7 @@ public sealed class UiPageTests : IDisposable
         }
     }
 
-    [InteropFact("chromium", "node:playwright-core", "etcdctl")]
+    [InteropFact("chromium", "etcdctl")]
     public async Task Everything_on_the_page_works_with_one_member_tls_and_users()
     {
         using var authority = new Certificates();
@@ -39,7 +41,7 @@ public sealed class UiPageTests : IDisposable
         await VisitAsync("one", [server]);
     }
 
-    [InteropFact("chromium", "node:playwright-core")]
+    [InteropFact("chromium")]
     public async Task A_certificate_is_a_login_on_the_page()
     {
         using var authority = new Certificates();

@@ -1,16 +1,24 @@
 namespace Kv.Testing.Processes;
 
-/// <summary>The server as it was first released, whose data and members every later build understands.</summary>
-/// <remarks>It is built once from the repository's history, into <c>artifacts</c>. <c>KV_RELEASED_GATEWAY</c> names the Kv.Gateway.dll of a build that exists already.</remarks>
+/// <summary>The server as it was released. Every later build understands its data and its members.</summary>
+/// <remarks>
+/// Each release is built once from the repository's history, into <c>artifacts</c>.
+/// <c>KV_RELEASED_GATEWAY</c> names the Kv.Gateway.dll of an existing build to use instead.
+/// </remarks>
 public static class ReleasedBuild
 {
-    private const string Commit = "ddbda3be2724770782b931db5d8c25825b437be8";
+    /// <summary>The commit of the first release.</summary>
+    public const string First = "ddbda3be2724770782b931db5d8c25825b437be8";
+
+    /// <summary>The commit of the latest release, 0.1.0.</summary>
+    public const string Latest = "2abedf178c6ab20f431e2acac789263b93619986";
+
     private const string Variable = "KV_RELEASED_GATEWAY";
     private const string Assembly = "Kv.Gateway/bin/Debug/net10.0/Kv.Gateway.dll";
 
-    /// <summary>Returns the path of its Kv.Gateway.dll; takes a minute or two where it was not built yet.</summary>
+    /// <summary>Returns the path of a release's Kv.Gateway.dll; takes about a minute if it was not built yet.</summary>
     /// <exception cref="InvalidOperationException">The history does not go back that far, or the build failed.</exception>
-    public static async Task<string> AssemblyAsync()
+    public static async Task<string> AssemblyAsync(string commit = First)
     {
         if (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } given)
         {
@@ -18,23 +26,23 @@ public static class ReleasedBuild
         }
 
         var repository = KvServer.Repository();
-        var built = Path.Combine(repository, "artifacts", $"released-{Commit[..8]}");
+        var built = Path.Combine(repository, "artifacts", $"released-{commit[..8]}");
         if (File.Exists(Path.Combine(built, Assembly)))
         {
             return Path.Combine(built, Assembly);
         }
 
-        if ((await Command.RunAsync("git", ["-C", repository, "cat-file", "-e", $"{Commit}^{{commit}}"])) is { ExitCode: not 0 } missing)
+        if ((await Command.RunAsync("git", ["-C", repository, "cat-file", "-e", $"{commit}^{{commit}}"])) is { ExitCode: not 0 } missing)
         {
             throw new InvalidOperationException(
-                $"the released commit {Commit[..8]} is not in this clone, whose history is incomplete (git fetch --unshallow brings the rest); {Variable} can name a build of it instead. git says: {missing.Error.Trim()}");
+                $"the released commit {commit[..8]} is not in this clone, whose history is incomplete (git fetch --unshallow brings the rest); {Variable} can name a build of it instead. git says: {missing.Error.Trim()}");
         }
 
         var half = $"{built}.{Environment.ProcessId}";
         Directory.CreateDirectory(half);
         try
         {
-            // Without the variables by which a build passes itself on to its children.
+            // Without the variables by which a build passes itself on to its children. The properties skip analyzers, nullable analysis and docs.
             (await Command.RunAsync(
                 "bash",
                 ["-c", """
@@ -42,8 +50,9 @@ public static class ReleasedBuild
                     for v in ${!MSBuild*} ${!MSBUILD*}; do unset $v; done
                     git -C "$0" archive "$1" | tar x -C "$2" --exclude='*.md'
                     cd "$2"
-                    dotnet build Kv.Gateway -c Debug -nodeReuse:false -p:RunAnalyzersDuringBuild=false
-                    """, repository, Commit, half],
+                    dotnet build Kv.Gateway -c Debug -m:1 -nodeReuse:false -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true \
+                      -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:DebugType=none -p:NuGetAudit=false
+                    """, repository, commit, half],
                 limit: TimeSpan.FromMinutes(8))).Succeeded();
             Directory.Move(half, built);
         }

@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+using Xunit;
+
+namespace Kv.Testing.Processes;
+
+/// <summary>Checks that the programs a test needs are installed and usable. A partly installed client counts as missing.</summary>
+/// <remarks>
+/// A need is a program on the path, <c>python:MODULE</c>, <c>node:MODULE</c>, or a name in <see cref="ProbesOf"/>. Each is checked once per process.
+/// <c>KV_INTEROP=required</c> makes a missing need a failure, unless <c>KV_INTEROP_OPTIONAL</c> names it.
+/// </remarks>
+public static class Prerequisites
+{
+    private const string PostgresFolder = "/usr/lib/postgresql";
+
+    private static readonly ConcurrentDictionary<string, Lazy<string?>> _obstacles = new();
+
+    /// <summary>The Python that has the client libraries: <c>KV_INTEROP_PYTHON</c>, or the system's.</summary>
+    public static string Python => Environment.GetEnvironmentVariable("KV_INTEROP_PYTHON") is { Length: > 0 } given ? given : "/usr/bin/python3";
+
+    /// <summary>The folder with the server programs of the newest PostgreSQL; null if only its client is installed, or nothing.</summary>
+    public static string? PostgresPrograms => !Directory.Exists(PostgresFolder) ? null : Directory.GetDirectories(PostgresFolder)
+        .Order(StringComparer.Ordinal)
+        .Select(static version => Path.Combine(version, "bin"))
+        .LastOrDefault(static programs => File.Exists(Path.Combine(programs, "initdb")) && File.Exists(Path.Combine(programs, "postgres")));
+
+    /// <summary>The reason to report a test as not run; null if it must run, because its needs are met or required.</summary>
+    public static string? SkipReason(params string[] needs)
+    {
+        var optional = (Environment.GetEnvironmentVariable("KV_INTEROP_OPTIONAL") ?? "").Split(' ');
+        var isRequired = Environment.GetEnvironmentVariable("KV_INTEROP") == "required";
+        return Obstacle([.. needs.Where(need => !isRequired || optional.Contains(need))]) is { } obstacle
+            ? $"not run: {obstacle}; .ci/run installs what is needed"
+            : null;
+    }
+
+    /// <summary>Ends the calling test at once if a need is not met: as not run, or as failed if the need is required.</summary>
+    public static void Require(params string[] needs)
+    {
+        if (SkipReason(needs) is { } reason)
+        {
+            Assert.Skip(reason);
+        }
+
+        if (Obstacle(needs) is { } obstacle)
+        {
+            Assert.Fail($"KV_INTEROP=required, but {obstacle}");
+        }
+    }
+
+    /// <summary>Says why the first unmet need is not met; null if all are.</summary>
+    public static string? Obstacle(params string[] needs) => needs
+        .Select(static need => _obstacles.GetOrAdd(need, static need => new Lazy<string?>(() => ProbesOf(need).FirstOrDefault(static found => found is not null))).Value)
+        .FirstOrDefault(static found => found is not null);
+
+    /// <summary>Runs the checks of a need lazily, so that each may rely on the earlier ones. Null is a check that passed.</summary>
+    private static IEnumerable<string?> ProbesOf(string need)
+    {
+        switch (need.Split(':', 2))
+        {
+            case ["python", var module]:
+                yield return Try($"Python's {module} cannot be imported", "\"$0\" -c \"import $1\"", Python, module);
+                break;
+            case ["node", var module]:
+                yield return OnPath("node");
+                yield return Environment.GetEnvironmentVariable("KV_INTEROP_NODE_MODULES") is { Length: > 0 } ? null : "KV_INTEROP_NODE_MODULES is not set";
+                yield return Try($"Node's {module} cannot be loaded", "node -e 'require(process.argv[1])' \"$KV_INTEROP_NODE_MODULES/$0\"", module);
+                break;
+            case ["etcd-3.4"]:
+                yield return OnPath("etcd");
+                yield return Try("etcd is not version 3.4", "etcd --version | grep -q 'Version: 3[.]4[.]'");
+                break;
+            case ["consul"]:
+                yield return OnPath("consul");
+                yield return Try("consul is not version 1.7", "consul version | grep -q 'Consul v\\?1[.]7[.]'");
+                break;
+            case ["chromium"]:
+                yield return OnPath("chromium");
+                yield return Obstacle("node:playwright-core", "node:axe-core");
+                // As in Kv.Interop/Ui/visitor.js: only root runs it without its sandbox, which needs user namespaces.
+                yield return Try("Chromium does not start", """
+                    node -e 'require(process.env.KV_INTEROP_NODE_MODULES + "/playwright-core").chromium
+                      .launch({ executablePath: process.argv[1], args: ["--disable-gpu", "--disable-quic"], chromiumSandbox: process.getuid() !== 0 })
+                      .then((browser) => browser.close(), (error) => { console.error(error.message.split("\n")[0]); process.exit(1); })' "$(command -v chromium)"
+                    """);
+                break;
+            case ["patroni"]:
+                yield return OnPath("patroni");
+                yield return Obstacle("psql", "curl", "unshare", "setpriv");
+                yield return PostgresPrograms is null ? "the PostgreSQL server is not installed" : null;
+                // Debian's package is content with python3-consul in place of python3-etcd. The first line of the script names its Python.
+                yield return Try(
+                    "Patroni lacks its modules for etcd or PostgreSQL",
+                    "$(sed -n '1s/^#!//p' \"$(command -v patroni)\") -c 'import patroni.dcs.etcd3, patroni.psycopg'");
+                yield return Environment.IsPrivilegedProcess
+                    ? Try("Patroni cannot run as the user postgres in a PID namespace", "unshare --pid --fork --mount-proc setpriv --reuid=postgres true")
+                    : Try("user namespaces are not allowed", "unshare --map-current-user --pid --fork --mount-proc true");
+                break;
+            default:
+                yield return OnPath(need);
+                break;
+        }
+    }
+
+    private static string? OnPath(string program) => Command.Exists(program) ? null : $"{program} is not installed";
+
+    /// <summary>Runs a shell command with arguments from <c>$0</c> on. If it fails, returns the problem and the command's own error.</summary>
+    private static string? Try(string problem, string command, params string[] arguments)
+    {
+        // Test attributes ask from their constructors, which cannot await.
+        var result = Task.Run(() => Command.RunAsync("sh", ["-c", command, .. arguments])).GetAwaiter().GetResult();
+        var lines = result.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var detail = lines.LastOrDefault(static line => line.Contains("Error: ", StringComparison.Ordinal)) ?? lines.LastOrDefault();
+        return result.ExitCode == 0 ? null : detail is null ? problem : $"{problem} ({detail})";
+    }
+}
