@@ -59,6 +59,11 @@ internal sealed class BackupWriter
             }
 
             var state = root();
+            if (HasNewFile())
+            {
+                return result;                                 // another member has finished a backup during this poll
+            }
+
             if (Obstacle(state, result.Newest, isLeader) is { } obstacle)
             {
                 return result with { Failure = obstacle };
@@ -90,6 +95,13 @@ internal sealed class BackupWriter
     }
 
     private bool IsOwnName(BackupFile name) => _owner.Owns(name) && (name.Log.Length == 0 || name.Log == _log);
+
+    private bool HasNewFile()
+    {
+        var known = _catalog.Entries.Select(static entry => entry.Path).ToHashSet();
+        _catalog.Refresh();
+        return _catalog.Entries.Any(entry => IsOwnName(entry.Name) && !known.Contains(entry.Path));
+    }
 
     private BackupSurvey Survey(StoreRoot state) => BackupSurvey.Of(_catalog.Usable, _owner, _log, state.Lineage, state.Kv.CurrentRevision, Now);
 

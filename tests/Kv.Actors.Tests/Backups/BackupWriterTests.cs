@@ -60,6 +60,15 @@ public sealed class BackupWriterTests
         Assert.True(_bench.Disk.FileExists(Same));
     }
 
+    [Fact]
+    public void A_backup_that_another_member_finishes_during_a_poll_is_not_written_again()
+    {
+        var other = _bench.Start(_member.Lineage);
+        _member.OnRead = () => other.Poll();
+        Assert.Null(_member.Poll().Written);
+        Assert.Equal([_member.Poll().Newest!.FileName], _bench.Names);
+    }
+
     /// <summary>The simulated disk's dates are all ancient, as the creation time of a slow backup is on Windows.</summary>
     [Fact]
     public void A_backup_that_another_member_writes_for_hours_is_not_deleted()
