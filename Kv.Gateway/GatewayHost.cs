@@ -73,7 +73,7 @@ internal static class GatewayHost
         var sockets = new SocketTransportOptions
         {
             UnsafePreferInlineScheduling = !options.UseAspNetCoreGrpc,
-            CreateBoundListenSocket = new ListenSockets(options.ReusePort, options.ReuseAddress).Bind,
+            CreateBoundListenSocket = ListenSockets.Of(options).Bind,
         };
         var reserve = HandleReserve.OfProcess();
         var turnedAway = new TurnedAwayClients(reserve, log, TimeProvider.System);

@@ -25,7 +25,7 @@ internal sealed class DeferredListenerFactory(Task open, KvServerOptions server,
     /// <exception cref="IOException">One does.</exception>
     public static void RequireFreePorts(KvServerOptions server)
     {
-        var sockets = new ListenSockets(server.ReusePort, server.ReuseAddress);
+        var sockets = ListenSockets.Of(server);
         foreach (var url in server.ClientListeners.Concat(server.ListenMetricsUrls))
         {
             if ((url.Address ?? (url.Host == "localhost" ? IPAddress.Loopback : null)) is { } address && new IPEndPoint(address, url.Port) is var endpoint && sockets.IsTaken(endpoint))

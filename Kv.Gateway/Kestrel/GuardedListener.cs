@@ -18,6 +18,8 @@ internal sealed class GuardedListener(IConnectionListener inner, HandleReserve r
     {
         while (await inner.AcceptAsync(cancellationToken).ConfigureAwait(false) is { } connection)
         {
+            // Logs, the audit log and address checks see an IPv4 client the same way on every kind of socket.
+            (connection.LocalEndPoint, connection.RemoteEndPoint) = (DualStack.Unmap(connection.LocalEndPoint), DualStack.Unmap(connection.RemoteEndPoint));
             if (connection.Features.Get<IConnectionSocketFeature>() is not { Socket: { } socket } || !reserve.IsTouchedBy(socket))
             {
                 return connection;

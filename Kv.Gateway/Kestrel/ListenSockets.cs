@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Kv.Gateway.Config;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Kv.Gateway.Kestrel;
@@ -12,6 +13,23 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
     /// <summary>Silence after which the system asks whether a client is there, and the time between questions: etcd's. Nine without an answer end the connection.</summary>
     private const int KeepAliveSeconds = 30;
 
+    /// <summary>Whether the machine has IPv6.</summary>
+    public bool HasIPv6 { get; init; } = Socket.OSSupportsIPv6;
+
+    /// <summary>Ports on which the member also listens at an IPv6 address. There <c>0.0.0.0</c> is IPv4 only, so that both can be bound.</summary>
+    public IReadOnlyList<int> IPv6Ports { get; init; } = [];
+
+    /// <summary>Creates the factory for all listeners of a member.</summary>
+    public static ListenSockets Of(KvServerOptions options) => new(options.ReusePort, options.ReuseAddress)
+    {
+        IPv6Ports =
+        [
+            .. options.ClientListeners.Concat(options.ListenMetricsUrls).Concat(options.ListenPeerUrls)
+                .Where(static url => url.Port != 0 && url.Address?.AddressFamily == AddressFamily.InterNetworkV6)
+                .Select(static url => url.Port),
+        ],
+    };
+
     /// <summary>Creates a bound socket. Its connections end when the other side has vanished: accepted sockets inherit the system's keep-alive.</summary>
     /// <exception cref="SocketException">It cannot be bound, or the system has no such option.</exception>
     public Socket Bind(EndPoint endpoint)
@@ -19,6 +37,11 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
         if (endpoint is UnixDomainSocketEndPoint file)
         {
             File.Delete(file.ToString());                      // what an earlier run left, as etcd does; the data directory is this run's alone by now
+        }
+
+        if (endpoint is IPEndPoint asked && !(asked.AddressFamily == AddressFamily.InterNetwork && IPv6Ports.Contains(asked.Port)))
+        {
+            endpoint = DualStack.ToBind(asked, HasIPv6);
         }
 
         var socket = endpoint is IPEndPoint address && (ReusesPort || ReusesAddress) ? BindShared(address) : SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
@@ -48,14 +71,9 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
 
     private Socket BindShared(IPEndPoint address)
     {
-        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        var socket = DualStack.CreateSocket(address, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            if (address.Address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = true;                        // as Kestrel does: [::] is every address
-            }
-
             // .NET's own ReuseAddress sets neither of the two alone.
             var (level, port, reuse) = OperatingSystem.IsLinux() ? (1, 15, 2) : (0xffff, 0x200, 4);
             if (ReusesPort)

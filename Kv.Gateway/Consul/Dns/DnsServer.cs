@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Consul.Dns;
@@ -24,7 +25,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     private Task _serving = Task.CompletedTask;
 
     /// <summary>The address that it listens on.</summary>
-    public IPEndPoint Address => (IPEndPoint)_tcp!.LocalEndPoint!;
+    public IPEndPoint Address => new(address.Address, ((IPEndPoint)_tcp!.LocalEndPoint!).Port);
 
     /// <summary>Binds the port and begins to answer.</summary>
     /// <exception cref="IOException">The port is in use, or may not be bound.</exception>
@@ -32,11 +33,12 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     {
         try
         {
-            _tcp = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            _tcp.Bind(address);
+            var local = DualStack.ToBind(address, Socket.OSSupportsIPv6);
+            _tcp = DualStack.CreateSocket(local, SocketType.Stream, ProtocolType.Tcp);
+            _tcp.Bind(local);
             _tcp.Listen();
-            _udp = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            _udp.Bind(Address);
+            _udp = DualStack.CreateSocket(local, SocketType.Dgram, ProtocolType.Udp);
+            _udp.Bind(_tcp.LocalEndPoint!);
         }
         catch (SocketException taken)
         {
@@ -61,7 +63,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     private async Task ServeUdpAsync(Socket socket)
     {
         var (packet, answer) = (GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true), GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true));
-        var client = new SocketAddress(address.AddressFamily);
+        var client = new SocketAddress(socket.AddressFamily);
         while (!_stopping.IsCancellationRequested)
         {
             try
