@@ -39,10 +39,13 @@ internal sealed class PeerNetwork : IPeerNetwork
     private readonly IReadOnlyList<KvUrl> _urls;
     private readonly ListenSockets _sockets;
     private readonly RequestDelegate _pages;
-    private readonly TlsCertificates? _certificates;
+    private readonly KvSettings _settings;
+    private readonly TimeProvider _clock;
+    private readonly Lock _loading = new();
     private readonly RejectedConnections _rejected;
     private readonly HttpMessageInvoker _client;
     private readonly IPAddress? _from;
+    private volatile TlsCertificates? _certificates;
     private KestrelServer? _server;
     private ListenOptions? _listening;
 
@@ -55,7 +58,7 @@ internal sealed class PeerNetwork : IPeerNetwork
     /// <exception cref="InvalidDataException">A URL or certificate cannot be used; the message says which.</exception>
     public PeerNetwork(KvSettings settings, ListenSockets sockets, RequestDelegate pages, ILogger log, TimeProvider clock)
     {
-        _sockets = sockets;
+        (_settings, _sockets, _clock) = (settings, sockets, clock);
         _urls = [.. settings.ListenPeerUrls.Select(Parse)];
         (_pages, _rejected) = (pages, new RejectedConnections(log.PeerRejected, clock));
         _from = settings.ConnectsFromAdvertised
@@ -68,7 +71,7 @@ internal sealed class PeerNetwork : IPeerNetwork
                 throw new InvalidDataException(wrong);
             }
 
-            _certificates = new TlsCertificates(settings.PeerTls, Path.Combine(settings.DataDir, "fixtures", "peer"), settings.AdvertisePeerUrls.Select(static url => Parse(url).Host), clock);
+            LoadCertificates(secure);
         }
 
         _client = new HttpMessageInvoker(new SocketsHttpHandler
@@ -87,7 +90,7 @@ internal sealed class PeerNetwork : IPeerNetwork
     {
         var probe = new NodeProbe(node.Get);
         var pages = new PeerPages(() => node.Current, new HealthEndpoints(probe, metrics, log).Health, HttpEndpoints.Version(probe));
-        var network = new PeerNetwork(settings, new ListenSockets(options.ReusePort, options.ReuseAddress), pages.Answer, log, TimeProvider.System);
+        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages.Answer, log, TimeProvider.System);
         if (network._certificates is { } certificates)
         {
             metrics.CertificateEnd.With("peer").From(certificates.FindEnd);
@@ -161,7 +164,8 @@ internal sealed class PeerNetwork : IPeerNetwork
         }
         catch (Exception failure) when (failure is HttpRequestException or AuthenticationException or SocketException)
         {
-            throw new IOException($"{url}: {(target.IsTls ? _certificates?.WhyNotOwn() : null) ?? Describe(failure.GetBaseException(), target)}", failure);
+            var cause = failure.GetBaseException();
+            throw new IOException($"{url}: {(target.IsTls ? WhyNotTls(cause) : null) ?? Describe(cause, target)}", failure);
         }
     }
 
@@ -204,6 +208,30 @@ internal sealed class PeerNetwork : IPeerNetwork
         }
     }
 
+    /// <summary>Loads the certificates once: at the start for an https listener, else at the first connection to an https URL.</summary>
+    /// <remarks>While a cluster moves from http to https, members that still listen on http have to connect to those that have moved.</remarks>
+    /// <exception cref="InvalidDataException">The settings or files cannot be used.</exception>
+    private TlsCertificates LoadCertificates(KvUrl url)
+    {
+        lock (_loading)
+        {
+            var tls = _settings.PeerTls;
+            if ((!tls.IsEmpty || tls.AutoTls) && tls.WhyNotListen(url.ToString()) is { } wrong)
+            {
+                throw new InvalidDataException(wrong);
+            }
+
+            var hosts = _settings.AdvertisePeerUrls.Select(static own => Parse(own).Host);
+            return _certificates ??= new TlsCertificates(tls, Path.Combine(_settings.DataDir, "fixtures", "peer"), hosts, _clock);
+        }
+    }
+
+    /// <summary>Explains a failed https connection by this member's own certificate; null if that is not the likely cause.</summary>
+    private string? WhyNotTls(Exception cause) =>
+        _certificates is { Client: null } && cause is not SocketException { SocketErrorCode: not SocketError.ConnectionReset }
+            ? $"{cause.Message} (this member has no peer certificate: set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file)"
+            : _certificates?.WhyNotOwn();
+
     /// <summary>Describes a failed connection in Go's words, which etcd logs.</summary>
     private static string Describe(Exception failure, KvUrl target) => (failure as SocketException)?.SocketErrorCode switch
     {
@@ -241,7 +269,16 @@ internal sealed class PeerNetwork : IPeerNetwork
 
     private async Task<Stream> AuthenticateAsync(NetworkStream stream, KvUrl url, CancellationToken cancel)
     {
-        var certificates = _certificates ?? throw new IOException($"{url} asks for TLS, and this member has no certificate: its own peer URLs are not https");
+        TlsCertificates certificates;
+        try
+        {
+            certificates = _certificates ?? LoadCertificates(url);
+        }
+        catch (InvalidDataException unusable)
+        {
+            throw new IOException(unusable.Message);           // no inner exception: the innermost message is logged, and this one names the file
+        }
+
         string? wrong = null;
         var secure = new SslStream(stream);
         try
@@ -268,7 +305,7 @@ internal sealed class PeerNetwork : IPeerNetwork
                 _rejected.Log(url.HostPort, wrong);
             }
 
-            throw new IOException(wrong ?? refused.GetBaseException().Message, refused);
+            throw new IOException(wrong ?? refused.GetBaseException().Message);
         }
     }
 

@@ -22,14 +22,14 @@ internal sealed class TlsCertificates
     private static readonly SearchValues<byte> _printable = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 '()+,-./:=?*&"u8);
     private readonly TlsSettings _settings;
     private readonly TimeProvider _clock;
-    private readonly ReloadingCertificate _own;
-    private readonly ReloadingCertificate _client;
+    private readonly ReloadingCertificate? _own;
+    private readonly ReloadingCertificate? _client;
     private readonly ReloadingFiles<CertificateChains>? _authorities;
     private readonly ReloadingFiles<RevokedCertificates>? _revoked;
     private readonly VerifiedCertificates _verified = new();
     private volatile Server? _server;
 
-    /// <summary>Reads this member's certificate, or makes one if that is asked for.</summary>
+    /// <summary>Reads this member's certificate, or makes one if that is asked for. Without one it can connect, but not listen.</summary>
     /// <param name="settings">Files and rules.</param>
     /// <param name="folder">Where a certificate of our own making is kept.</param>
     /// <param name="hosts">Addresses and names that it is good for.</param>
@@ -38,8 +38,14 @@ internal sealed class TlsCertificates
     public TlsCertificates(TlsSettings settings, string folder, IEnumerable<string> hosts, TimeProvider clock)
     {
         (_settings, _clock) = (settings, clock);
-        var (cert, key) = settings.IsEmpty ? SelfSignedCertificate.Ensure(folder, hosts, settings.SelfSignedYears, clock) : (settings.CertFile, settings.KeyFile);
-        _own = new ReloadingCertificate(cert, key);
+        if (!settings.IsEmpty || settings.AutoTls)
+        {
+            var (cert, key) = settings.IsEmpty
+                ? SelfSignedCertificate.Ensure(folder, hosts, settings.SelfSignedYears, clock)
+                : (settings.CertFile, settings.KeyFile);
+            _own = new ReloadingCertificate(cert, key);
+        }
+
         _client = settings.ClientCertFile.Length > 0 ? new ReloadingCertificate(settings.ClientCertFile, settings.ClientKeyFile) : _own;
         _authorities = settings.TrustedCaFile.Length == 0 ? null : new ReloadingFiles<CertificateChains>(static files => new CertificateChains(CertificateFile.Read(files[0])), settings.TrustedCaFile);
         _revoked = settings.CrlFile.Length == 0 ? null : new ReloadingFiles<RevokedCertificates>(static files => new RevokedCertificates(files[0]), settings.CrlFile);
@@ -56,7 +62,7 @@ internal sealed class TlsCertificates
     {
         get
         {
-            var own = _own.Current;
+            var own = ForListeners;
             if (_authorities is null || OperatingSystem.IsWindows())        // where only the system's own list can be sent
             {
                 return own;
@@ -82,13 +88,15 @@ internal sealed class TlsCertificates
         }
     }
 
-    /// <summary>The certificate for outgoing connections.</summary>
-    public SslStreamCertificateContext Client => _client.Current;
+    /// <summary>The certificate for outgoing connections; null without one.</summary>
+    public SslStreamCertificateContext? Client => _client?.Current;
+
+    private SslStreamCertificateContext ForListeners => _own?.Current ?? throw new InvalidOperationException("A TLS listener needs a certificate.");
 
     /// <summary>Returns the Unix time at which the certificate for incoming connections ends, or one that came with it.</summary>
     public double FindEnd()
     {
-        var own = _own.Current;
+        var own = ForListeners;
         return own.IntermediateCertificates.Append(own.TargetCertificate).Min(static certificate => new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
     }
 
@@ -96,8 +104,8 @@ internal sealed class TlsCertificates
     /// <remarks>The other side does not tell: it closes the connection, for .NET sends no TLS alert on Linux.</remarks>
     public string? WhyNotOwn()
     {
-        var (own, now) = (Client.TargetCertificate, _clock.GetUtcNow().UtcDateTime);
-        return now >= own.NotBefore.ToUniversalTime() && now <= own.NotAfter.ToUniversalTime() ? null
+        var (own, now) = (Client?.TargetCertificate, _clock.GetUtcNow().UtcDateTime);
+        return own is null || (now >= own.NotBefore.ToUniversalTime() && now <= own.NotAfter.ToUniversalTime()) ? null
             : string.Create(CultureInfo.InvariantCulture, $"this member's own certificate is valid from {own.NotBefore.ToUniversalTime():u} to {own.NotAfter.ToUniversalTime():u}, and it is {now:u}");
     }
 

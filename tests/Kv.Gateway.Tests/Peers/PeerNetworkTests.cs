@@ -10,6 +10,7 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Peers;
+using Kv.Gateway.Tests.Kestrel;
 using Kv.Gateway.Tests.Tls;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -43,6 +44,59 @@ public sealed class PeerNetworkTests : IDisposable
             await using var stream = await network.ConnectAsync(url, _head, CancellationToken.None);
             await EchoAsync(stream);
         }
+    }
+
+    [Fact]
+    public async Task A_wildcard_url_accepts_streams_of_both_families()
+    {
+        var port = FreePorts.Next();
+        await using var network = await ListenAsync([$"http://0.0.0.0:{port}"]);
+        foreach (var address in Loopbacks.All)
+        {
+            await using var stream = await network.ConnectAsync($"http://{new IPEndPoint(address, port)}", _head, CancellationToken.None);
+            await EchoAsync(stream);
+        }
+    }
+
+    [Theory]
+    [InlineData("certificate files")]
+    [InlineData("auto-tls")]
+    [InlineData("only an authority")]
+    public async Task A_member_that_listens_on_http_connects_to_one_that_has_moved_to_https(string setup)
+    {
+        var (cert, key) = _known.Make("member", "127.0.0.1");
+        var auto = $"kv.peer.tls.auto-tls = on, kv.data-dir = \"{_known.Folder}\"";
+        var (ofMoved, ofPlain) = setup switch
+        {
+            "certificate files" => (Tls(cert, key, _known.AuthorityFile), Tls(cert, key, _known.AuthorityFile)),
+            "auto-tls" => (auto, auto),
+            _ => (Tls(cert, key, ""), Tls("", "", _known.AuthorityFile)),
+        };
+        var (movedUrl, plainUrl) = ($"https://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
+        await using var moved = await ListenAsync([movedUrl], ofMoved);
+        await using var plain = await ListenAsync([plainUrl], ofPlain);
+        await using var there = await plain.ConnectAsync(movedUrl, _head, CancellationToken.None);
+        await EchoAsync(there);
+        await using var back = await moved.ConnectAsync(plainUrl, _head, CancellationToken.None);
+        await EchoAsync(back);
+    }
+
+    [Fact]
+    public async Task A_member_on_http_starts_without_usable_certificates_and_names_them_when_it_needs_them()
+    {
+        var (cert, key) = _known.Make("member", "127.0.0.1");
+        var (url, late) = ($"https://127.0.0.1:{FreePorts.Next()}", Path.Combine(_known.Folder, "late.pem"));
+        await using var moved = await ListenAsync([url], Tls(cert, key, _known.AuthorityFile));
+        await using var without = Network(["http://127.0.0.1:1"]);
+        var refused = await Assert.ThrowsAsync<IOException>(() => without.ConnectAsync(url, _head, CancellationToken.None));
+        Assert.Contains("signed by unknown authority (this member has no peer certificate: set --peer-cert-file", refused.Message, StringComparison.Ordinal);
+
+        await using var plain = Network(["http://127.0.0.1:1"], Tls(late, key, _known.AuthorityFile));
+        refused = await Assert.ThrowsAsync<IOException>(() => plain.ConnectAsync(url, _head, CancellationToken.None));
+        Assert.Contains($"cannot read the certificate {late}", refused.Message, StringComparison.Ordinal);
+        File.Copy(cert, late);
+        await using var stream = await plain.ConnectAsync(url, _head, CancellationToken.None);
+        await EchoAsync(stream);
     }
 
     [Fact]
