@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Discovery;
 
@@ -26,10 +28,14 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
     public HttpRegistry(Uri url, Uri? proxy, TimeProvider clock)
     {
         (_url, _clock) = (url.GetLeftPart(UriPartial.Path).TrimEnd('/'), clock);
-        _http = new HttpClient(new SocketsHttpHandler { Proxy = proxy is null ? null : new WebProxy(proxy), UseProxy = proxy is not null, ConnectTimeout = _requestTimeout })
+        var handler = new SocketsHttpHandler
         {
-            Timeout = Timeout.InfiniteTimeSpan,
+            Proxy = proxy is null ? null : new WebProxy(proxy),
+            UseProxy = proxy is not null,
+            ConnectTimeout = _requestTimeout,
+            SslOptions = ServerCertificate.TrustSystem(new SslClientAuthenticationOptions()),
         };
+        _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     /// <inheritdoc/>

@@ -1,9 +1,9 @@
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Kv.Actors.Membership;
+using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Discovery;
 
@@ -33,11 +33,10 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
 
         try
         {
-            var authorities = new X509Certificate2Collection();
-            authorities.ImportFromPem(await File.ReadAllTextAsync(Path.Combine(folder, "ca.crt"), cancel).ConfigureAwait(false));
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            policy.CustomTrustStore.AddRange(authorities);
-            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = new SslClientAuthenticationOptions { CertificateChainPolicy = policy } });
+            var authorities = CertificateFile.Read(await File.ReadAllBytesAsync(Path.Combine(folder, "ca.crt"), cancel).ConfigureAwait(false));
+            var tls = new SslClientAuthenticationOptions();
+            ServerCertificate.Require(tls, host, new CertificateChains(authorities));
+            using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = tls });
             var space = await File.ReadAllTextAsync(Path.Combine(folder, "namespace"), cancel).ConfigureAwait(false);
             var url = new UriBuilder(Uri.UriSchemeHttps, host) { Path = $"/apis/apps/v1/namespaces/{space.Trim()}/statefulsets/{name}" }.Uri;
             using var request = new HttpRequestMessage(HttpMethod.Get, new UriBuilder(url) { Port = int.TryParse(port, out var number) ? number : throw new IOException($"KUBERNETES_SERVICE_PORT is {port}") }.Uri);
@@ -47,7 +46,11 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
                 ? Parse(name, await response.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false))
                 : throw new IOException($"Kubernetes answers {(int)response.StatusCode} {response.ReasonPhrase} to this pod's service account");
         }
-        catch (Exception failure) when (failure is HttpRequestException or UnauthorizedAccessException or CryptographicException or JsonException)
+        catch (CryptographicException wrong)
+        {
+            throw new IOException($"cannot read the authorities in {Path.Combine(folder, "ca.crt")}: {wrong.Message}", wrong);
+        }
+        catch (Exception failure) when (failure is HttpRequestException or UnauthorizedAccessException or JsonException)
         {
             throw new IOException(failure.GetBaseException().Message, failure);
         }

@@ -87,6 +87,10 @@ internal sealed class EtcdConnection : IDisposable
         {
             ServerCertificate.Require(tls, host, Authorities(options.CaFile));
         }
+        else
+        {
+            ServerCertificate.TrustSystem(tls);
+        }
 
         return tls;
     }

@@ -6,6 +6,7 @@ using Grpc.Net.Client;
 using Kv.Gateway.Config;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Protos.GrpcHealthV1;
+using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Consul.Health;
 
@@ -166,7 +167,9 @@ internal sealed class CheckCaller : IDisposable
         UseProxy = false,
         UseCookies = false,
         ActivityHeadersPropagator = null,
-        SslOptions = skipVerify ? new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, _) => true } : new SslClientAuthenticationOptions(),
+        SslOptions = skipVerify
+            ? new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, _) => true }
+            : ServerCertificate.TrustSystem(new SslClientAuthenticationOptions()),
     };
 #pragma warning restore CA5359
 

@@ -26,6 +26,21 @@ internal static class ServerCertificate
             : true;
     }
 
+    /// <summary>Has the handshake accept the system's authorities, intermediate ones included (<see cref="SystemChains"/>).</summary>
+    /// <returns><paramref name="options"/>.</returns>
+    public static SslClientAuthenticationOptions TrustSystem(SslClientAuthenticationOptions options)
+    {
+        options.RemoteCertificateValidationCallback = static (stream, certificate, chain, errors) =>
+            errors != SslPolicyErrors.None && WhyNotOfSystem(certificate, chain, ((SslStream)stream).TargetHostName) is { } wrong
+                ? throw new AuthenticationException($"the remote certificate is invalid: {wrong}")
+                : true;
+        return options;
+    }
+
+    private static string? WhyNotOfSystem(X509Certificate? certificate, X509Chain? chain, string host) => certificate is X509Certificate2 shown
+        ? SystemChains.WhyNot(shown, chain?.ChainPolicy.ExtraStore ?? [], CertificateChains.ServerAuth, DateTime.UtcNow, out _) ?? WhyNotOf(shown, host)
+        : "tls: server didn't provide a certificate";
+
     /// <summary>Returns the reason why a certificate is not a host's, in Go's words; null if it is.</summary>
     /// <remarks>The common name will do in a certificate that names no hosts: Go takes it no more, but members and clients of the first release do.</remarks>
     /// <param name="certificate">The certificate.</param>

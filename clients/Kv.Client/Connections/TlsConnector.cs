@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Client.Connections;
@@ -79,7 +80,9 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
         }
 
         options.ConfigureTls?.Invoke(tls);
-        return tls;
+        return tls is { RemoteCertificateValidationCallback: null, CertificateChainPolicy: null, CertificateRevocationCheckMode: X509RevocationMode.NoCheck }
+            ? ServerCertificate.TrustSystem(tls)
+            : tls;                                             // the application's own rules are not widened
     }
 
     /// <summary>A connection that notices whether the server has said anything.</summary>

@@ -2,6 +2,8 @@ using System.Text;
 using System.Text.Json;
 using Kv.Actors.Membership;
 using Kv.Gateway.Discovery;
+using Kv.Gateway.Tests.Tls;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Discovery;
@@ -25,6 +27,31 @@ public sealed class StatefulSetReaderTests
     public void Anything_else_is_refused(string json) => Assert.ThrowsAny<JsonException>(() => StatefulSetReader.Parse("kv", Encoding.UTF8.GetBytes(json)));
 
     [Fact]
+    public async Task An_intermediate_authority_is_enough_in_the_service_account()
+    {
+        using var root = new Certificates();
+        using var intermediate = new Certificates(root);
+        using var server = new OneAnswerServer(intermediate.Make("api", "127.0.0.1"));
+        var answering = server.AnswerAsync("""{ "spec": { "replicas": 5 } }""");
+        Assert.Equal(new WantedMembers(5) { Prefix = "kv-" }, await Reader(intermediate, server).ReadAsync("kv", CancellationToken.None));
+        Assert.Equal("GET /apis/apps/v1/namespaces/default/statefulsets/kv HTTP/1.1", await answering);
+    }
+
+    [Theory]
+    [InlineData(true, "127.0.0.2", "x509: certificate is valid for 127.0.0.2, not 127.0.0.1")]
+    [InlineData(false, "127.0.0.1", "x509: certificate signed by unknown authority")]
+    public async Task A_server_with_a_wrong_certificate_does_not_get_the_token(bool isTrusted, string address, string reason)
+    {
+        using var trusted = new Certificates();
+        using var other = new Certificates();
+        using var server = new OneAnswerServer((isTrusted ? trusted : other).Make("api", address));
+        var answering = server.AnswerAsync("{}");
+        var refused = await Assert.ThrowsAsync<IOException>(() => Reader(trusted, server).ReadAsync("kv", CancellationToken.None));
+        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
+        Assert.Null(await answering);
+    }
+
+    [Fact]
     public async Task A_process_that_is_in_no_pod_is_told_so()
     {
         var reader = new StatefulSetReader("/nowhere", static _ => null);
@@ -36,5 +63,13 @@ public sealed class StatefulSetReaderTests
     {
         var reader = new StatefulSetReader("/nowhere", static name => name.EndsWith("PORT", StringComparison.Ordinal) ? "443" : "10.96.0.1");
         Assert.Contains("/nowhere/ca.crt", (await Assert.ThrowsAnyAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message, StringComparison.Ordinal);
+    }
+
+    private static StatefulSetReader Reader(Certificates authority, OneAnswerServer server)
+    {
+        File.Copy(authority.AuthorityFile, Path.Combine(authority.Folder, "ca.crt"));
+        File.WriteAllText(Path.Combine(authority.Folder, "namespace"), "default");
+        File.WriteAllText(Path.Combine(authority.Folder, "token"), "token");
+        return new StatefulSetReader(authority.Folder, name => name.EndsWith("PORT", StringComparison.Ordinal) ? $"{server.Port}" : "127.0.0.1");
     }
 }

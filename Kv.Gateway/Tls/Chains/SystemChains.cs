@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Kv.Gateway.Tls;
+namespace Kv.Gateway.Tls.Chains;
 
 /// <summary>Asks the system whether one of its authorities vouches for a certificate: where no file with authorities is given.</summary>
 internal static class SystemChains
@@ -24,11 +24,30 @@ internal static class SystemChains
             return null;
         }
 
+        if (TrustedIntermediates() is { Count: > 0 } trusted && new CertificateChains(trusted).WhyNot(certificate, sent, use, now, out var chains) is null)
+        {
+            serialNumbers = [.. chains[0].Select(static one => one.SerialNumberBytes)];
+            return null;
+        }
+
         serialNumbers = [];
         var all = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status);
         return (all & X509ChainStatusFlags.NotTimeValid) != 0 ? "x509: certificate has expired or is not yet valid"
             : (all & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid)) != 0 ? "x509: certificate signed by unknown authority"
             : (all & X509ChainStatusFlags.NotValidForUsage) != 0 ? "x509: certificate specifies an incompatible key usage"
             : $"x509: {string.Join("; ", chain.ChainStatus.Select(static status => status.StatusInformation.Trim()))}";
+    }
+
+    /// <summary>Returns the authorities in the system's bundle (<c>SSL_CERT_FILE</c>) that are not self-signed. Go trusts them, .NET does not.</summary>
+    /// <remarks>Linux only: on other systems this store is a cache and says nothing about trust.</remarks>
+    private static X509Certificate2Collection TrustedIntermediates()
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            return [];
+        }
+
+        using var store = new X509Store(StoreName.CertificateAuthority, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        return store.Certificates;
     }
 }
