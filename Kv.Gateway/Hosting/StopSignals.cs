@@ -7,7 +7,7 @@ namespace Kv.Gateway.Hosting;
 /// <remarks><code>
 ///  TERM, INT    before <see cref="EndInOrder"/>: the process ends at once; after it: <see cref="Received"/> ends, further ones change nothing.
 ///               Either way <see cref="Leave"/> has the process end by that signal, which is what its parent sees (143, 130)
-///  QUIT         ends at once with exit code 2
+///  QUIT         ends at once with exit code 2. On Windows this is Ctrl+Break, which counts as INT, as in Go
 ///  HUP          ends at once, unless it came ignored (nohup)
 ///  USR1, USR2,  nothing: their default action is to kill
 ///  ALRM …
@@ -22,6 +22,7 @@ internal sealed class StopSignals : IDisposable
 
     private readonly TaskCompletionSource<PosixSignal> _received = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action<string, bool> _tell;
+    private readonly bool _isWindows;
     private readonly PosixSignalRegistration[] _registrations;
     private volatile bool _inOrder;
     private int _isAsked;
@@ -29,9 +30,15 @@ internal sealed class StopSignals : IDisposable
     /// <summary>Installs the handlers.</summary>
     /// <param name="tell">Called for the first of them: its name (<c>terminated</c>), and whether the process ends as soon as this returns.</param>
     public StopSignals(Action<string, bool> tell)
+        : this(tell, OperatingSystem.IsWindows())
     {
-        _tell = tell;
-        if (OperatingSystem.IsLinux())
+    }
+
+    /// <summary>Installs the handlers with the rules of Windows or of Unix.</summary>
+    internal StopSignals(Action<string, bool> tell, bool isWindows)
+    {
+        (_tell, _isWindows) = (tell, isWindows);
+        if (!isWindows && OperatingSystem.IsLinux())
         {
             Libc.Default(Libc.Interrupt);
             Libc.Default(Libc.Terminate);
@@ -51,7 +58,7 @@ internal sealed class StopSignals : IDisposable
     /// <returns><paramref name="exitCode"/>, if it returns.</returns>
     public int Leave(int exitCode)
     {
-        if (exitCode == 0 && _received.Task.IsCompletedSuccessfully && !OperatingSystem.IsWindows())
+        if (exitCode == 0 && _received.Task.IsCompletedSuccessfully && !_isWindows)
         {
             Libc.EndBy(NumberOf(_received.Task.Result));
         }
@@ -62,10 +69,11 @@ internal sealed class StopSignals : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Array.ForEach(_registrations, static registration => registration.Dispose());
 
-    private void Handle(PosixSignalContext signal)
+    /// <summary>Handles one signal.</summary>
+    internal void Handle(PosixSignalContext signal)
     {
         signal.Cancel = true;                                  // the process ends by itself
-        if (signal.Signal == PosixSignal.SIGQUIT)
+        if (signal.Signal == PosixSignal.SIGQUIT && !_isWindows)
         {
             _tell("quit", true);
             Libc.EndWith(QuitExitCode);

@@ -138,8 +138,8 @@ public sealed class LogSink : IDisposable
     {
         try
         {
-            using var error = StandardStream.Text(StandardStream.Error());
-            error.WriteLine($"cannot write to the log {(output as FileStream)?.Name}: {e.Message}");
+            using var error = StandardStream.Text(StandardStream.Error(isLog: true));
+            error.WriteLine($"cannot write to the log {(output as AppendingFile)?.Name}: {e.Message}");
         }
         catch (IOException)
         {
@@ -151,35 +151,10 @@ public sealed class LogSink : IDisposable
     /// <exception cref="IOException">The file cannot be opened.</exception>
     internal static Stream Open(string output, LogRotation? rotation) => output switch
     {
-        "stderr" => StandardStream.Error(),
-        "stdout" => StandardStream.Output(),
-        _ => rotation is null ? OpenFile(output) : new RotatingFile(output, rotation, OpenFile, TimeProvider.System),
+        "stderr" => StandardStream.Error(isLog: true),
+        "stdout" => StandardStream.Output(isLog: true),
+        _ => rotation is null ? new AppendingFile(output) : new RotatingFile(output, rotation, TimeProvider.System),
     };
-
-    private static FileStream OpenFile(string output)
-    {
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.Append,
-            Access = FileAccess.Write,
-            Share = FileShare.ReadWrite | FileShare.Delete,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        try
-        {
-            return new FileStream(output, options);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            var reason = e is DirectoryNotFoundException ? $"open {output}: no such file or directory" : e.Message;
-            throw new IOException($"open sink \"{output}\": {reason}", e);
-        }
-    }
 
     private static void FormatConsole(
         ArrayBufferWriter<byte> line, KvLogLevel level, string time, string caller, string message, ReadOnlySpan<LogField> fields, Exception? exception)

@@ -16,19 +16,17 @@ internal sealed class RotatingFile : SequentialStream
     private const string TimeFormat = "yyyy-MM-dd'T'HH-mm-ss.fff", Compressed = ".gz";
     private readonly string _path;
     private readonly LogRotation _rotation;
-    private readonly Func<string, FileStream> _open;
     private readonly TimeProvider _clock;
-    private FileStream _file;
+    private AppendingFile _file;
 
     /// <summary>Opens the file, and goes on with one that is there.</summary>
     /// <param name="path">Of the file that is written to.</param>
     /// <param name="rotation">Limits.</param>
-    /// <param name="open">Opens a file to append to.</param>
     /// <param name="clock">For names and ages.</param>
-    public RotatingFile(string path, LogRotation rotation, Func<string, FileStream> open, TimeProvider clock)
+    public RotatingFile(string path, LogRotation rotation, TimeProvider clock)
     {
-        (_path, _rotation, _open, _clock) = (path, rotation, open, clock);
-        _file = open(path);
+        (_path, _rotation, _clock) = (path, rotation, clock);
+        _file = new AppendingFile(path);
     }
 
     public override bool CanRead => false;
@@ -37,7 +35,7 @@ internal sealed class RotatingFile : SequentialStream
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        var length = _file.Length;
+        var length = _file.Size;
         Exception? failure = null;
         if (length > 0 && length + buffer.Length > (long)_rotation.MaxMegabytes << 20)
         {
@@ -85,7 +83,7 @@ internal sealed class RotatingFile : SequentialStream
         }
         finally
         {
-            _file = _open(_path);                              // whatever became of the old one, lines are written on
+            _file = new AppendingFile(_path);                  // whatever became of the old one, lines are written on
         }
 
         if (_rotation.Compresses)
@@ -99,10 +97,10 @@ internal sealed class RotatingFile : SequentialStream
         }
     }
 
-    private void Compress(string file)
+    private static void Compress(string file)
     {
         using (var from = File.OpenRead(file))
-        using (var to = new GZipStream(_open(file + Compressed), CompressionLevel.Fastest))
+        using (var to = new GZipStream(new AppendingFile(file + Compressed), CompressionLevel.Fastest))
         {
             from.CopyTo(to);
         }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Gateway.Unix;
 
@@ -16,6 +17,8 @@ internal static partial class Libc
     public const int Terminate = 15;
 
     private const int GetDescriptorFlags = 1;                  // F_GETFD
+    private const int GetStatusFlags = 3, SetStatusFlags = 4;  // F_GETFL, F_SETFL
+    private const int Append = 0x400;                          // O_APPEND
     private const int CloseOnExec = 1;                         // FD_CLOEXEC
     private const nint DefaultAction = 0, IgnoreAction = 1;    // SIG_DFL, SIG_IGN
 
@@ -43,10 +46,29 @@ internal static partial class Libc
         EndWith(0);
     }
 
-    /// <summary>Ends this process with an exit code, at once.</summary>
-    [LibraryImport("libc", EntryPoint = "_exit")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    public static partial void EndWith(int exitCode);
+    /// <summary>Ends this process with an exit code, at once. Works on Windows too.</summary>
+    public static void EndWith(int exitCode)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            Environment.Exit(exitCode);
+        }
+
+        Exit(exitCode);
+    }
+
+    /// <summary>Whether a descriptor is a socket.</summary>
+    public static bool IsSocket(int descriptor)
+    {
+        var address = new byte[128];                           // struct sockaddr_storage
+        var length = address.Length;
+        return GetSocketName(descriptor, address, ref length) == 0;
+    }
+
+    /// <summary>Makes every write to an open file go to its current end (<c>O_APPEND</c>). Linux only.</summary>
+    /// <returns>Whether the file accepted the flag.</returns>
+    public static bool TrySetAppend(SafeFileHandle file) =>
+        Control(file, GetStatusFlags, 0) is var flags and >= 0 && Control(file, SetStatusFlags, flags | Append) == 0;
 
     /// <summary>Whether a descriptor was inherited from the parent process. If it was closed, the runtime's next file has its number.</summary>
     public static bool IsInherited(int descriptor) => GetFlags(descriptor, GetDescriptorFlags) is var flags and >= 0 && (flags & CloseOnExec) == 0;
@@ -86,6 +108,18 @@ internal static partial class Libc
         public short Events;
         public short Found;
     }
+
+    [LibraryImport("libc", EntryPoint = "_exit")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial void Exit(int exitCode);
+
+    [LibraryImport("libc", EntryPoint = "getsockname")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int GetSocketName(int descriptor, [Out] byte[] address, ref int length);
+
+    [LibraryImport("libc", EntryPoint = "fcntl")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int Control(SafeFileHandle file, int command, int argument);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

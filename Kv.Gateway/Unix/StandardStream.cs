@@ -7,21 +7,25 @@ namespace Kv.Gateway.Unix;
 /// <remarks>
 /// .NET's console stream sends a terminal an escape sequence of its own before the first line, and a FileStream writes at offsets that it
 /// counts itself, over what others have added to the file meanwhile. Where nobody reads any more (a closed pipe) the process ends by
-/// SIGPIPE, as etcd does: <c>server 2>&amp;1 | head</c> comes to an end.
+/// SIGPIPE, as etcd does: <c>server 2>&amp;1 | head</c> comes to an end. A log on a socket is the exception: its reader is a service such as
+/// journald, and a member must outlive it.
 /// </remarks>
 internal sealed class StandardStream : SequentialStream
 {
     private const int Interrupted = 4, WouldBlock = 11, WouldBlockMac = 35, BrokenPipe = 32;    // EINTR, EAGAIN, EPIPE
 
     private readonly int _descriptor;
+    private readonly bool _isLog;
 
-    private StandardStream(int descriptor) => _descriptor = descriptor;
+    private StandardStream(int descriptor, bool isLog) => (_descriptor, _isLog) = (descriptor, isLog);
 
     /// <summary>Opens standard output; writes are dropped when the process was started without.</summary>
-    public static Stream Output() => OperatingSystem.IsWindows() ? Console.OpenStandardOutput() : Open(1);
+    /// <param name="isLog">Whether a socket without a reader makes writes fail instead of ending the process.</param>
+    public static Stream Output(bool isLog = false) => OperatingSystem.IsWindows() ? Console.OpenStandardOutput() : Open(1, isLog);
 
     /// <summary>Opens standard error; writes are dropped when the process was started without.</summary>
-    public static Stream Error() => OperatingSystem.IsWindows() ? Console.OpenStandardError() : Open(2);
+    /// <param name="isLog">Whether a socket without a reader makes writes fail instead of ending the process.</param>
+    public static Stream Error(bool isLog = false) => OperatingSystem.IsWindows() ? Console.OpenStandardError() : Open(2, isLog);
 
     /// <summary>Creates a text writer for one of them that flushes after each call.</summary>
     public static TextWriter Text(Stream stream) => new StreamWriter(stream) { AutoFlush = true };
@@ -54,7 +58,7 @@ internal sealed class StandardStream : SequentialStream
                     case WouldBlock or WouldBlockMac:
                         Libc.WaitUntilWritable(_descriptor);
                         break;
-                    case BrokenPipe:
+                    case BrokenPipe when !(_isLog && Libc.IsSocket(_descriptor)):
                         Libc.EndBy(Libc.BrokenPipe);
                         return;
                     case var error:
@@ -76,5 +80,5 @@ internal sealed class StandardStream : SequentialStream
     /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-    private static Stream Open(int descriptor) => Libc.IsInherited(descriptor) ? new StandardStream(descriptor) : Null;
+    private static Stream Open(int descriptor, bool isLog) => Libc.IsInherited(descriptor) ? new StandardStream(descriptor, isLog) : Null;
 }

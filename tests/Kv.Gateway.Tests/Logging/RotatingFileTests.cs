@@ -22,7 +22,7 @@ public sealed class RotatingFileTests : IDisposable
         var path = Path.Combine(_folder, "etcd.log");
         File.WriteAllText(path, "left by a run before\n");
         File.WriteAllText(Path.Combine(_folder, "etcd-notes.log"), "not ours");
-        using (var file = new RotatingFile(path, new LogRotation(1, 0, 2, HasLocalTime: false, compress), Append, _clock))
+        using (var file = new RotatingFile(path, new LogRotation(1, 0, 2, HasLocalTime: false, compress), _clock))
         {
             for (var i = 0; i < 5; i++)
             {
@@ -45,7 +45,7 @@ public sealed class RotatingFileTests : IDisposable
         var path = Path.Combine(_folder, "a.log");
         var old = Path.Combine(_folder, "a-2025-12-30T00-00-00.000.log");
         File.WriteAllText(old, "old");
-        using var file = new RotatingFile(path, new LogRotation(1, 3, 0, HasLocalTime: false, Compresses: false), Append, _clock);
+        using var file = new RotatingFile(path, new LogRotation(1, 3, 0, HasLocalTime: false, Compresses: false), _clock);
         file.Write(new byte[1 << 20]);
         file.Write("next\n"u8);
         Assert.False(File.Exists(old));
@@ -55,8 +55,6 @@ public sealed class RotatingFileTests : IDisposable
         Assert.Throws<IOException>(() => file.Write("kept\n"u8));
         Assert.EndsWith("kept\n", File.ReadAllText(path), StringComparison.Ordinal);
     }
-
-    private static FileStream Append(string path) => new(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
 
     private static string Read(string path)
     {

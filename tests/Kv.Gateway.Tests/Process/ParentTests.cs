@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
@@ -107,6 +108,23 @@ public sealed class ParentTests : IDisposable
         var lines = result.Succeeded().TrimEnd().Split('\n');
         Assert.Contains("starting an etcd server", lines[0], StringComparison.Ordinal);
         Assert.Equal("141", lines[^1]);
+    }
+
+    /// <summary>journald reads a service's output from a socket, and systemd does not restart a service that SIGPIPE has ended.</summary>
+    [Fact]
+    public async Task A_log_socket_whose_reader_is_gone_does_not_end_it()
+    {
+        using var journal = new TcpListener(IPAddress.Loopback, 0);
+        journal.Start();
+        var (log, flags) = (Path.Combine(_scratch, "log"), Flags());
+        var running = Command.RunAsync("bash", ["-c",
+            $"""
+            {KvServer.Host} "$@" --log-outputs=stdout,stderr,{log} > /dev/tcp/127.0.0.1/{((IPEndPoint)journal.LocalEndpoint).Port} 2>&1 & server=$!
+            until grep -q 'ready to serve' {log}; do kill -0 $server || exit 99; sleep 0.1; done 2>/dev/null
+            kill $server; wait $server; echo "ended $?"
+            """, "bash", .. flags]);
+        (await journal.AcceptSocketAsync().WaitAsync(PatientTestKit.Patience)).Dispose();
+        Assert.Equal("ended 143\n", (await running).Succeeded());
     }
 
     /// <summary>A number that came closed is soon one of the runtime's own: log lines once went into its pipe for signals, and it aborted.</summary>
