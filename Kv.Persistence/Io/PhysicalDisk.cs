@@ -14,12 +14,8 @@ public sealed partial class PhysicalDisk : IDisk
 {
     private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode FileMode600 = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const int NoSpace = 28;          // ENOSPC
-    private const int QuotaExceeded = 122;   // EDQUOT
     private const int NotSupported = 95;     // EOPNOTSUPP
     private const int InvalidArgument = 22;  // EINVAL, what a file system without fsync of directories answers
-    private const int WouldBlock = 11;       // EWOULDBLOCK
-    private const int WouldBlockElsewhere = 35;   // the same on BSD and macOS
     private const int Interrupted = 4;       // EINTR
 
     /// <summary>The only instance; it has no state.</summary>
@@ -194,7 +190,7 @@ public sealed partial class PhysicalDisk : IDisk
         {
             throw new DiskFullException(path, e);
         }
-        catch (IOException e) when (OperatingSystem.IsWindows() || e.HResult is WouldBlock or WouldBlockElsewhere)   // .NET tries a shared lock on opening
+        catch (IOException e) when (DiskErrors.Here.IsLocked(e.HResult))   // .NET tries a shared lock on opening
         {
             throw new DiskLockedException(path, LockHolder.Find(path), e);
         }
@@ -207,7 +203,7 @@ public sealed partial class PhysicalDisk : IDisk
 
         var error = Marshal.GetLastPInvokeError();
         handle.Dispose();
-        throw error is WouldBlock or WouldBlockElsewhere ? new DiskLockedException(path, LockHolder.Find(path)) : Failure("flock", path, error);
+        throw DiskErrors.Here.IsLocked(error) ? new DiskLockedException(path, LockHolder.Find(path)) : Failure("flock", path, error);
     }
 
     /// <inheritdoc/>
@@ -237,14 +233,18 @@ public sealed partial class PhysicalDisk : IDisk
     /// <inheritdoc/>
     public DiskSpace Space(string path)
     {
+        if (OperatingSystem.IsWindows())
+        {
+            return WindowsDiskSpace.Of(path);
+        }
+
         var drive = new DriveInfo(Path.GetFullPath(path));   // statvfs underneath
         return new DiskSpace(drive.TotalSize, drive.AvailableFreeSpace);
     }
 
-    private static bool IsFull(IOException e) =>
-        e is not StorageException && ((e.HResult & 0xFFFF) is NoSpace or QuotaExceeded or 112 || e.HResult is NoSpace or QuotaExceeded);
+    private static bool IsFull(IOException e) => e is not StorageException && DiskErrors.Here.IsFull(e.HResult);
 
-    private static IOException Failure(string call, string path, int error) => error is NoSpace or QuotaExceeded
+    private static IOException Failure(string call, string path, int error) => DiskErrors.Here.IsFull(error)
         ? new DiskFullException(path, new Win32Exception(error))
         : new IOException($"{call} of {path} failed: {new Win32Exception(error).Message} (errno {error})", error);
 
