@@ -1,16 +1,23 @@
+using System.Text.RegularExpressions;
 using Akka.Configuration;
 
 namespace Kv.Actors.Settings;
 
 /// <summary>Parses HOCON that a person wrote. A bracket or quote that is not closed is refused with its line: Akka's parser would run for ever over some of them.</summary>
-public static class HoconText
+public static partial class HoconText
 {
     /// <summary>Parses a text.</summary>
     /// <exception cref="FormatException">It is no HOCON; the message says where, as far as that is known.</exception>
     public static Config Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        CheckBrackets(text);
+        if (text.IndexOf('\0', StringComparison.Ordinal) is >= 0 and var nul)
+        {
+            throw new FormatException($"line {text.AsSpan(0, nul).Count('\n') + 1} has a NUL character: save the file as UTF-8");
+        }
+
+        text = NormalizeLineEnds(text);
+        CheckSyntax(text);
         try
         {
             return ConfigurationFactory.ParseString(text);
@@ -21,7 +28,14 @@ public static class HoconText
         }
     }
 
-    private static void CheckBrackets(string text)
+    /// <summary>Turns CR, NEL and Unicode's separators into LF. Akka ends a comment at LF only, and would take the rest of the file for a part of it.</summary>
+    private static string NormalizeLineEnds(string text) => LineEnd.Replace(text, static found => found.Groups["end"].Success ? "\n" : found.Value);
+
+    /// <summary>Matches a line end other than LF and CRLF. Comments and strings are matched too, so that the content of a string stays as it is.</summary>
+    [GeneratedRegex("\"\"\"(?s:.*?)\"\"\"|\"(?:[^\"\\\\\r\n]|\\\\.)*\"|(?:#|//)[^\r\n\u0085\u2028\u2029]*|(?<end>\r(?!\n)|[\u0085\u2028\u2029])")]
+    private static partial Regex LineEnd { get; }
+
+    private static void CheckSyntax(string text)
     {
         var (open, line) = (new Stack<(char Bracket, int Line)>(), 1);
         for (var i = 0; i < text.Length; i++)
@@ -40,6 +54,8 @@ public static class HoconText
                     line += text.AsSpan(i, quoted).Count('\n');
                     i += quoted - 1;
                     break;
+                case '\u201C' or '\u201D' or '\u201E':
+                    throw new FormatException($"line {line}: {text[i]} is a typographic quote: write \" instead");
                 case '[' or '{':
                     open.Push((text[i], line));
                     break;

@@ -93,6 +93,7 @@ public static class ConfigSources
             try
             {
                 var lookup = OfNode(HoconFile.Read(hoconText), environment.GetValueOrDefault(NodeVariable), hoconPath);
+                warnings.AddRange(HoconFile.Warnings(hoconText));
                 foreach (var flag in EtcdFlags.All.Where(f => f.HoconKey is not null && f.AliasOf is null && !named.ContainsKey(f.Name)))
                 {
                     if (lookup(flag) is not { } text)

@@ -10,6 +10,9 @@ public static class HoconFile
 {
     private const string Own = "kv.", OfNodes = "kv-nodes.";
 
+    /// <summary>The top-level sections that the service reads.</summary>
+    private static readonly string[] _sections = ["kv", "kv-nodes", "akka"];
+
     /// <summary>All valid keys under <c>kv</c>: this service's, and those that Akka.Persistence reads for a plugin.</summary>
     private static readonly Lazy<HashSet<string>> _known = new(static () =>
     {
@@ -28,6 +31,11 @@ public static class HoconFile
     public static Func<EtcdFlag, string?> Read(string text)
     {
         var config = HoconText.Parse(text);
+        if (Keys(config).Select(Misspelt).FirstOrDefault(static problem => problem is not null) is { } misspelt)
+        {
+            throw new FormatException(misspelt);
+        }
+
         if (Unknown(config) is { } key)
         {
             var near = Nearest(key) is { } name ? $"; the nearest there is: {name}" : "";
@@ -52,6 +60,46 @@ public static class HoconFile
             FlagKind.Milliseconds => Milliseconds(defaults.GetTimeSpan(key)),
             _ => defaults.GetString(key) ?? throw new InvalidDataException($"hocon/reference.conf has no {key}."),
         };
+    }
+
+    /// <summary>Finds keys outside <c>kv</c> that look like its settings. They are only warned of, because an extension may read them.</summary>
+    /// <param name="text">A text that <see cref="Read"/> accepts.</param>
+    internal static IEnumerable<ConfigWarning> Warnings(string text) =>
+        from key in Keys(HoconText.Parse(text))
+        where !_sections.Contains(key.Split('.')[0]) || key.StartsWith("akka.kv.", StringComparison.Ordinal)
+        where !text.Contains($"${{{key.Split('.')[0]}", StringComparison.Ordinal)              // a value for substitutions
+        let meant = Misplaced(key)
+        where meant is not null
+        select new ConfigWarning("key outside the section kv in the HOCON file; ignored", "key", $"{key} (nearest: {meant})");
+
+    /// <summary>Returns the setting that a key would be in the right section; null if there is none.</summary>
+    private static string? Misplaced(string key)
+    {
+        var rest = key[(key.IndexOf('.', StringComparison.Ordinal) + 1)..];
+        var isProductName = key.Split('.')[0].ToLowerInvariant() is "kvactors" or "kv-actors" or "etcd";
+        return ((string[])[Own + key, isProductName ? Own + rest : rest]).FirstOrDefault(_known.Value.Contains) ?? EtcdFlags.Find(key)?.HoconKey;
+    }
+
+    /// <summary>Returns an error for a key that misses a section only by case, separators or quotes, such as <c>KV.ui.write</c>; else null.</summary>
+    private static string? Misspelt(string key)
+    {
+        var first = key.Split('.')[0];
+        if (_sections.Contains(first))
+        {
+            return key == first ? $"{key} is a section and cannot have a value: write {key} {{ … }}" : null;
+        }
+
+        if (_sections.FirstOrDefault(section => Letters(section) == Letters(first)) is { } meant)
+        {
+            return $"{key} is no setting: write {meant}{key[first.Length..].Replace("\"", "", StringComparison.Ordinal)}";
+        }
+
+        return Letters(key) is var letters && letters.StartsWith("kv", StringComparison.Ordinal)
+            && _known.Value.FirstOrDefault(known => Letters(known) == letters) is { } setting
+            ? $"{key} is no setting: write {setting}"
+            : null;
+
+        static string Letters(string name) => string.Concat(name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant));
     }
 
     /// <summary>Finds the first unknown key. Keys outside <c>kv</c> and <c>kv-nodes</c> may be anything, for Akka or extensions.</summary>
@@ -84,8 +132,11 @@ public static class HoconFile
     }
 
     private static IEnumerable<string> Keys(string path, HoconValue value) => value.IsObject()
-        ? value.GetObject().Items.SelectMany(item => Keys(path.Length == 0 ? item.Key : $"{path}.{item.Key}", item.Value))
+        ? value.GetObject().Items.SelectMany(item => Keys(path.Length == 0 ? Quote(item.Key) : $"{path}.{Quote(item.Key)}", item.Value))
         : [path];
+
+    /// <summary>Quotes a name with dots: <c>"kv.ui.write"</c> is one name in HOCON, and not the path <c>kv.ui.write</c>.</summary>
+    private static string Quote(string name) => name.Contains('.', StringComparison.Ordinal) ? $"\"{name}\"" : name;
 
     private static string Text(Akka.Configuration.Config config, EtcdFlag flag)
     {

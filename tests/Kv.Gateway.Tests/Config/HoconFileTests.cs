@@ -76,6 +76,43 @@ public class HoconFileTests
         Assert.Contains(text, Assert.IsType<ConfigResult.Refused>(result).Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("\r")]
+    [InlineData("\r\n")]
+    [InlineData("\u0085")]
+    [InlineData("\u2028")]
+    [InlineData("\u2029")]
+    public void Every_kind_of_line_end_ends_a_comment_and_counts_as_a_line(string end)
+    {
+        var text = "# a \" in a comment\nkv.name = \"a\u2028b\" // more\nkv.limits.max-txn-ops = 7\n".Replace("\n", end, StringComparison.Ordinal);
+        Assert.Equal(("a\u2028b", 7), (Options(text).Name, Options(text).MaxTxnOps));
+        Assert.Equal("line 4: '}' closes nothing", Assert.Throws<FormatException>(() => HoconFile.Read(text + "}")).Message);
+    }
+
+    [Theory]
+    [InlineData("KV.ui.write = off", "KV.ui.write is no setting: write kv.ui.write")]
+    [InlineData("Kv { ui { write = off } }", "Kv.ui.write is no setting: write kv.ui.write")]
+    [InlineData("kv.UI.write = off", "kv.UI.write is no setting; the nearest there is: kv.ui.write")]
+    [InlineData("KV_UI_WRITE = off", "KV_UI_WRITE is no setting: write kv.ui.write")]
+    [InlineData("\"kv.ui.write\" = off", "\"kv.ui.write\" is no setting: write kv.ui.write")]
+    [InlineData("kv { \"ui.write\" = off }", "kv.\"ui.write\" is no setting; the nearest there is: kv.ui.write")]
+    [InlineData("kv_nodes.a.name = x", "kv_nodes.a.name is no setting: write kv-nodes.a.name")]
+    [InlineData("Akka.loglevel = DEBUG", "Akka.loglevel is no setting: write akka.loglevel")]
+    [InlineData("kv = off", "kv is a section and cannot have a value")]
+    [InlineData("\nkv.name = \u201Ca\u201D", "line 2: \u201C is a typographic quote")]
+    [InlineData("#\0 \0a\0", "line 1 has a NUL character: save the file as UTF-8")]
+    public void A_spelling_that_would_have_no_effect_is_refused_with_the_right_one(string hocon, string text) =>
+        Assert.Contains(text, Configured.Refused("--hocon=x.conf", files: new() { ["x.conf"] = hocon }).Text, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("ui.write = off", "ui.write (nearest: kv.ui.write)")]
+    [InlineData("kvactors.ui.write = off", "kvactors.ui.write (nearest: kv.ui.write)")]
+    [InlineData("akka { kv.ui.write = off }", "akka.kv.ui.write (nearest: kv.ui.write)")]
+    [InlineData("max-txn-ops = 5", "max-txn-ops (nearest: kv.limits.max-txn-ops)")]
+    [InlineData("name = a\nkv.name = ${name}\nshop.port = 1\nshop.name = b\nakka.loglevel = INFO", null)]
+    public void A_setting_outside_its_section_gets_a_warning(string hocon, string? warning) =>
+        Assert.Equal(warning, Configured.Run("--hocon=x.conf", files: new() { ["x.conf"] = hocon }).Warnings.SingleOrDefault()?.Value);
+
     [Fact]
     public void Every_key_of_the_examples_and_of_Akka_s_own_is_taken()
     {
