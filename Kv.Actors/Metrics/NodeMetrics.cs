@@ -56,6 +56,9 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_server_range_duration_seconds</c>: Seconds that a range took, by success. Labels: success.</summary>
     public MetricFamily<Histogram> RangeDuration { get; }
 
+    /// <summary><c>etcd_server_request_duration_seconds</c>: Seconds that a client's request took, by type and success. Labels: type, success.</summary>
+    public MetricFamily<Histogram> RequestDuration { get; }
+
     /// <summary><c>etcd_server_id</c>: Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID. Labels: server_id.</summary>
     public MetricFamily<Gauge> ServerId { get; }
 
@@ -282,6 +285,8 @@ public sealed class NodeMetrics
         SlowApplies = registry.Counter("etcd_server_slow_apply_total", "The total number of slow apply requests (likely overloaded from slow disk).");
         ApplyDuration = registry.Histograms("etcd_server_apply_duration_seconds", "Seconds that applying one request took, by operation and success.", 0.0001, 2, 20, "version", "op", "success");
         RangeDuration = registry.Histograms("etcd_server_range_duration_seconds", "Seconds that a range took, by success.", 0.0001, 2, 20, "success");
+        RequestDuration = registry.Histograms(
+            "etcd_server_request_duration_seconds", "Seconds that a client's request took, by type and success.", 0.001, 2, 14, "type", "success");
         ServerId = registry.Gauges("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", "server_id");
         ServerVersion = registry.Gauges("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", "server_version");
         OwnVersion = registry.Gauges("kvactors_build_info", "This service's own version; etcd_server_version is the etcd that it stands for.", "version");

@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Config;
 
-/// <summary>etcd 3.6's feature gates: <c>--feature-gates=Name=true,…</c>.</summary>
+/// <summary>The feature gates of etcd 3.6 and 3.7: <c>--feature-gates=Name=true,…</c>.</summary>
 public static class FeatureGates
 {
     /// <summary>Name, default and stage of every gate, and whether this service has what it switches.</summary>
@@ -13,6 +13,8 @@ public static class FeatureGates
         ["LeaseCheckpoint"] = (false, true, true),
         ["LeaseCheckpointPersist"] = (false, true, false),             // what is replicated is on disk here in any case
         ["SetMemberLocalAddr"] = (false, true, true),
+        ["FastLeaseKeepAlive"] = (true, false, false),                 // tunes etcd's apply loop
+        ["PriorityRequest"] = (false, true, false),                    // the same
     };
 
     /// <summary>Returns the error in a list such as <c>Name=true,…</c>, in etcd's words; null if it is valid.</summary>

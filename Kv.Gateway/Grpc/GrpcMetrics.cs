@@ -17,6 +17,7 @@ public sealed class GrpcMetrics
     private readonly Lazy<bool> _all;
     private readonly MetricFamily<Counter> _started, _handled, _received, _sent;
     private readonly MetricFamily<Histogram>? _handling;
+    private readonly MetricFamily<Histogram> _requests;
 
     /// <summary>Registers the metrics.</summary>
     /// <param name="metrics">Where.</param>
@@ -27,6 +28,7 @@ public sealed class GrpcMetrics
         ArgumentNullException.ThrowIfNull(metrics);
         ArgumentNullException.ThrowIfNull(services);
         var registry = metrics.Registry;
+        _requests = metrics.RequestDuration;
         metrics.ClientReceivedBytes.From(static () => MessageCounts.AllReceivedBytes);
         metrics.ClientSentBytes.From(static () => MessageCounts.AllSentBytes);
         Unary = new ClientVersions(metrics.ClientRequests, "unary");
@@ -79,6 +81,7 @@ public sealed class GrpcMetrics
             _started.With(labels),
             [.. Enumerable.Range(0, (int)StatusCode.Unauthenticated + 1).Select(code => _handled.With([.. labels, ErrorMap.GoCode((StatusCode)code)]))],
             _handling?.With(labels),
+            RequestDuration.Of(_requests, service, method),
             isUnary ? Unary : Streams,
             isUnary);
     });
@@ -106,9 +109,10 @@ public sealed class GrpcMethodMetrics
     private readonly Counter _started;
     private readonly Counter[] _handled;
     private readonly Histogram? _handling;
+    private readonly RequestDuration? _duration;
 
-    internal GrpcMethodMetrics(Counter started, Counter[] handled, Histogram? handling, ClientVersions clients, bool isUnary) =>
-        (_started, _handled, _handling, Clients, IsUnary) = (started, handled, handling, clients, isUnary);
+    internal GrpcMethodMetrics(Counter started, Counter[] handled, Histogram? handling, RequestDuration? duration, ClientVersions clients, bool isUnary) =>
+        (_started, _handled, _handling, _duration, Clients, IsUnary) = (started, handled, handling, duration, clients, isUnary);
 
     /// <summary>Counts calls by the client's version.</summary>
     public ClientVersions Clients { get; }
@@ -132,5 +136,6 @@ public sealed class GrpcMethodMetrics
         var index = (int)code;
         _handled[(uint)index < (uint)_handled.Length ? index : (int)StatusCode.Unknown].Add();
         _handling?.RecordSince(startTimestamp);
+        _duration?.Record(code == StatusCode.OK, startTimestamp);
     }
 }

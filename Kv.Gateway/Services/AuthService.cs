@@ -31,7 +31,8 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
     /// <inheritdoc/>
     public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        var root = await authorizer.RequireAdminAsync(context, linearizable: true).ConfigureAwait(false);
+        var root = (await authorizer.FindRootAsync(context, linearizable: true).ConfigureAwait(false)).OrThrow();
+        authorizer.FindCaller(context, root.Auth).OrThrow();   // as in etcd 3.7: no login is needed, but an invalid token is refused
         return new AuthStatusResponse { Header = node.Status.Header(root.Kv.CurrentRevision), Enabled = root.Auth.IsEnabled, AuthRevision = root.Auth.Revision };
     }
 

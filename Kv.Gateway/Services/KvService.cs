@@ -23,6 +23,8 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     private readonly LogRateLimiter _slowReads = new(TimeProvider.System);
     private readonly Histogram _succeeded = node.Metrics.RangeDuration.With("true");
     private readonly Histogram _failed = node.Metrics.RangeDuration.With("false");
+    private readonly RequestDuration _readTxns = new(node.Metrics.RequestDuration, "ReadonlyTxn");
+    private readonly RequestDuration _writeTxns = new(node.Metrics.RequestDuration, "Txn");
 
     /// <inheritdoc/>
     public override Task<RangeResponseEncoder> Range(RangeRequest request, ServerCallContext context)
@@ -106,9 +108,10 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
             return GrpcResults.Failed<TxnResponse>(error);
         }
 
+        var started = Stopwatch.GetTimestamp();
         return RequestValidation.IsReadOnly(request)
-            ? ReadOnly(request, context)
-            : authorizer.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = request }, context);
+            ? _readTxns.RecordAsync(started, ReadOnly(request, context))
+            : _writeTxns.RecordAsync(started, authorizer.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = request }, context));
     }
 
     /// <inheritdoc/>

@@ -31,9 +31,9 @@ export function usersPart() {
 
   async function show() {
     try {
+      const { users: names = [] } = await call('auth/user/list');      // first: it fails for users who may not change anything here
       const { enabled = false } = await call('auth/status');
       fill(isOn, enabled ? 'Users are on: each call needs one, and permissions count. ' : 'Users are off: anyone who can connect can do everything. ', changeButton(enabled ? 'Turn users off …' : 'Turn users on …', () => turn(!enabled)));
-      const { users: names = [] } = await call('auth/user/list');
       users.update(await each(names, async (name) => ({ name, roles: (await call('auth/user/get', { name })).roles ?? [] })));
       fill(problem);
     } catch (failure) {

@@ -19,6 +19,14 @@ public sealed class FeatureGatesTests
     }
 
     [Fact]
+    public void The_gates_of_etcd_3_7_are_accepted()
+    {
+        Assert.Empty(Configured.Run("--feature-gates=FastLeaseKeepAlive=true,PriorityRequest=false").Warnings);
+        var warning = Assert.Single(Configured.Run("--feature-gates=FastLeaseKeepAlive=false,PriorityRequest=true").Warnings);
+        Assert.Equal("--feature-gates=FastLeaseKeepAlive --feature-gates=PriorityRequest", warning.Value);
+    }
+
+    [Fact]
     public void A_gate_without_effect_is_taken_with_a_warning()
     {
         var warning = Assert.Single(Configured.Run("--feature-gates=StopGRPCServiceOnDefrag=true,LeaseCheckpointPersist=false --raft-read-timeout=6s").Warnings);

@@ -1,4 +1,5 @@
 using System.Text;
+using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
@@ -53,7 +54,6 @@ public sealed class BreakInTests(AuthHost node) : IClassFixture<AuthHost>
         ("cluster/member/promote", """{ "ID": 1 }"""),
         ("auth/enable", "{}"),
         ("auth/disable", "{}"),
-        ("auth/status", "{}"),
         ("auth/user/add", """{ "name": "mallory", "password": "m" }"""),
         ("auth/user/get", """{ "name": "root" }"""),
         ("auth/user/list", "{}"),
@@ -97,6 +97,15 @@ public sealed class BreakInTests(AuthHost node) : IClassFixture<AuthHost>
         var kept = Assert.Single((await node.Kv.RangeAsync(new RangeRequest { Key = B("secret") }, root)).Kvs);
         Assert.Equal((Secret, 1L, 77L), (kept.Value.ToStringUtf8(), kept.Version, kept.Lease));
         Assert.Equal(["owner", "poor", "root"], (await node.Auth.UserListAsync(new AuthUserListRequest(), root)).Users.Order());
+    }
+
+    [Fact]
+    public async Task The_auth_status_needs_no_login_but_an_invalid_token_is_refused()
+    {
+        await node.RootAsync();
+        Assert.True((await node.Auth.AuthStatusAsync(new AuthStatusRequest())).Enabled);
+        var guessed = node.Auth.AuthStatusAsync(new AuthStatusRequest(), new Metadata { { "token", "guess.1" } });
+        await FailsAsync(StatusCode.Unauthenticated, AuthHost.Invalid, guessed);
     }
 
     private static string Encode(string body) =>
