@@ -8,7 +8,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>How a member without data starts.</summary>
+/// <summary>The decision on the start of a member without data.</summary>
 /// <param name="Identity">Its identity. One with initial members bootstraps or restores the cluster; any other gets its data from the others.</param>
 /// <param name="Doubt">Why it must hear from the others before it votes; null if it need not.</param>
 /// <param name="Restore">The backup to restore; null for none.</param>

@@ -68,6 +68,11 @@ internal static class SetAsideData
         var (note, identity, replaced) = (NoteIn(directory), IdentityFile.PathIn(directory.Root), 0);
         if (Unfinished(disk, directory) is null)
         {
+            if (!disk.FileExists(identity + SuffixOf(set)))
+            {
+                SmallFile.Write(disk, identity + SuffixOf(set), []);               // release 0.1.0 kept no copy of a damaged identity
+            }
+
             replaced = SetAside(disk, directory);
             SmallFile.Write(disk, note, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
         }

@@ -3,7 +3,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Membership;
 
-/// <summary>How a lineage began. The numbers are stored and never change.</summary>
+/// <summary>The event that began a lineage. The numbers are stored and never change.</summary>
 internal enum LineageOrigin
 {
     /// <summary>Data of a release without lineages, which gets one when all members are updated.</summary>
