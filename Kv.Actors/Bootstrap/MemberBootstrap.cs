@@ -171,7 +171,8 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
             return null;
         }
 
-        if (settings.ManagesMembers && (!isInitial || InitialCluster.IsBootstrapped(here)))
+        var isAdded = !isInitial && !settings.JoinsExistingCluster;
+        if (settings.ManagesMembers && (isAdded || InitialCluster.IsBootstrapped(here)))
         {
             return await RejoinAsync($"{settings.DataDir} does not hold this member's data").ConfigureAwait(false);
         }
@@ -181,7 +182,7 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
             throw new InvalidDataException(HasServed(here.Id, settings));
         }
 
-        if (!isInitial && !settings.JoinsExistingCluster)
+        if (isAdded)
         {
             throw new InvalidDataException(
                 $"the cluster runs already, and this member cannot bootstrap it again. It was added as {here.Id}: "

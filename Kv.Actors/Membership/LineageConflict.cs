@@ -17,10 +17,10 @@ internal sealed record LineageSide(Lineage Lineage, ClusterMember Self, IReadOnl
 /// <summary>Decides which of two members stops when their lineages meet. Both members come to the same result.</summary>
 /// <remarks>
 /// <code>
-///  the newer lineage began with     which one stops
-///  recover, force, etcdutl          the older: an operator has replaced it
-///  an empty bootstrap               the newer
-///  restore-from at a start          the newer, if the older can still have a majority; otherwise the older
+///  the newer lineage began with                        which one stops
+///  recover, force or etcdutl, from the older's data    the older: an operator has replaced it
+///  an empty bootstrap                                  the newer
+///  anything else, such as a flag left in place         the newer, if the older can still have a majority; otherwise the older
 /// </code>
 /// An old volume that returns to an address which has served in the newer lineage always stops. A pending lineage stops nobody.
 /// </remarks>
@@ -42,7 +42,7 @@ internal static class LineageConflict
 
     private static bool NewerStops(LineageSide newer, LineageSide older)
     {
-        if (!newer.Lineage.StartedEmpty || newer.HasServed(older.Self))
+        if (newer.HasServed(older.Self) || (!newer.Lineage.StartedEmpty && newer.Lineage.Replaces(older.Lineage)))
         {
             return false;
         }

@@ -147,7 +147,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             NeedsAllFounders = settings.ManagesMembers && settings.Size.StatefulSet is not { Length: > 0 },       // the first pod of a StatefulSet has asked them all before
             ForceNewCluster = settings.ForceNewCluster,
             PeerUrls = settings.AdvertisePeerUrls,
-            Known = Known,
+            Known = [.. setup.Identity.Members],
             IsCopy = setup.Host.IsCopy,
             LogFailed = reason => setup.Ended.TrySetResult(NodeExitReason.LogFailed(reason)),
             RecoveryFailed = reason => setup.Ended.TrySetResult(NodeExitReason.Unrecoverable(reason)),

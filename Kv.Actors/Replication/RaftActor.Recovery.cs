@@ -134,7 +134,7 @@ internal sealed partial class RaftActor
         var self = _setup.Member.Status.Self;
         var add = ConfChangeMapper.Encode(new MemberChange.Add(new ClusterMember(self, "", [], [], IsLearner: false)));
         var others = _core.ForceAlone((add, ConfChangeMapper.Encode(new MemberChange.Update(self, [.. _setup.PeerUrls]))));
-        _log.Warning("forcing a new cluster of this member alone: removed members: {0}", string.Join(' ', others.Select(static id => new NodeId(id))));
+        _log.Warning("forcing a new cluster of this member alone: removed members: {0}", Text(others));
     }
 
     /// <summary>

@@ -237,7 +237,7 @@ internal sealed partial class RaftActor
     private string Text(IReadOnlyList<ulong> members) => string.Join(", ", members.Select(Label));
 
     private string Label(ulong member) =>
-        (_setup.Member.PublishedState.Current.Members.Find(new NodeId(member)) ?? _members.Find(new NodeId(member)) ?? _setup.Known.Find(new NodeId(member)))?.Label
+        _setup.Member.PublishedState.Current.Members.All.Concat(_members.All).Concat(_setup.Known).FirstOrDefault(known => known.Id.Value == member)?.Label
         ?? new NodeId(member).ToString();
 
     private void SaveIncarnations()

@@ -27,8 +27,8 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>The members a new log begins with, with their records; empty for a member that joins.</summary>
     public IReadOnlyList<(ulong Id, ReadOnlyMemory<byte> Context)> Bootstrap { get; init; } = [];
 
-    /// <summary>The members that one that joins was told of, to name them before its log does.</summary>
-    public MemberSet Known { get; init; } = MemberSet.Empty;
+    /// <summary>The members in the identity, to name them before the log does.</summary>
+    public IReadOnlyList<ClusterMember> Known { get; init; } = [];
 
     /// <summary>The incarnations of this member and those it heard of from others, and whether it may have forgotten something.</summary>
     public required IncarnationRecord Incarnations { get; init; }

@@ -31,6 +31,15 @@ public sealed class LineageConflictTests
         Assert.Equal((false, true), (LineageConflict.MustStop(newer, older), LineageConflict.MustStop(older, newer)));
     }
 
+    /// <summary>The flag of an earlier recovery is still in the settings, and a volume from before it is mounted.</summary>
+    [Fact]
+    public void A_member_that_is_forced_from_older_data_does_not_stop_the_cluster_that_runs()
+    {
+        var running = Side(new Lineage(20, LineageOrigin.Forced, 5).Replacing(_old), "ABC", 'B');
+        var forced = Side(new Lineage(30, LineageOrigin.Forced, 6).Replacing(_old), "A", 'A');
+        Assert.Equal((false, true), (LineageConflict.MustStop(running, forced), LineageConflict.MustStop(forced, running)));
+    }
+
     [Fact]
     public void A_forced_test_copy_on_other_ports_stops_nobody()
     {
