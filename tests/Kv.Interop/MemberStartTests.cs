@@ -33,7 +33,7 @@ public sealed class MemberStartTests : IAsyncLifetime
     {
         var (a, b, c, copy) = (_servers[0], _servers[1], _servers[2], _servers[3]);
         var first = a.LaunchAsync();
-        await a.LogHasAsync("this member takes no part until others have said how far it was");
+        await a.LogHasAsync("this member has no data and");
         await Task.WhenAll(first, b.LaunchAsync());
         await RunAsync(b, "put", "k", "v");
         await c.LaunchAsync();
@@ -96,7 +96,7 @@ public sealed class MemberStartTests : IAsyncLifetime
     }
 
     /// <summary>Counts the lines by which a member without data says that it waits for the others.</summary>
-    private static int Founded(KvServer server) => server.Log.Split("this member takes no part until others have said how far it was", StringSplitOptions.None).Length;
+    private static int Founded(KvServer server) => server.Log.Split("this member has no data and", StringSplitOptions.None).Length;
 
     private static async Task<(ulong Leader, ulong Term)> LeaderAsync(KvServer server)
     {

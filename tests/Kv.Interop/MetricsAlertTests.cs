@@ -81,7 +81,8 @@ public sealed partial class MetricsAlertTests : IDisposable
             await using var server = await KvServer.StartUnderAsync(
                 ["prlimit", "--nofile=1000"], "--data-dir", Path.Combine(disk?.Folder ?? _folder, "data"), $"--cert-file={cert}", $"--key-file={key}",
                 $"--listen-metrics-urls=http://{metrics}", "--quota-backend-bytes=200000", "--audit-log-path=/dev/full",
-                $"--backup-dir={_folder}/missing", "--backup-interval=1s", "--hocon", hocon);
+                $"--backup-dir={Directory.CreateDirectory($"{_folder}/backups").FullName}", "--backup-interval=1s", "--hocon", hocon);
+            Directory.Move($"{_folder}/backups", $"{_folder}/unmounted");
             await using var prometheus = await StartPrometheusAsync([metrics]);
             using var over = new CancellationTokenSource();
             await PutAsync(server.Url, bytes: 60_000, key: "akka/events/cart/0000000000000001");

@@ -36,12 +36,7 @@ public sealed class TakeoverTests : IDisposable
              "--initial-advertise-peer-urls", $"http://127.0.0.1:{_peer}", "--initial-cluster-token", "moved"], variables: Api3)).Succeeded();
         var before = Digest(Path.Combine(Data, "member"));
 
-        var wrong = await RunOursAsync("--name=m1", "--initial-cluster-token=another");
-        Assert.Equal(1, wrong.ExitCode);
-        Assert.Contains("it cannot be taken over: it belongs to member", wrong.Output + wrong.Error, StringComparison.Ordinal);
-        Assert.Equal(before, Digest(Path.Combine(Data, "member")));
-
-        using (var ours = await StartOursAsync("--name=m1", "--initial-cluster-token=moved"))
+        using (var ours = await StartOursAsync("--name=m1", "--initial-cluster-token=another"))        // as in etcd, the directory has the ids
         {
             Assert.Contains("took over a data directory of etcd's", ours.Log, StringComparison.Ordinal);
             await HasAllAsync(keys, lease);

@@ -87,7 +87,7 @@ public sealed class ParentTests : IDisposable
         ]);
         var log = new StringBuilder();
         using var patience = new CancellationTokenSource(PatientTestKit.Patience);
-        while (!log.ToString().Contains("takes no part until others have said", StringComparison.Ordinal))
+        while (!log.ToString().Contains("this member has no data and", StringComparison.Ordinal))
         {
             log.AppendLine(await process.StandardError.ReadLineAsync(patience.Token));
         }
