@@ -5,7 +5,7 @@ kind: StatefulSet
 metadata:
   name: kvactors
   labels: &labels { app.kubernetes.io/name: kvactors }
-  annotations: { kvactors/image: &image "kvactors:0.1.0" }      # THE IMAGE: change it here
+  annotations: { kvactors/image: &image "kvactors:0.2.0" }      # THE IMAGE: change it here
 spec:
   serviceName: kvactors
   replicas: 3                                                   # kubectl scale changes it: members join and leave one at a time
@@ -45,7 +45,7 @@ spec:
             - --initial-cluster-token=$(POD_NAMESPACE)/kvactors
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --auto-compaction-retention=24h
-            - --manage-members                                  # a member whose volume is lost is taken in again
+            - --manage-members                                  # a member whose volume is lost is repaired
             - --cluster-size=statefulset/kvactors               # the members are as many as the replicas above
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

@@ -8,7 +8,7 @@ namespace Kv.Interop;
 /// <summary>Each way to install that docs/install.md describes, with its commands, from packages made of what is built already.</summary>
 public sealed partial class InstallTests : IDisposable
 {
-    private const string Version = "0.1.0", Next = "0.2.0";
+    private const string Version = "0.2.0", Next = "0.3.0";
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-install-").FullName;
 
     private static string Packaging => Path.Combine(KvServer.Repository(), "build", "packaging");
@@ -58,7 +58,7 @@ public sealed partial class InstallTests : IDisposable
             journalctl --unit kvactors | grep -o 'need kvactors 9.8.7 or later' | head -1
             """, files);
         Assert.Equal("OK\nOK\nafter-the-package\nbut-before-the-restart\ngreeting\nhello\nmember\nneed kvactors 9.8.7 or later\n", run.Succeeded());
-        Assert.Contains("kvactors: version 0.1.0 goes on serving until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
+        Assert.Contains("kvactors: version 0.2.0 goes on serving until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
     }
 
     [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3")]
