@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Persistence;
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
-using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
