@@ -1,6 +1,5 @@
 using System.Globalization;
 using Kv.Actors.Model;
-using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
 
@@ -46,22 +45,5 @@ internal readonly record struct BackupFile(ClusterId Cluster, DateTime Taken, lo
 
         file = new BackupFile(new ClusterId(id), taken, number, log is [var member] ? member : "");
         return true;
-    }
-
-    /// <summary>Lists the backups in a directory, newest first; other files are ignored.</summary>
-    /// <exception cref="IOException">The directory cannot be read.</exception>
-    public static List<BackupFile> List(IDisk disk, string directory)
-    {
-        var found = new List<BackupFile>();
-        foreach (var name in disk.List(directory))
-        {
-            if (TryParse(name, out var file))
-            {
-                found.Add(file);
-            }
-        }
-
-        found.Sort(static (a, b) => (b.Taken, b.Revision).CompareTo((a.Taken, a.Revision)));
-        return found;
     }
 }
