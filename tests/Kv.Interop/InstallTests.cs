@@ -44,7 +44,12 @@ public sealed partial class InstallTests : IDisposable
             {{manual[1].Split('\n')[0]}}
             test "$before" = "$(process)"
             etcdctl put after-the-package but-before-the-restart
+            install -d -o kvactors /srv/other-disk
+            printf 'ETCD_BACKUP_DIR=/var/backups/kvactors\nETCD_AUDIT_LOG_PATH=/srv/other-disk/audit.log\n' > /etc/default/kvactors
             {{manual[1].Split('\n')[1]}}
+            timeout 60 bash -c 'until ls /var/backups/kvactors/*.db; do sleep 0.1; done' > /dev/null 2>&1
+            test -e /srv/other-disk/audit.log
+            rm /etc/default/kvactors
             test "$before" != "$(process)"
             etcdctl get "" --prefix
             {{manual[2].Split('\n')[0]}}
@@ -52,6 +57,7 @@ public sealed partial class InstallTests : IDisposable
             {{manual[2].Split('\n')[1]}}
             test ! -e /var/lib/kvactors
             test ! -e /etc/kvactors
+            ls /var/backups/kvactors/*.db > /dev/null
             echo '9 9.8.7' > release
             install -D -m 644 release /var/lib/kvactors/member/kvactors-release
             {{manual[0].Split('\n')[0]}}
