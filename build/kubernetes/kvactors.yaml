@@ -88,6 +88,7 @@ spec:
         resources: { requests: { storage: 10Gi } }              # at least three times the store's quota, which is 2 GiB
 ---
 # ETCD_ variables for all members, such as ETCD_QUOTA_BACKEND_BYTES. kubectl rollout restart statefulset/kvactors puts a change into effect.
+# Run it only while all pods are ready: Kubernetes would restart a ready member beside one that is down.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: kvactors }
