@@ -16,7 +16,7 @@ public static partial class HoconText
             throw new FormatException($"line {text.AsSpan(0, nul).Count('\n') + 1} has a NUL character: save the file as UTF-8");
         }
 
-        text = NormalizeLineEnds(text);
+        text = Normalize(text);
         CheckSyntax(text);
         try
         {
@@ -28,12 +28,18 @@ public static partial class HoconText
         }
     }
 
-    /// <summary>Turns CR, NEL and Unicode's separators into LF. Akka ends a comment at LF only, and would take the rest of the file for a part of it.</summary>
-    private static string NormalizeLineEnds(string text) => LineEnd.Replace(text, static found => found.Groups["end"].Success ? "\n" : found.Value);
+    /// <summary>Turns CR, NEL and Unicode's separators into LF, and drops invisible marks, such as the BOM of a file that was appended.</summary>
+    /// <remarks>Akka ends a comment at LF only, and would take the rest of the file for a part of it.</remarks>
+    private static string Normalize(string text) =>
+        Special.Replace(text, static found => found.Groups["end"].Success ? "\n" : found.Groups["invisible"].Success ? "" : found.Value);
 
-    /// <summary>Matches a line end other than LF and CRLF. Comments and strings are matched too, so that the content of a string stays as it is.</summary>
-    [GeneratedRegex("\"\"\"(?s:.*?)\"\"\"|\"(?:[^\"\\\\\r\n]|\\\\.)*\"|(?:#|//)[^\r\n\u0085\u2028\u2029]*|(?<end>\r(?!\n)|[\u0085\u2028\u2029])")]
-    private static partial Regex LineEnd { get; }
+    /// <summary>Matches what <see cref="Normalize"/> replaces. Strings and comments are matched too, so that their content stays as it is.</summary>
+    [GeneratedRegex(""""
+        """(?s:.*?)""" | "(?:[^"\\\r\n]|\\.)*" | (?:\#|//)[^\r\n\u0085\u2028\u2029]*
+        | (?<end>\r(?!\n)|[\u0085\u2028\u2029])
+        | (?<invisible>[\uFEFF\u200B])
+        """", RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex Special { get; }
 
     private static void CheckSyntax(string text)
     {

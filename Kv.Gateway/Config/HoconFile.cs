@@ -30,6 +30,7 @@ public static class HoconFile
     /// <exception cref="FormatException">The text is no HOCON, it has a key that nobody reads, or a value is not of its key's kind.</exception>
     public static Func<EtcdFlag, string?> Read(string text)
     {
+        HoconStatements.Check(text);
         var config = HoconText.Parse(text);
         if (Keys(config).Select(Misspelt).FirstOrDefault(static problem => problem is not null) is { } misspelt)
         {
