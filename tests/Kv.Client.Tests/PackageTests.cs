@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Reflection;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -38,10 +39,12 @@ public sealed class PackageTests(SharedServers servers)
         }
     }
 
+    /// <summary>The second way compiles the client again, so it is a slow test.</summary>
+    public static TheoryData<string> Ways => TestLength.IncludesSlow ? ["dotnet add package", "git clone"] : ["dotnet add package"];
+
     /// <summary>As a stranger does it: a project of his own, and one of the pairs of commands in docs/install.md.</summary>
     [Theory]
-    [InlineData("dotnet add package")]
-    [InlineData("git clone")]
+    [MemberData(nameof(Ways))]
     public async Task A_program_elsewhere_runs_with_the_client_as_the_manual_installs_it(string way)
     {
         var parent = Directory.CreateTempSubdirectory("kv-stranger-");

@@ -11,6 +11,7 @@ using Akka.Hosting;
 using Kv.Hosting;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -19,6 +20,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests the members' Akka cluster with real processes: this one joins it without a member.</summary>
+[Heavy]
 public sealed class ClusterTests(ITestOutputHelper output)
 {
     [Fact]

@@ -1,12 +1,14 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Follows docs/extensions.md as a newcomer does: each command and each file, in an empty folder.</summary>
 /// <remarks>But for three things: the packages are made of what is built already, the service is the process that is built already, and its ports are free ones.</remarks>
+[Heavy]
 public sealed partial class GuideTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("kv-guide-");

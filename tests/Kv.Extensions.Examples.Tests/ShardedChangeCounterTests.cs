@@ -4,10 +4,12 @@ using Kv.Actors.Model;
 using Kv.Client;
 using Kv.Simulation.Extensions;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
+[Heavy]
 public class ShardedChangeCounterTests : KvExtensionTest
 {
     /// <summary>A key's version is the number of its puts: the store counts too.</summary>

@@ -3,11 +3,13 @@ using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Runs the example with the shopping carts as its README says, holds one of its processes for some seconds, and ends another.</summary>
+[Heavy]
 public sealed partial class ShopExampleTests
 {
     [GeneratedRegex(@"<tr><td>2<td>(?<process>\d+|ended)<td>(?<carts>\d+)<td>")]

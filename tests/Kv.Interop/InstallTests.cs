@@ -67,7 +67,7 @@ public sealed partial class InstallTests : IDisposable
         Assert.Contains("kvactors: version 0.2.0 goes on serving until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
     }
 
-    [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3")]
+    [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3", IsSlow = true)]
     public async Task The_debian_package_passes_debian_s_own_checks()
     {
         var made = (await Command.RunAsync(

@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Interop;
 
 /// <summary>The commands for .NET in docs/install.md, outside the checkout, with packages made of what is built already.</summary>
 /// <remarks>NuGet finds its settings in the home folder: here it is one of the test's own, without any source on the network.</remarks>
+[Heavy]
 public sealed class PackageTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-packages-").FullName;

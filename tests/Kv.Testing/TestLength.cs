@@ -1,6 +1,6 @@
 namespace Kv.Testing;
 
-/// <summary>How much is tested: <c>KV_TESTS</c> is <c>short</c> (the default), <c>all</c> (with the slow tests) or <c>long</c> (also full-length random runs).</summary>
+/// <summary>The level in <c>KV_TESTS</c>: <c>short</c> (the default), <c>all</c> (with the slow tests) or <c>long</c> (also full random runs).</summary>
 public static class TestLength
 {
     private static readonly string _level = Environment.GetEnvironmentVariable("KV_TESTS") switch
@@ -18,4 +18,7 @@ public static class TestLength
 
     /// <summary>Chooses between the length of a push and that of a full run.</summary>
     public static int Of(int brief, int full) => IsLong ? full : brief;
+
+    /// <summary>Chooses a length for each level.</summary>
+    public static int Of(int brief, int all, int full) => IsLong ? full : IncludesSlow ? all : brief;
 }

@@ -4,12 +4,14 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
+using Kv.Testing.Scheduling;
 using Xunit;
 using static Kv.Actors.Tests.Apply.Requests;
 
 namespace Kv.Actors.Tests.Node;
 
 /// <summary>Tests three whole nodes over real connections on loopback; <see cref="ClusterTests"/> uses a simulated network.</summary>
+[Heavy]
 public sealed class RemoteClusterTests
 {
     [Fact]

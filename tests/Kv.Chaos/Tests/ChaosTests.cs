@@ -2,6 +2,7 @@ using System.Globalization;
 using Kv.Chaos.Servers;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
@@ -11,10 +12,11 @@ namespace Kv.Chaos.Tests;
 /// KV_CHAOS_SECONDS sets the time of faults, KV_CHAOS_SEED the seed of a run that failed. The seed decides which faults strike and what clients ask;
 /// the moments are the machine's, so a seed does not repeat a history, it repeats the plan.
 /// </remarks>
+[Heavy]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
-    private static readonly int _defaultSeconds = TestLength.Of(25, 90);
-    private static readonly int _tlsSeconds = TestLength.Of(15, 40);
+    private static readonly int _defaultSeconds = TestLength.Of(15, 25, 90);
+    private static readonly int _tlsSeconds = TestLength.Of(8, 15, 40);
 
     [Fact]
     public async Task A_cluster_under_faults_shows_its_clients_one_store()

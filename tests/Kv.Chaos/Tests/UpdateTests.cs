@@ -1,10 +1,12 @@
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
 
 /// <summary>Updates a running cluster from a release to this build.</summary>
+[Heavy]
 public sealed class UpdateTests(ITestOutputHelper output)
 {
     /// <summary>Each release has to be built first, so the default run updates from the latest only.</summary>

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Client.Tests.Recipes;
 
-/// <summary>A port in front of a server. It passes on all requests, but drops the answers from the first request that matches a pattern until <see cref="Reset"/>.</summary>
+/// <summary>A proxy that passes on all requests, but drops the answers from the first request that matches a pattern until <see cref="Reset"/>.</summary>
 internal sealed class MutedPort : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);

@@ -49,8 +49,9 @@ public static class Prerequisites
 
     /// <summary>Says why the first unmet need is not met; null if all are.</summary>
     public static string? Obstacle(params string[] needs) => needs
-        .Select(static need => _obstacles.GetOrAdd(need, static need => new Lazy<string?>(() => ProbesOf(need).FirstOrDefault(static found => found is not null))).Value)
-        .FirstOrDefault(static found => found is not null);
+        .Select(static need => _obstacles.GetOrAdd(need, static need => new Lazy<string?>(() => ProbesOf(need).OfType<string>().FirstOrDefault())).Value)
+        .OfType<string>()
+        .FirstOrDefault();
 
     /// <summary>Runs the checks of a need lazily, so that each may rely on the earlier ones. Null is a check that passed.</summary>
     private static IEnumerable<string?> ProbesOf(string need)
@@ -80,7 +81,8 @@ public static class Prerequisites
                 yield return Try("Chromium does not start", """
                     node -e 'require(process.env.KV_INTEROP_NODE_MODULES + "/playwright-core").chromium
                       .launch({ executablePath: process.argv[1], args: ["--disable-gpu", "--disable-quic"], chromiumSandbox: process.getuid() !== 0 })
-                      .then((browser) => browser.close(), (error) => { console.error(error.message.split("\n")[0]); process.exit(1); })' "$(command -v chromium)"
+                      .then((browser) => browser.close(), (error) => { console.error(error.message.split("\n")[0]); process.exit(1); })' \
+                      "$(command -v chromium)"
                     """);
                 break;
             case ["patroni"]:

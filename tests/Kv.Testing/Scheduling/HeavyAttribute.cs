@@ -1,5 +1,5 @@
 namespace Kv.Testing.Scheduling;
 
-/// <summary>Marks a test class that keeps a processor busy or has tight deadlines. It takes two <see cref="TestSlot"/>s, and starts before the others.</summary>
+/// <summary>Marks a test class that keeps a processor busy or has tight deadlines. It takes two <see cref="TestSlot"/>s, and starts first.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class HeavyAttribute : Attribute;
