@@ -150,7 +150,7 @@ public sealed class KvServer : IAsyncDisposable
     }
 
     /// <summary>Sends a signal by its short name.</summary>
-    public async Task SignalAsync(string name) => (await Command.RunAsync("sh", ["-c", $"kill -{name} {Running.Id}"])).Succeeded();
+    public async Task SignalAsync(string name) => (await Command.RunAsync("bash", ["-c", $"kill -{name} {Running.Id}"])).Succeeded();
 
     /// <summary>Waits until it ends on its own; returns the exit code.</summary>
     public Task<int> EndAsync() => Running.Ended.WaitAsync(TimeSpan.FromSeconds(30));
