@@ -45,6 +45,12 @@ internal sealed record RestorePlan
     /// <summary>For the operator, if the members are not those in the flags; otherwise null.</summary>
     public string? Note { get; init; }
 
+    /// <summary>Names the first of <see cref="Newer"/>, and says how it relates to the backup; null without any.</summary>
+    public string? LaterBackup => Newer is [var later, ..]
+        ? (BackupHistory.AreOne(later.Lineage, Backup.Lineage) || later.Lineage.Replaces(Backup.Lineage) ? "a newer backup" : "a backup of another history of this cluster")
+            + string.Create(CultureInfo.InvariantCulture, $": {later.Path} (revision {later.Revision})")
+        : null;
+
     /// <summary>Finds the backup that the settings name, and chooses the members.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">The member's settings.</param>
@@ -92,12 +98,12 @@ internal sealed record RestorePlan
     /// <exception cref="InvalidDataException">There is a newer one; the message names it.</exception>
     public void RefuseIfOutdated()
     {
-        if (Newer is [var newest, ..])
+        if (LaterBackup is { } later)
         {
             throw new InvalidDataException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is a newer backup: {newest.Path} (revision {newest.Revision}). Nothing was restored. "
-                + $"To restore the newer one, name it in --restore-from. To go back to the older one on purpose, run on every member: kvactors recover --restore-from={Backup.Path}"));
+                $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is {later}. Nothing was restored. To restore that one, name it in --restore-from. "
+                + $"To restore {Backup.FileName} on purpose, run on every member: kvactors recover --restore-from={Backup.Path}"));
         }
     }
 

@@ -111,7 +111,7 @@ public sealed class MemberRecovery
         string?[] warnings =
         [
             plan.Note,
-            plan.Newer is [var newer, ..] ? FormattableString.Invariant($"There is a newer backup: {newer.Path}, revision {newer.Revision}.") : null,
+            plan.LaterBackup is { } later ? $"There is {later}." : null,
             plan.Damaged.Count > 0 ? $"Newer backups are damaged: {string.Join(", ", plan.Damaged)}." : null,
         ];
         return new BackupSummary(plan.Backup.Path, _backup.Revision, _backup.Keys)
