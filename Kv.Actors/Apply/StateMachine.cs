@@ -385,9 +385,9 @@ internal sealed class StateMachine
 
         _lineage = LineageJson.Parse(entry.Lineage);
         _dataVersion = Math.Max(_dataVersion, DataVersion.HasLineage);
-        if (_lineage.RevisionBump > 0 && !_takeover.State.IsActive)        // during a takeover the other cluster numbers the revisions
+        if (_lineage.FirstRevision > 0 && !_takeover.State.IsActive)        // during a takeover the other cluster numbers the revisions
         {
-            Store.SkipRevisions(_lineage.RevisionBump);
+            Store.SkipTo(_lineage.FirstRevision > Store.CurrentRevision ? _lineage.FirstRevision : Store.CurrentRevision + Lineage.RevisionMargin);
         }
     }
 

@@ -42,7 +42,8 @@ internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyLi
         // Another single member with the same URLs shares the directory if it has written here since this lineage began.
         var began = lineage.CreatedAt > 0 ? (Int128)DateTime.UnixEpoch.Ticks + ((Int128)lineage.CreatedAt * TimeSpan.TicksPerMillisecond) : long.MaxValue;
         began = own.Aggregate(began, static (first, backup) => Int128.Min(first, backup.Name.Taken.Ticks));
-        bool IsNeighbor(BackupHistory history) => HasOtherLog(history.Newest) && history.Newest.Name.Taken.Ticks > began && history.Newest.Name.Taken <= now;
+        bool IsNeighbor(BackupHistory history) =>
+            HasOtherLog(history.Newest) && history.Newest.Name.Taken.Ticks > began && history.Newest.Name.Taken <= now && !history.Lineage.Ancestors.Contains(lineage.Id);
         var others = rest.GroupBy(static backup => backup.Lineage.Id == 0 ? backup.Name.Log : "").SelectMany(BackupHistory.Of)
             .Where(history => !IsNeighbor(history)).ToLookup(history => lineage.Replaces(history.Lineage));
         return new BackupSurvey([.. own.OrderByDescending(static backup => (backup.Position, backup.Name.Taken))], [.. others[true]], [.. others[false]]);

@@ -1,3 +1,5 @@
+using System.Text;
+using System.Text.Json;
 using Kv.Actors.Membership;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
@@ -16,14 +18,12 @@ public static class ForcedCluster
 
     private const string OrderName = "kvactors-force";
 
-    private static ReadOnlySpan<byte> BumpOrder => "next start, with a higher revision\n"u8;
-
     /// <summary>Has the next start of a stopped member force a new cluster.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">Name the directory.</param>
-    /// <param name="bumpsRevision">Whether the new cluster raises the revision. etcd's flag does not.</param>
-    internal static void Order(IDisk disk, KvSettings settings, bool bumpsRevision) =>
-        SmallFile.Write(disk, OrderIn(settings), bumpsRevision ? BumpOrder.ToArray() : "next start\n"u8.ToArray());
+    /// <param name="lineage">Its first revision and the lineages that it replaces. etcd's flag sets neither.</param>
+    internal static void Order(IDisk disk, KvSettings settings, Lineage lineage) =>
+        SmallFile.Write(disk, OrderIn(settings), Encoding.UTF8.GetBytes($"next start\n{lineage.ToJson()}"));
 
     /// <summary>Returns the identity of a forced start: with a new lineage, and for a removed member with a new id, as its old one can never return.</summary>
     /// <param name="disk">The disk.</param>
@@ -33,11 +33,10 @@ public static class ForcedCluster
     /// <param name="now">The time.</param>
     internal static MemberIdentity Begin(IDisk disk, KvSettings settings, MemberIdentity identity, ulong basis, DateTimeOffset now)
     {
-        var bumps = disk.FileExists(OrderIn(settings)) && SmallFile.Read(disk, OrderIn(settings)).AsSpan().SequenceEqual(BumpOrder);
-        Order(disk, settings, bumps);                          // a start that a crash interrupts has to be forced again, with the flag or without
+        var ordered = Ordered(disk, settings);
+        Order(disk, settings, ordered);                        // a start that a crash interrupts has to be forced again, with the flag or without
         var old = identity.Lineage;
-        var lineage = new Lineage(0, LineageOrigin.Forced, basis) { RevisionBump = bumps ? old.BumpAfter(now.ToUnixTimeMilliseconds()) : 0, Token = old.Token };
-        identity = identity with { Lineage = lineage.Replacing(old) };
+        identity = identity with { Lineage = (ordered with { Origin = LineageOrigin.Forced, Basis = basis, Token = old.Token }).Replacing(old) };
         if (!identity.Removed)
         {
             return identity;
@@ -85,6 +84,19 @@ public static class ForcedCluster
         {
             disk.Delete(OrderIn(settings));
             disk.SyncDirectory($"{settings.DataDir}/member");
+        }
+    }
+
+    private static Lineage Ordered(IDisk disk, KvSettings settings)
+    {
+        var path = OrderIn(settings);
+        try
+        {
+            return disk.FileExists(path) && Encoding.UTF8.GetString(SmallFile.Read(disk, path)).Split('\n', 2) is [_, var json] ? LineageJson.Parse(json) : Lineage.None;
+        }
+        catch (JsonException damaged)
+        {
+            throw new InvalidDataException($"{path} is damaged ({damaged.Message}): run kvactors recover again", damaged);
         }
     }
 

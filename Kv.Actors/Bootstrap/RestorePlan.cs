@@ -46,10 +46,12 @@ internal sealed record RestorePlan
     public string? Note { get; init; }
 
     /// <summary>Names the first of <see cref="Newer"/>, and says how it relates to the backup; null without any.</summary>
-    public string? LaterBackup => Newer is [var later, ..]
-        ? (BackupHistory.AreOne(later.Lineage, Backup.Lineage) || later.Lineage.Replaces(Backup.Lineage) ? "a newer backup" : "a backup of another history of this cluster")
-            + string.Create(CultureInfo.InvariantCulture, $": {later.Path} (revision {later.Revision})")
-        : null;
+    public string? LaterBackup => Newer is [var later, ..] ? Describe(later, Backup.Lineage) : null;
+
+    /// <summary>Names a backup that has later data than a lineage, and says how the two relate.</summary>
+    public static string Describe(StoredBackup later, Lineage earlier) =>
+        (BackupHistory.AreOne(later.Lineage, earlier) || later.Lineage.Replaces(earlier) ? "a newer backup" : "a backup of another history of this cluster")
+        + string.Create(CultureInfo.InvariantCulture, $": {later.Path} (revision {later.Revision})");
 
     /// <summary>Finds the backup that the settings name, and chooses the members.</summary>
     /// <param name="disk">The disk.</param>

@@ -78,7 +78,7 @@ internal sealed class RestoredBackup
         var highest = plan.Newer.Select(static newer => newer.Revision).Append(revision).Append(seenRevision ?? 0).Max();
         var lineage = new Lineage(0, origin, checkpoint.Basis)
         {
-            RevisionBump = seenRevision is null ? 0 : highest - revision + saved.BumpAfter(clock.GetUtcNow().ToUnixTimeMilliseconds()),
+            FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, clock.GetUtcNow().ToUnixTimeMilliseconds()),
             Token = plan.Token,
         };
         return new RestoredBackup(initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);

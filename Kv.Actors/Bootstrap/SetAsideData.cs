@@ -16,7 +16,7 @@ namespace Kv.Actors.Bootstrap;
 /// </code></remarks>
 internal static class SetAsideData
 {
-    private const string Suffix = WalDirectory.AsideSuffix, PutBackNote = "kvactors-putting-back";
+    private const string Suffix = WalDirectory.AsideSuffix, PutBackNote = "kvactors-putting-back", SetAsideNote = "kvactors-setting-aside", CommandNote = "kvactors-recovering";
 
     /// <summary>Returns the suffix of a set's files.</summary>
     public static string SuffixOf(int set) => set == 1 ? Suffix : string.Create(CultureInfo.InvariantCulture, $"{Suffix}-{set}");
@@ -55,17 +55,74 @@ internal static class SetAsideData
     /// first, so that what a crash leaves is known to be incomplete.
     /// </remarks>
     /// <returns>The number of the new set; 0 if there was nothing to set aside.</returns>
-    public static int SetAside(IDisk disk, DataDirectory directory) => SetAside(disk, directory, Current(disk, directory));
+    public static int SetAside(IDisk disk, DataDirectory directory)
+    {
+        var (paths, note) = (Current(disk, directory), NoteIn(directory, SetAsideNote));
+        var set = NumberIn(disk, note) ?? BeginSet(disk, directory, paths);        // after a crash, the rest joins the same set
+        if (set > 0)
+        {
+            SmallFile.Write(disk, note, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
+            Rename(disk, directory, paths, set);
+            Delete(disk, directory, SetAsideNote);
+        }
+
+        return set;
+    }
+
+    /// <summary>Completes a set that a crash has left half set aside.</summary>
+    public static void Complete(IDisk disk, DataDirectory directory)
+    {
+        if (disk.FileExists(NoteIn(directory, SetAsideNote)))
+        {
+            SetAside(disk, directory);
+        }
+    }
+
+    /// <summary>Runs a command's changes. If a crash interrupts them, <see cref="RefuseInterrupted"/> keeps the member from starting on what they leave.</summary>
+    public static void Exchange(IDisk disk, DataDirectory directory, string command, Action change)
+    {
+        SmallFile.Write(disk, NoteIn(directory, CommandNote), Encoding.UTF8.GetBytes(command));
+        change();
+        Delete(disk, directory, CommandNote);
+    }
+
+    /// <summary>Refuses a directory in which a command was interrupted.</summary>
+    /// <exception cref="InvalidDataException">It is one; the message names the command.</exception>
+    public static void RefuseInterrupted(IDisk disk, DataDirectory directory)
+    {
+        if (NoteIn(directory, CommandNote) is var note && disk.FileExists(note))
+        {
+            throw new InvalidDataException(
+                $"{Encoding.UTF8.GetString(SmallFile.Read(disk, note))} was interrupted in {directory.Root}: run it again. No data is lost: kvactors recover --put-back lists what was set aside");
+        }
+    }
+
+    /// <summary>Reads the lineage of a set; <see cref="Lineage.None"/> if it is unknown.</summary>
+    public static Lineage LineageOf(IDisk disk, DataDirectory directory, int set)
+    {
+        var path = IdentityFile.PathIn(directory.Root) + SuffixOf(set);
+        try
+        {
+            return disk.FileExists(path) ? MemberIdentity.FromJson(SmallFile.Read(disk, path)).Lineage : Lineage.None;
+        }
+        catch (Exception unreadable) when (unreadable is JsonException or DamagedFileException)
+        {
+            return Lineage.None;
+        }
+    }
 
     /// <summary>Sets only the log aside, for a member that continues from its checkpoint.</summary>
-    public static void SetLogAside(IDisk disk, DataDirectory directory) =>
-        SetAside(disk, directory, Current(disk, directory).FindAll(static path => path.Contains(".kvwal", StringComparison.Ordinal)));
+    public static void SetLogAside(IDisk disk, DataDirectory directory)
+    {
+        var log = Current(disk, directory).FindAll(static path => path.Contains(".kvwal", StringComparison.Ordinal));
+        Rename(disk, directory, log, BeginSet(disk, directory, log));
+    }
 
-    /// <summary>Puts a set back, and sets the files in use aside in its place. After a crash the member does not start until this is done again.</summary>
+    /// <summary>Puts a set back, and sets the files in use aside in its place. After a crash it has to be done again.</summary>
     /// <returns>The number of the new set; 0 for none.</returns>
     public static int PutBack(IDisk disk, DataDirectory directory, int set)
     {
-        var (note, identity, replaced) = (NoteIn(directory), IdentityFile.PathIn(directory.Root), 0);
+        var (note, identity, replaced) = (NoteIn(directory, PutBackNote), IdentityFile.PathIn(directory.Root), 0);
         if (Unfinished(disk, directory) is null)
         {
             if (!disk.FileExists(identity + SuffixOf(set)))
@@ -88,14 +145,12 @@ internal static class SetAsideData
             disk.Delete(identity);                             // the set had none
         }
 
-        disk.Delete(note);
-        disk.SyncDirectory($"{directory.Root}/member");
+        Delete(disk, directory, PutBackNote);
         return replaced;
     }
 
     /// <summary>Returns the set that a crash has left half put back; null for none.</summary>
-    public static int? Unfinished(IDisk disk, DataDirectory directory) =>
-        disk.FileExists(NoteIn(directory)) && int.TryParse(SmallFile.Read(disk, NoteIn(directory)), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;
+    public static int? Unfinished(IDisk disk, DataDirectory directory) => NumberIn(disk, NoteIn(directory, PutBackNote));
 
     /// <summary>Makes the names in all of a member's folders durable.</summary>
     public static void Sync(IDisk disk, DataDirectory directory)
@@ -106,7 +161,8 @@ internal static class SetAsideData
         }
     }
 
-    private static int SetAside(IDisk disk, DataDirectory directory, List<string> paths)
+    /// <summary>Numbers a new set and gives it a copy of the identity; 0 if there are no files for it.</summary>
+    private static int BeginSet(IDisk disk, DataDirectory directory, List<string> paths)
     {
         if (paths.Count == 0)
         {
@@ -116,30 +172,21 @@ internal static class SetAsideData
         var set = Sets(disk, directory) is [.., var last] ? last + 1 : 1;
         var identity = IdentityFile.PathIn(directory.Root);
         SmallFile.Write(disk, identity + SuffixOf(set), disk.FileExists(identity) ? SmallFile.Read(disk, identity) : []);
+        return set;
+    }
+
+    private static void Rename(IDisk disk, DataDirectory directory, List<string> paths, int set)
+    {
         foreach (var path in Enumerable.Reverse(paths))
         {
             disk.Rename(path, path + SuffixOf(set));
         }
 
         Sync(disk, directory);
-        return set;
     }
 
     private static List<string> Replicated(IDisk disk, DataDirectory directory, Lineage running) =>
-        [.. Sets(disk, directory).Where(set => running.Id != 0 && LineageOf(disk, directory, set) == running.Id).SelectMany(set => FilesOf(disk, directory, set))];
-
-    private static ulong LineageOf(IDisk disk, DataDirectory directory, int set)
-    {
-        var path = IdentityFile.PathIn(directory.Root) + SuffixOf(set);
-        try
-        {
-            return disk.FileExists(path) ? MemberIdentity.FromJson(SmallFile.Read(disk, path)).Lineage.Id : 0;
-        }
-        catch (Exception unreadable) when (unreadable is JsonException or DamagedFileException)
-        {
-            return 0;                                          // unknown, so the set stays
-        }
-    }
+        [.. Sets(disk, directory).Where(set => running.Id != 0 && LineageOf(disk, directory, set).Id == running.Id).SelectMany(set => FilesOf(disk, directory, set))];
 
     private static List<string> FilesOf(IDisk disk, DataDirectory directory, int set) => [.. Paths(disk, directory).Where(path => SetOf(path) == set)];
 
@@ -151,9 +198,9 @@ internal static class SetAsideData
             foreach (var name in disk.List(folder))
             {
                 var isOwn = folder == directory.SnapPath || name.StartsWith("kvactors-", StringComparison.Ordinal) || name.Contains(".kvwal", StringComparison.Ordinal);
-                var stays = name is DataDirectory.FormatName or IdentityFile.Name or ForcedCluster.FileName or WalDirectory.LockName or PutBackNote
-                    || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
-                if (isOwn && !stays && disk.FileExists($"{folder}/{name}"))
+                var stays = name is DataDirectory.FormatName or IdentityFile.Name or ForcedCluster.FileName or WalDirectory.LockName
+                    or PutBackNote or SetAsideNote or CommandNote || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
+                if (isOwn && !stays && !name.EndsWith(".tmp", StringComparison.Ordinal) && disk.FileExists($"{folder}/{name}"))
                 {
                     yield return $"{folder}/{name}";
                 }
@@ -172,7 +219,16 @@ internal static class SetAsideData
 
     private static bool IsIdentity(string path) => Path.GetFileNameWithoutExtension(path) == IdentityFile.Name;
 
-    private static string NoteIn(DataDirectory directory) => $"{directory.Root}/member/{PutBackNote}";
+    private static string NoteIn(DataDirectory directory, string name) => $"{directory.Root}/member/{name}";
+
+    private static int? NumberIn(IDisk disk, string note) =>
+        disk.FileExists(note) && int.TryParse(SmallFile.Read(disk, note), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;
+
+    private static void Delete(IDisk disk, DataDirectory directory, string note)
+    {
+        disk.Delete(NoteIn(directory, note));
+        disk.SyncDirectory($"{directory.Root}/member");
+    }
 
     private static string[] Folders(DataDirectory directory) => [$"{directory.Root}/member", directory.WalPath, directory.SnapPath];
 

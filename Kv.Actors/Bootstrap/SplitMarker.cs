@@ -5,7 +5,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>The file <c>member/kvactors-split</c>: the member has met another lineage and had to stop. It holds the reason, with which later starts are refused.</summary>
+/// <summary>The file <c>member/kvactors-split</c>: the member's lineage has lost to another one. It holds the reason, with which later starts are refused.</summary>
 /// <remarks>Without it, a restarted member would serve again until it next meets the other lineage.</remarks>
 internal static class SplitMarker
 {
@@ -22,8 +22,13 @@ internal static class SplitMarker
             + $"To continue with this member's data instead: stop every member of the other side, delete {PathIn(data)} and start {settings.Name} again";
     }
 
-    /// <summary>Refuses later starts.</summary>
-    public static void Write(IDisk disk, string dataDir, string reason) => SmallFile.Write(disk, PathIn(dataDir), Encoding.UTF8.GetBytes($"{reason}\n"));
+    /// <summary>Explains why data that was put back does not simply start: clients and backups have seen the lineage that came after it.</summary>
+    public static string PutBackReason(Lineage displaced, KvSettings settings) =>
+        $"the data of {settings.Name} was put back in place of lineage {displaced.Description}, which has served since. "
+        + "To continue with it, stop all members, run kvactors recover on one of them, and add the others again without data";
+
+    /// <summary>Refuses later starts on the data in use, or on the set with this suffix once it is put back.</summary>
+    public static void Write(IDisk disk, string dataDir, string reason, string suffix = "") => SmallFile.Write(disk, PathIn(dataDir) + suffix, Encoding.UTF8.GetBytes($"{reason}\n"));
 
     /// <summary>Refuses a start if the file is there.</summary>
     /// <exception cref="InvalidDataException">It is; the message is its content.</exception>

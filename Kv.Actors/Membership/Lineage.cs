@@ -39,6 +39,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Number of ancestors that a lineage remembers.</summary>
     public const int MaxAncestors = 64;
 
+    /// <summary>Number of revisions that are skipped if the clock is of no use.</summary>
+    public const long RevisionMargin = 1_000_000_000;
+
     /// <summary>The lineage of data that has none yet: that of releases up to 0.1.0, and of etcd.</summary>
     public static Lineage None { get; } = new(0, LineageOrigin.Update, LineageTag.ReleasedBasis);
 
@@ -48,8 +51,8 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Ids of the lineages that this one replaces, nearest first.</summary>
     public ImmutableArray<ulong> Ancestors { get; init; } = [];
 
-    /// <summary>The amount by which the revision is raised when the lineage begins. The history is compacted there. 0 leaves the store as it is.</summary>
-    public long RevisionBump { get; init; }
+    /// <summary>The revision that the store is raised to and compacted at when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.</summary>
+    public long FirstRevision { get; init; }
 
     /// <summary>The cluster's id, which a restore on the same machines keeps; 0 while the lineage is pending.</summary>
     public ClusterId Cluster { get; init; }
@@ -79,15 +82,18 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
         _ => $"{this} (forced from one member)",
     };
 
-    /// <summary>
-    /// Computes the revision bump of a lineage that replaces this one: a billion, and 100 for each millisecond of this one's age. The second part keeps a later
-    /// restore of the same backup above the revisions of an earlier one, even if all that data is gone.
-    /// </summary>
+    /// <summary>Computes a first revision above all that earlier lineages can have had, even if their data is gone.</summary>
+    /// <remarks>
+    /// It follows the clock: 100 for each millisecond since 2026, which no cluster's writes keep up with. If the clock is or was wrong, and that number
+    /// is too low, it is a billion above the highest revision known.
+    /// </remarks>
+    /// <param name="highest">The highest revision known.</param>
     /// <param name="now">Unix milliseconds.</param>
-    public long BumpAfter(long now)
+    public static long RevisionAbove(long highest, long now)
     {
-        const long FirstRelease = 1_767_225_600_000, Century = 3_155_760_000_000;  // data without a lineage counts from 2026-01-01
-        return 1_000_000_000 + (100 * Math.Clamp(now - (Id == 0 ? FirstRelease : CreatedAt), 0, Century));
+        const long Epoch = 1_767_225_600_000, MaxAge = 200 * 31_557_600_000;       // JavaScript's numbers stay exact
+        var byClock = 100 * Math.Clamp(now - Epoch, 0, MaxAge);
+        return byClock > highest ? byClock : highest + RevisionMargin;
     }
 
     /// <summary>Whether this lineage is known to have replaced another. Any restore or forced new cluster replaces data that has no lineage.</summary>
@@ -119,7 +125,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
 
     /// <inheritdoc/>
     public bool Equals(Lineage? other) =>
-        other is not null && (Tag, Origin, RevisionBump, Cluster, CreatedAt, Token) == (other.Tag, other.Origin, other.RevisionBump, other.Cluster, other.CreatedAt, other.Token)
+        other is not null && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
         && Ancestors.SequenceEqual(other.Ancestors);
 
     /// <inheritdoc/>

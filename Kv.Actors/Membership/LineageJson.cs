@@ -7,7 +7,7 @@ namespace Kv.Actors.Membership;
 
 /// <summary>Converts a <see cref="Lineage"/> to JSON and back: its form in log entries, checkpoints, backups, the identity file and member lists.</summary>
 /// <remarks><code>
-///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"revisionBump":1000360000,
+///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"firstRevision":3103200000000,
 ///   "cluster":"cdf818194e3a8c32","createdAt":1798257600000,"token":"etcd-cluster"}
 /// </code></remarks>
 internal static class LineageJson
@@ -33,7 +33,7 @@ internal static class LineageJson
         }
 
         json.WriteEndArray();
-        json.WriteNumber("revisionBump", lineage.RevisionBump);
+        json.WriteNumber("firstRevision", lineage.FirstRevision);
         json.WriteString("cluster", Hex(lineage.Cluster.Value));
         json.WriteNumber("createdAt", lineage.CreatedAt);
         json.WriteString("token", lineage.Token);
@@ -51,7 +51,7 @@ internal static class LineageJson
             Id(MemberJson.Field(json, "basis", JsonValueKind.String)))
         {
             Ancestors = MemberJson.Field(json, "ancestors", JsonValueKind.Array) is { } ancestors ? [.. ancestors.EnumerateArray().Select(static id => Id(id))] : [],
-            RevisionBump = Number(json, "revisionBump"),
+            FirstRevision = Number(json, "firstRevision"),
             Cluster = new ClusterId(Id(MemberJson.Field(json, "cluster", JsonValueKind.String))),
             CreatedAt = Number(json, "createdAt"),
             Token = MemberJson.Text(MemberJson.Field(json, "token", JsonValueKind.String)) ?? "",

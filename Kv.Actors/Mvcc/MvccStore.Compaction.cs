@@ -48,10 +48,11 @@ public sealed partial class MvccStore
     }
 
     /// <summary>Raises the revision without a change, and compacts there: every client that remembers an earlier revision gets "compacted".</summary>
-    internal void SkipRevisions(long count)
+    internal void SkipTo(long revision)
     {
-        _current += count;
-        Compact(_current);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(revision, _current);
+        _current = revision;
+        Compact(revision);
     }
 
     /// <summary>Removes some of the records that compactions have made superfluous; called between batches.</summary>

@@ -56,7 +56,7 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
             var agreed = root.Lineage;
             await setup.Shared.Executor.Run("identity", () => setup.ChangeIdentity(identity => identity with { Lineage = agreed })).ConfigureAwait(false);
             setup.Member.Status.Lineage = agreed;
-            log.Info("the members have agreed on a lineage", [("lineage", agreed.Description), ("revision-bump", agreed.RevisionBump)]);
+            log.Info("the members have agreed on a lineage", [("lineage", agreed.Description), ("revision", root.Kv.CurrentRevision)]);
         }
 
         return KvError.None;

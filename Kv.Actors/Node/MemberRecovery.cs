@@ -1,3 +1,4 @@
+using Kv.Actors.Backups;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
@@ -48,6 +49,9 @@ public sealed class MemberRecovery
     /// <summary>Whether <see cref="Restore"/> or <see cref="PutBack"/> has changed something, even if it failed then.</summary>
     public bool HasBegun { get; private set; }
 
+    /// <summary>Whether <see cref="ListSetAside"/> has found a set that a crash has left half put back.</summary>
+    public bool IsPuttingBack { get; private set; }
+
     /// <summary>Names of the other members, as the data or the settings know them.</summary>
     public IReadOnlyList<string> Others => [.. OtherMembers().Select(static member => member.Name.Length > 0 ? member.Name : string.Join(',', member.PeerUrls)).Distinct().Order(StringComparer.Ordinal)];
 
@@ -92,9 +96,17 @@ public sealed class MemberRecovery
     /// <exception cref="DiskLockedException">It runs.</exception>
     public void ForceNewCluster()
     {
-        using var held = _disk.Lock($"{_settings.DataDir}/member/lock");
-        ForcedCluster.Order(_disk, _settings, BumpsRevision);
+        using var directory = Open();
+        SetAsideData.RefuseInterrupted(_disk, directory);
+        var later = LaterBackups();
+        var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
+        var lineage = Lineage.None with { FirstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0 };
+        var replaced = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set)).Concat(later.Select(static backup => backup.Lineage));
+        ForcedCluster.Order(_disk, _settings, lineage.Replacing([.. replaced]));
     }
+
+    /// <summary>Names a backup in the member's backup directory that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>
+    public string? FindLaterBackup() => LaterBackups() is [var later, ..] ? RestorePlan.Describe(later, _current!.Lineage) : null;
 
     /// <summary>Reads the backup that the settings name, and changes nothing.</summary>
     /// <exception cref="InvalidDataException">There is none, it cannot be used, or this member is not in the cluster that it creates; the message says why.</exception>
@@ -129,9 +141,17 @@ public sealed class MemberRecovery
         var backup = _backup ?? throw new InvalidOperationException($"{nameof(ReadBackup)} comes first.");
         using var directory = Open();
         HasBegun = true;
-        SetAsideData.SetAside(_disk, directory);
-        backup.Save(_disk, directory.SnapPath, _clock);
-        IdentityFile.Write(_disk, directory.Root, backup.Identity);
+        if (SetAsideData.Unfinished(_disk, directory) is { } unfinished)
+        {
+            SetAsideData.PutBack(_disk, directory, unfinished);
+        }
+
+        SetAsideData.Exchange(_disk, directory, "kvactors recover --restore-from", () =>
+        {
+            SetAsideData.SetAside(_disk, directory);
+            backup.Save(_disk, directory.SnapPath, _clock);
+            IdentityFile.Write(_disk, directory.Root, backup.Identity);
+        });
     }
 
     /// <summary>Lists the sets of files that were set aside, oldest first. After a crash in <see cref="PutBack"/>, only the set that has to be completed.</summary>
@@ -144,16 +164,19 @@ public sealed class MemberRecovery
         }
 
         using var directory = Open();
-        var sets = SetAsideData.Unfinished(_disk, directory) is { } unfinished ? [unfinished] : SetAsideData.Sets(_disk, directory);
+        SetAsideData.Complete(_disk, directory);
+        var unfinished = SetAsideData.Unfinished(_disk, directory);
+        IsPuttingBack = unfinished is not null;
+        var sets = unfinished is { } only ? [only] : SetAsideData.Sets(_disk, directory);
         return [.. sets.Select(static set => (set, SetAsideData.SuffixOf(set)))];
     }
 
     /// <summary>Puts a set back, and sets the member's present data aside in its place.</summary>
     /// <param name="number">A number of <see cref="ListSetAside"/>.</param>
-    /// <returns>The number of the set that the present data has become; 0 if there was none.</returns>
+    /// <returns>Whether the member can start as it is. Otherwise another lineage has served since, and only <see cref="ForceNewCluster"/> serves the data again.</returns>
     /// <exception cref="InvalidDataException">There is no such set.</exception>
     /// <exception cref="StorageException">The member runs.</exception>
-    public int PutBack(int number)
+    public bool PutBack(int number)
     {
         if (!ListSetAside().Any(set => set.Number == number))
         {
@@ -162,8 +185,22 @@ public sealed class MemberRecovery
 
         using var directory = Open();
         HasBegun = true;
-        return SetAsideData.PutBack(_disk, directory, number);
+        var (displaced, back) = (UnusableData.IdentityIn(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, SetAsideData.LineageOf(_disk, directory, number));
+        var canStart = displaced.Id == 0 || back.Matches(displaced.Tag) || back.Replaces(displaced);
+        SetAsideData.Exchange(_disk, directory, "kvactors recover --put-back", () =>
+        {
+            if (!canStart)                                     // into the set, so that a crash cannot put the data back without it
+            {
+                SplitMarker.Write(_disk, _settings.DataDir, SplitMarker.PutBackReason(displaced, _settings), SetAsideData.SuffixOf(number));
+            }
+
+            SetAsideData.PutBack(_disk, directory, number);
+        });
+        return canStart;
     }
+
+    private IReadOnlyList<StoredBackup> LaterBackups() => _current is not { } state ? [] : BackupSearch.NewerThan(
+        _disk, _settings.Backup.Directory, new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members), BackupOwner.Of(_settings, state.Lineage.Cluster));
 
     private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);
 

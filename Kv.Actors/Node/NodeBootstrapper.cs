@@ -152,11 +152,8 @@ internal sealed class NodeBootstrapper
     /// <summary>Refuses a directory that waits for an operator.</summary>
     private void RefuseMarked()
     {
-        if (!_host.IsCopy && SetAsideData.Unfinished(_disk, _directory) is not null)
-        {
-            throw new InvalidDataException($"the data in {_directory.Root} was not put back completely: run kvactors recover --put-back again");
-        }
-
+        SetAsideData.RefuseInterrupted(_disk, _directory);
+        SetAsideData.Complete(_disk, _directory);              // a repair that a crash interrupted
         if (!_settings.ForceNewCluster)
         {
             SplitMarker.Check(_disk, _directory.Root);

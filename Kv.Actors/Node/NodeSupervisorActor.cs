@@ -204,12 +204,13 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             return;
         }
 
-        _setup.Proposer.Close();
         var (settings, own, root) = (_setup.Settings, _setup.Member.Status.Lineage, _setup.Member.PublishedState.Current);
         var isRepaired = settings.ManagesMembers && own.Origin == LineageOrigin.Bootstrap && root is { Kv.CurrentRevision: 1, Leases.Count: 0, Auth.Users.Count: 0 };
         var reason = isRepaired
             ? $"{settings.Name} has bootstrapped an empty cluster, but member {other.Self.Label} has the data of an earlier one. No key was written here"
             : SplitMarker.Reason(own, other, settings);
+        _setup.Ended.TrySetResult(isRepaired ? NodeExitReason.Repaired(reason) : new NodeExitReason(reason));     // the node's stop waits for this turn
+        _setup.Proposer.Close();
         try
         {
             if (isRepaired)
@@ -226,8 +227,6 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         {
             _log.Warning("failed to record that this member must not serve; after a restart it stops when it meets the other lineage again: {0}", failure.Message);
         }
-
-        _setup.Ended.TrySetResult(isRepaired ? NodeExitReason.Repaired(reason) : new NodeExitReason(reason));
     }
 
     /// <summary>Stops a member that was taken for a new one, because no other had answered when it started. Its next start waits longer for an answer.</summary>

@@ -54,15 +54,9 @@ internal sealed partial class PeersActor
     private void ReceiveFromOtherLineage(PeerMessage message)
     {
         _setup.Shared.Metrics.Peers.ReceivedFailures.With(default(NodeId).ToString()).Add();
-        if (message is not PeerMessage.Ping { PeerUrls: [_, ..] } ping)
+        if (message is PeerMessage.Ping ping)
         {
-            return;
-        }
-
-        AskOtherLineage(ping.PeerUrls);
-        if (ping.Lineage == default && Lineage.Origin == LineageOrigin.Forced && _members.WasRemoved(ping.From))
-        {
-            Tell(ping.PeerUrls, ping.From, new PeerMessage.Removed());             // the only way to stop a member of a release without lineages
+            AskOtherLineage(ping.PeerUrls);
         }
     }
 
@@ -109,6 +103,10 @@ internal sealed partial class PeersActor
         {
             Context.Parent.Tell(new NodeSupervisorCommand.OtherLineage(there));
         }
+        else if (there.Lineage == Lineage.None && LineageConflict.MustStop(there, here))
+        {
+            Tell(asked.Urls, answer.From, new PeerMessage.Removed());              // the only way to stop a member of a release without lineages
+        }
         else if (own.IsPending && !there.Lineage.IsPending)
         {
             GiveUpIfOutnumbered(here, there);
@@ -144,8 +142,7 @@ internal sealed partial class PeersActor
         {
             _loggedConflict = now;
             _log.Error(
-                "a member with this cluster's id has data of another lineage; its messages are ignored",
-                [("remote-peer", other.Self.Label), ("remote-lineage", other.Lineage.Description), ("local-lineage", Lineage.Description)]);
+                "member {0} has data of lineage {1}, and this member of lineage {2}. Its messages are ignored", other.Self.Label, other.Lineage.Description, Lineage.Description);
         }
     }
 

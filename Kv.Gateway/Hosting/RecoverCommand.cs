@@ -21,7 +21,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
     /// <summary>The word that the command line begins with.</summary>
     public const string Name = "recover";
 
-    private const string Bumped = "The revision is raised by at least a billion and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
+    private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
         NotBumped = "Revisions go back unnoticed: restart all clients that watch or remember revisions, such as those of Kubernetes.";
 
     /// <summary>Runs the command.</summary>
@@ -52,10 +52,11 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
     {
         var state = await ReadAsync(suffix: "").ConfigureAwait(false);
         recovery.UseCurrent(state);
+        var later = recovery.FindLaterBackup() is { } backup ? $"\nThere is {backup}. To continue with that instead, answer no and add --restore-from." : "";
         var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
         await output.WriteLineAsync($"""
             {options.DataDir} holds {Describe(state)}.{(state.Kv.CurrentRevision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.")}
-            Its lineage is {MemberRecovery.LineageOf(state)}.
+            Its lineage is {MemberRecovery.LineageOf(state)}.{later}
 
             If you continue, {options.Name} becomes a cluster of one:
             - {others} are removed for good. If one is started with its old data, it stops.{Lines("    ", recovery.OtherLabels)}
@@ -114,16 +115,22 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
             throw new InvalidDataException($"{options.DataDir} has no data that was set aside");
         }
 
-        foreach (var (name, suffix) in sets.Select(static set => (FormattableString.Invariant($"Set {set.Number} (*{set.Suffix})"), set.Suffix)).Append(("The data in use", "")))
+        var withData = new List<int>();
+        foreach (var (set, suffix) in sets.Append((0, "")))
         {
             var (state, content) = await TryReadAsync(suffix).ConfigureAwait(false);
+            var name = set == 0 ? "The data in use" : FormattableString.Invariant($"Set {set} (*{suffix})");
             await output.WriteLineAsync($"{name}: {content ?? "no data"}{(state is null ? "" : $", lineage {MemberRecovery.LineageOf(state)}")}").ConfigureAwait(false);
+            if (set > 0 && (content is not null || recovery.IsPuttingBack))
+            {
+                withData.Add(set);
+            }
         }
 
-        var number = wanted == RecoverRequest.Newest ? sets[^1].Number : wanted;
-        if (!sets.Any(set => set.Number == number))
+        var number = wanted == RecoverRequest.Newest ? withData.LastOrDefault() : wanted;
+        if (!withData.Contains(number))
         {
-            throw new InvalidDataException(FormattableString.Invariant($"there is no set {number} to put back"));
+            throw new InvalidDataException(wanted == RecoverRequest.Newest ? "no set has data" : FormattableString.Invariant($"there is no set {number} with data"));
         }
 
         await output.WriteLineAsync(FormattableString.Invariant(
@@ -133,11 +140,10 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
             return false;
         }
 
-        recovery.PutBack(number);
-        await output.WriteLineAsync("""
-            The data is back. To save it, use kvactors --save-snapshot. To serve it, stop the other members and run kvactors recover here.
-            To undo a restore of the whole cluster, put the data back on every member, start them, and restart all clients that watch.
-            """).ConfigureAwait(false);
+        await output.WriteLineAsync(recovery.PutBack(number)
+            ? "The data is back. Start the member as usual, or save the data with kvactors --save-snapshot."
+            : "The data is back, and kvactors --save-snapshot saves it. Another lineage has served since, so the member does not start as it is. "
+                + "To serve this data, stop all members and run kvactors recover here.").ConfigureAwait(false);
         return true;
     }
 

@@ -13,9 +13,9 @@ public sealed class LineageTests
     [Fact]
     public void A_lineage_has_this_json()
     {
-        var lineage = _restoring with { Id = 0x9e, RevisionBump = 5, Cluster = new ClusterId(0xc1), CreatedAt = 7, Token = "t" };
+        var lineage = _restoring with { Id = 0x9e, FirstRevision = 5, Cluster = new ClusterId(0xc1), CreatedAt = 7, Token = "t" };
         const string Json = """
-            {"id":"000000000000009e","origin":3,"basis":"000000000000004b","ancestors":["000000000000005c"],"revisionBump":5,"cluster":"00000000000000c1","createdAt":7,"token":"t"}
+            {"id":"000000000000009e","origin":3,"basis":"000000000000004b","ancestors":["000000000000005c"],"firstRevision":5,"cluster":"00000000000000c1","createdAt":7,"token":"t"}
             """;
         Assert.Equal(Json, lineage.ToJson());
         Assert.Equal(lineage, LineageJson.Parse(Json));
@@ -62,10 +62,12 @@ public sealed class LineageTests
     }
 
     [Fact]
-    public void A_later_restore_of_one_backup_gets_a_higher_revision_whatever_the_clock_says()
+    public void The_first_revision_follows_the_clock_and_is_above_all_known_ones_whatever_the_clock_says()
     {
-        Assert.Equal(1_000_000_000, _first.BumpAfter(0));
-        Assert.Equal(1_000_100_000, _first.BumpAfter(_first.CreatedAt + 1000));
-        Assert.InRange(_first.BumpAfter(long.MaxValue), 1_000_000_000, 1L << 53);
+        var first = Lineage.RevisionAbove(7, _first.CreatedAt);
+        Assert.Equal(first + 100_000, Lineage.RevisionAbove(7, _first.CreatedAt + 1000));
+        Assert.Equal(first + 100_000, Lineage.RevisionAbove(first + 50, _first.CreatedAt + 1000));
+        Assert.Equal(first + Lineage.RevisionMargin, Lineage.RevisionAbove(first, 0));
+        Assert.InRange(Lineage.RevisionAbove(7, long.MaxValue), first, 1L << 53);
     }
 }

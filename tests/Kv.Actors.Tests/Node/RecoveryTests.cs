@@ -1,7 +1,11 @@
 using Kv.Actors.Apply;
+using Kv.Actors.Bootstrap;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.Node;
+using Kv.Persistence.Io;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Node;
@@ -127,6 +131,44 @@ public sealed class RecoveryTests
     }
 
     [Fact]
+    public async Task A_crash_at_any_point_of_a_restore_keeps_the_old_data_whole()
+    {
+        await using var origin = await TestCluster.FoundAsync(names: ["a"]);
+        var backup = await File.ReadAllBytesAsync(await origin.BackUpAsync("a"), TestContext.Current.CancellationToken);
+        string[] files = ["/data/member/snap/1.db", "/data/member/wal/0000000000000001.kvwal", "/data/member/wal/0000000000000002.kvwal", "/data/member/kvactors-run"];
+        var hocon = origin.HoconOf("a", ["a"], more: $"kv.data-dir = \"/data\"\n{ClusterPast.RestoreFrom("/data/backup.db")}");
+        for (var at = 1; ; at++)
+        {
+            var disk = new SimDisk(at);
+            DataDirectory.Open(disk, "/data").Dispose();
+            SmallFile.Write(disk, "/data/backup.db", backup);
+            Array.ForEach(files, path => SmallFile.Write(disk, path, [7]));
+            var recovery = new MemberRecovery(hocon, disk, TimeProvider.System);
+            recovery.ReadBackup();
+            disk.CrashAfter = disk.Operations + at;
+            if (Record.Exception(recovery.Restore) is null)
+            {
+                Assert.True(at > 20);
+                return;
+            }
+
+            disk.Crash();
+            recovery = new MemberRecovery(hocon, disk, TimeProvider.System);
+            if (!files.All(disk.FileExists))
+            {
+                using (var directory = DataDirectory.Open(disk, "/data"))
+                {
+                    Assert.True(Record.Exception(() => SetAsideData.RefuseInterrupted(disk, directory)) is InvalidDataException || IdentityFile.Read(disk, "/data") is not null);
+                }
+
+                Assert.True(recovery.PutBack(1));
+            }
+
+            Assert.All(files, path => Assert.Equal([7], SmallFile.Read(disk, path)));
+        }
+    }
+
+    [Fact]
     public async Task A_restore_is_undone_by_putting_the_data_back()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
@@ -136,10 +178,15 @@ public sealed class RecoveryTests
         cluster.Restore("a", ["a"], backup);
         await cluster.StartAsync("a");
         Assert.Null(await cluster.GetAsync("a", "k"));
+        var (undone, seen) = (cluster["a"].Status.Lineage, await cluster.PutAsync("a", "mistake", "1"));
         await cluster.StopAllAsync();
 
-        Assert.Equal(2, cluster.Recovery("a").PutBack(1));
+        Assert.False(cluster.Recovery("a").PutBack(1));
+        Assert.Contains("run kvactors recover", await cluster.RefusalAsync("a"), StringComparison.Ordinal);
+        cluster.Recovery("a").ForceNewCluster();
         await cluster.StartAsync("a");
         Assert.Equal("not in the backup", await cluster.GetAsync("a", "k"));
+        Assert.True(cluster["a"].Status.Lineage.Replaces(undone));                 // so that its backups come before those of the mistake
+        Assert.True(cluster["a"].PublishedState.Current.Kv.CompactRevision > seen);
     }
 }
