@@ -124,7 +124,13 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             return;
         }
 
+        // After "member update" a member listens at its old URLs until it restarts: they stay until its ping no longer has them.
         var toldUrls = known?.ToldUrls ?? [];
+        if (known is not null && !member.IsAt(toldUrls))
+        {
+            toldUrls = [.. toldUrls.Union(known.Member.PeerUrls.Except(member.PeerUrls))];
+        }
+
         ImmutableArray<string> urls = [.. member.PeerUrls.Union(toldUrls)];
         if (known?.Urls.SequenceEqual(urls) == true)
         {
@@ -227,7 +233,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
                 return;
             }
         }
-        else if (message is PeerMessage.Ping { PeerUrls: [_, ..] } ping && FindNew(ping.PeerUrls, peer.Member) is var told && !told.SequenceEqual(peer.ToldUrls))
+        else if (message is PeerMessage.Ping { PeerUrls: [_, ..] } ping && FindNew(ping.PeerUrls, peer) is var told && !told.SequenceEqual(peer.ToldUrls))
         {
             peer = Moved(peer, told);
         }
@@ -332,11 +338,11 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         return _peers[id];
     }
 
-    /// <summary>Finds the URLs in a member's ping that the log has not; none without TLS where the log has only such with it.</summary>
-    private static ImmutableArray<string> FindNew(ImmutableArray<string> urls, ClusterMember member)
+    /// <summary>Finds the URLs in a member's ping that the log has not; no new one without TLS where the log has only such with it.</summary>
+    private static ImmutableArray<string> FindNew(ImmutableArray<string> urls, Peer peer)
     {
-        var hasTls = member.PeerUrls.All(IsTls);
-        return [.. urls.Except(member.PeerUrls).Where(url => !hasTls || IsTls(url))];
+        var hasTls = peer.Member.PeerUrls.All(IsTls);
+        return [.. urls.Except(peer.Member.PeerUrls).Where(url => !hasTls || IsTls(url) || peer.ToldUrls.Contains(url))];
 
         static bool IsTls(string url) => url.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
     }

@@ -128,6 +128,26 @@ public sealed class PeersActorTests : PatientTestKit
         await Wire("http://m2:2").NextAsync<PeerMessage.Pong>(static pong => pong.SentAt.Nanoseconds == 6);
     }
 
+    /// <summary>A leader that was updated to https could not be answered until its restart, and writes stopped.</summary>
+    [Fact]
+    public async Task A_member_that_was_updated_is_sought_at_its_old_url_too_until_it_has_restarted()
+    {
+        var (connected, known) = (new Recorder(Sys), Members(1, 2));
+        var node = new Recorder(Sys, Props.Create(() => new PeersActor(_setup, member => Connect(connected, member))));
+        node.Child.Tell(known, _raft.Ref);
+        node.Child.Tell(known.With(known.Find(_two)! with { PeerUrls = ["https://m2:1"] }), _raft.Ref);
+        foreach (var url in (string[])["http://m2:1", "https://m2:1", "http://m2:1"])
+        {
+            node.Child.Tell(new PeerMessage.Ping(default, [url]) { Cluster = new ClusterId(9), From = _two, To = _self });
+        }
+
+        node.Child.Tell(Members(1, 3), _raft.Ref);
+        foreach (var urls in (string[])["http://m2:1", "https://m2:1 http://m2:1", "https://m2:1", "http://m3:1"])
+        {
+            Assert.Equal(urls, await connected.NextAsync<string>());
+        }
+    }
+
     [Fact]
     public async Task A_member_that_has_moved_on_is_no_longer_sought_where_it_said_it_was()
     {
@@ -254,6 +274,12 @@ public sealed class PeersActorTests : PatientTestKit
         set.With(new ClusterMember(new NodeId(id), "", [$"http://m{id}:1"], [], IsLearner: false)));
 
     private static RaftMessage.Heartbeat Heartbeat(ulong from) => new(0, 0) { From = from, To = from == 1 ? 2UL : 1, Term = 1 };
+
+    private static RecordedConnection Connect(Recorder connected, ClusterMember member)
+    {
+        connected.Ref.Tell(string.Join(' ', member.PeerUrls), ActorRefs.NoSender);
+        return new RecordedConnection(ActorRefs.Nobody);
+    }
 
     private Recorder Wire(string url)
     {
