@@ -68,6 +68,21 @@ internal sealed class IncarnationFile : IDisposable
         }
     }
 
+    /// <summary>Waits until the records that were given are written or have failed, for a second at most: the disk may hang.</summary>
+    public async Task DrainAsync(TimeProvider clock)
+    {
+        Task last;
+        lock (_lock)
+        {
+            last = _lastSave;
+        }
+
+        if (_executor.HasThreads)                              // a simulation ends a process's writes with it
+        {
+            await last.WaitAsync(TimeSpan.FromSeconds(1), clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     private async Task SaveAfterAsync(Task before, IncarnationRecord record)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // its failure was reported to its own caller

@@ -43,6 +43,7 @@ public sealed partial class KvNode
             await transport.DisposeAsync().ConfigureAwait(false);
         }
 
+        await _setup.IncarnationFile.DrainAsync(_setup.Shared.Clock).ConfigureAwait(false);        // before the next process may have the directory
         _setup.IncarnationFile.Dispose();
         _directory.Dispose();
     }
