@@ -1,6 +1,5 @@
 using Kv.Testing.Scheduling;
-using Xunit;
 
 // Compiled into each test project by Directory.Build.targets.
-[assembly: CollectionBehavior(typeof(SlotCollectionFactory))]
-[assembly: TestCollectionOrderer(typeof(HeavyFirstOrderer))]
+[assembly: Xunit.CollectionBehavior(typeof(SlotCollectionFactory))]
+[assembly: Xunit.TestCollectionOrderer(typeof(HeavyFirstOrderer))]

@@ -89,7 +89,11 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     public async Task No_method_answers_a_call_without_credentials()
     {
         await node.RootAsync();
-        string[] open = ["/etcdserverpb.Auth/Authenticate", "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch"];
+        string[] open =
+        [
+            "/etcdserverpb.Auth/Authenticate", "/etcdserverpb.Auth/AuthStatus",     // the latter as in etcd 3.7
+            "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
+        ];
         var methods = ServicesReflection.Descriptor.Services.SelectMany(static service => service.Methods).Where(static method => !method.IsClientStreaming).ToList();
         Assert.True(methods.Count > 35, $"{methods.Count} methods");
         foreach (var method in methods)
