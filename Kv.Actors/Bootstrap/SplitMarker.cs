@@ -19,7 +19,8 @@ internal static class SplitMarker
         return $"the cluster is split: {settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}. "
             + $"{settings.Name} has stopped serving and keeps its files, which may have writes that the other side lacks. Save them first: {RecoveryAdvice.Save(data, wal)}. "
             + $"To continue with the other side's data: {join}. "
-            + $"To continue with this member's data instead: stop every member of the other side, delete {PathIn(data)} and start {settings.Name} again";
+            + $"To continue with this member's data instead: stop every member of the other side and move its member directory away, "
+            + $"then delete {PathIn(data)} and start {settings.Name} again";
     }
 
     /// <summary>Explains why data that was put back does not simply start: clients and backups have seen the lineage that came after it.</summary>
