@@ -16,7 +16,10 @@ internal static class SplitMarker
         var join = settings.ManagesMembers
             ? $"{RecoveryAdvice.SetAside(data, wal, "replaced")}, and start {settings.Name} again"
             : RecoveryAdvice.Replace(data, wal, name: settings.Name, peerUrls: settings.AdvertisePeerUrls);
-        return $"the cluster is split: {settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}. "
+        var sides = own.Id == other.Lineage.Id
+            ? $"{settings.Name} runs on an old volume from when it was the only voter, and the cluster of member {other.Self.Label} has grown since"
+            : $"{settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}";
+        return $"the cluster is split: {sides}. "
             + $"{settings.Name} has stopped serving and keeps its files, which may have writes that the other side lacks. Save them first: {RecoveryAdvice.Save(data, wal)}. "
             + $"To continue with the other side's data: {join}. "
             + $"To continue with this member's data instead: stop every member of the other side and move its member directory away, "

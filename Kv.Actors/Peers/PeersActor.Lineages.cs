@@ -72,7 +72,7 @@ internal sealed partial class PeersActor
         }
 
         var number = _setup.Forwards.Incarnation.RequestIdBase + (ulong)++_started;
-        _questions.Add(new Question(number, urls, now));
+        _questions.Add(new Question(number, urls, now, _setup.Member.Status.CommitIndex));
         Tell(urls, default, new PeerMessage.MemberListRequest(_setup.PeerUrls, number));
     }
 
@@ -85,7 +85,8 @@ internal sealed partial class PeersActor
         }
 
         var hasBegunAgain = own.IsPending && answer.Lineage.Id != 0 && HasBegunAgain(own.Tag, status.Self, answer.Members, answer.RemovedIds.Contains(status.Self.Value));
-        if (!hasBegunAgain && IsOwnLineage(answer) && answer.SenderLineage.Matches(own.Tag))
+        var hasOldVolume = own.Id != 0 && answer.Lineage.Id == own.Id && (answer.RemovedIds.Contains(status.Self.Value) || HasMissedGrowth(answer, asked));
+        if (!hasBegunAgain && !hasOldVolume && IsOwnLineage(answer) && answer.SenderLineage.Matches(own.Tag))
         {
             return;
         }
@@ -93,6 +94,12 @@ internal sealed partial class PeersActor
         var name = answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Name ?? "";
         var here = new LineageSide(own, new ClusterMember(status.Self, "", _setup.PeerUrls, [], IsLearner: false), [.. PublishedMembers()]);
         var there = new LineageSide(answer.SenderLineage, new ClusterMember(answer.From, name, asked.Urls, [], IsLearner: false), answer.Members);
+        if (hasOldVolume)
+        {
+            EndOnOldVolume(there);
+            return;
+        }
+
         if (!LineageConflict.Exists(here, there))
         {
             return;
@@ -111,6 +118,37 @@ internal sealed partial class PeersActor
         {
             GiveUpIfOutnumbered(here, there);
         }
+    }
+
+    private bool IsOnlyVoter(MemberSet members) =>
+        members.All.Where(static member => !member.IsLearner).ToList() is [var voter] && voter.Id == _setup.Member.Status.Self;
+
+    /// <summary>
+    /// Whether this member leads as the only voter, and has never heard of the voter that answers. An only voter commits every change itself, so its volume is
+    /// older than that voter. The state must include the log of earlier runs, and all that was committed when the other member pinged.
+    /// </summary>
+    private bool HasMissedGrowth(PeerMessage.MemberListResponse answer, Question asked)
+    {
+        var (raft, root) = (_setup.Member.Status.Raft, _setup.Member.PublishedState.Current);
+        return raft.IsLeader && root.AppliedTerm == raft.Term && root.AppliedIndex >= asked.CommitIndex && IsOnlyVoter(root.Members)
+            && root.Members.Find(answer.From) is null && !root.Members.WasRemoved(answer.From)
+            && answer.Members.Any(member => member.Id == answer.From && !member.IsLearner);
+    }
+
+    /// <summary>
+    /// Ends a member whose volume is from before it was replaced, or before the cluster grew. An only voter may have acknowledged writes of its own since.
+    /// </summary>
+    private void EndOnOldVolume(LineageSide there)
+    {
+        if (IsOnlyVoter(_setup.Member.PublishedState.Current.Members))
+        {
+            _setup.Shared.Metrics.Peers.LineageConflicts.Add();
+            Context.Parent.Tell(new NodeSupervisorCommand.OtherLineage(there));
+            return;
+        }
+
+        _log.Error("this member was removed from the cluster, another member says: {0}", there.Self.Label);
+        Context.Parent.Tell(NodeSupervisorCommand.SelfRemoved.Instance);
     }
 
     /// <summary>Ends a pending lineage that cannot begin, because an established one runs in its place.</summary>
@@ -146,5 +184,5 @@ internal sealed partial class PeersActor
         }
     }
 
-    private sealed record Question(ulong Number, ImmutableArray<string> Urls, MonotonicTime At);
+    private sealed record Question(ulong Number, ImmutableArray<string> Urls, MonotonicTime At, ulong CommitIndex);
 }

@@ -211,6 +211,11 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (message.To != _setup.Member.Status.Self)
         {
             Refuse(message, $"request ID mismatch: it is for member {message.To}");
+            if (message is PeerMessage.Ping forAnother && Lineage.Id != 0)
+            {
+                AskOtherLineage(forAnother.PeerUrls);          // this member may have been replaced, and know none of the present ones
+            }
+
             return;
         }
 
@@ -223,6 +228,11 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             }
 
             return;
+        }
+
+        if (message is PeerMessage.Ping unlisted && Lineage.Id != 0 && _members.Find(message.From) is null && IsOnlyVoter(_members))
+        {
+            AskOtherLineage(unlisted.PeerUrls);                // this volume may be from before the cluster grew
         }
 
         if (!_peers.TryGetValue(message.From.Value, out var peer))
