@@ -13,12 +13,21 @@ internal static class Program
         var first = new Option<ulong>("--first-seed") { Description = "The first of them.", DefaultValueFactory = static _ => 1 };
         var members = new Option<int>("--members") { Description = "Members that found the cluster: 1, 3 or 5.", DefaultValueFactory = static _ => 3 };
         var faultTime = new Option<double>("--fault-time") { Description = "Simulated seconds that faults go on in each seed.", DefaultValueFactory = static _ => SimPlan.Cluster.FaultTime.TotalSeconds };
-        var faults = new Option<FaultKinds>("--faults") { Description = "Kinds of faults, with commas: crashes, disks, network, time, members, stops; all; none; and accidents and users, which are not among all.", DefaultValueFactory = static _ => FaultKinds.All };
+        var faults = new Option<FaultKinds>("--faults")
+        {
+            Description = "Kinds of faults, with commas: crashes, disks, network, time, members, stops; all; none. "
+                + "The README describes those that are not among all, such as accidents, users and recovery.",
+            DefaultValueFactory = static _ => FaultKinds.All,
+        };
         var threads = new Option<int>("--threads") { Description = "Seeds that run at once.", DefaultValueFactory = static _ => Environment.ProcessorCount };
         var seed = new Argument<ulong>("seed") { Description = "The seed to run again." };
         seeds.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<ulong>() < 1, "must be at least 1"));
         members.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() is < 1 or > 5, "must be 1 to 5"));
         faultTime.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<double>() <= 0, "must be above 0"));
+        faults.Validators.Add(static result => Refuse(
+            result,
+            result.Tokens is [var kinds] && kinds.Value.Split(',') is { Length: > 1 } names && names.Contains("recovery"),
+            "cannot combine recovery with other kinds"));
         threads.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
 
         var run = new Command("run", "Runs seeds with progress, and sums up time simulated, events and faults. Exit code 1 if a seed fails.") { seeds, first, members, faultTime, faults, threads };

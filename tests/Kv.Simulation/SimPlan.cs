@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Simulation.Recovery;
 
 namespace Kv.Simulation;
 
@@ -57,6 +58,12 @@ internal enum FaultKinds
     /// <summary>The cluster shall have another number of members, again and again, and volumes are deleted. Not among <see cref="All"/>: the members add and remove each other then, and no operator does.</summary>
     Sizes = 4096,
 
+    /// <summary>
+    /// Restores, forced new clusters and lost volumes, on clusters with a past. Not among <see cref="All"/>, and not combined with other kinds: such a run has
+    /// several histories, and its own faults and checks (<see cref="RecoveryRun"/>).
+    /// </summary>
+    Recovery = 8192,
+
     /// <summary>All that a member must bear without help.</summary>
     All = Crashes | Disks | Network | Time | Members | Stops,
 }
@@ -100,6 +107,12 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>Three members, and copies of them that somebody starts elsewhere.</summary>
     public static SimPlan Copies { get; } = new(3, TimeSpan.FromSeconds(40), FaultKinds.Copies);
+
+    /// <summary>Three machines whose cluster grows, loses volumes, and is restored or forced.</summary>
+    public static SimPlan Recovery { get; } = Cluster with { Faults = FaultKinds.Recovery };
+
+    /// <summary>The episodes of a recovery run, in order; one that is impossible in its turn is left out. Null lets the seed choose.</summary>
+    public IReadOnlyList<Episode>? Episodes { get; init; }
 
     /// <summary>Machines beside the founders', for members that are added, or for copies of members.</summary>
     public int Spares => MostMembers - Members + (Faults.HasFlag(FaultKinds.Copies) ? 1 : 0);

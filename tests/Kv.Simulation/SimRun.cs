@@ -6,6 +6,7 @@ using Kv.Simulation.Checkers;
 using Kv.Simulation.Clients;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
+using Kv.Simulation.Recovery;
 using Kv.Testing.History;
 
 namespace Kv.Simulation;
@@ -64,7 +65,8 @@ internal sealed class SimRun
     /// <param name="plan">How many members, how long, which faults.</param>
     /// <param name="trace">Gets a readable line for each thing of note; null where nobody reads.</param>
     /// <exception cref="ViolationException">Something that must not be has been found. The message says how to see it again.</exception>
-    public static SimReport Run(ulong seed, SimPlan plan, Trace? trace = null) => OnThread(() => new SimRun(seed, plan, trace).Run());
+    public static SimReport Run(ulong seed, SimPlan plan, Trace? trace = null) =>
+        OnThread(() => plan.Faults.HasFlag(FaultKinds.Recovery) ? RecoveryRun.Run(seed, plan, trace) : new SimRun(seed, plan, trace).Run());
 
     /// <summary>Runs a simulation on a thread of its own: without a synchronization context or a task scheduler every continuation stays on it.</summary>
     public static T OnThread<T>(Func<T> run)

@@ -33,6 +33,7 @@ internal sealed record SimSetup(
     public IReadOnlyList<string> HoconOf(SimProcess process) =>
     [
         process.Machine.World.PlantedHocon,
+        process.Machine.Flags(),
         $$"""
         akka {
           loglevel = {{LogLevel}}

@@ -6,6 +6,7 @@ using Kv.Actors.State;
 using Kv.Actors.Watch;
 using Kv.Simulation.Checkers;
 using Kv.Simulation.Machines;
+using Kv.Simulation.Recovery;
 
 namespace Kv.Simulation;
 
@@ -71,6 +72,12 @@ internal sealed class SimWorld
 
     /// <summary>Called when a machine's process has ended.</summary>
     public Action<SimMachine> ProcessEnded { get; set; } = static _ => { };
+
+    /// <summary>Judges a process that ends by itself, with its message, in place of the rules of <see cref="SimMachine"/>; null keeps those rules.</summary>
+    public Action<SimProcess, string>? ExitedByItself { get; set; }
+
+    /// <summary>Combines a machine's disk with the shared disk of a recovery run; replaced by a deliberate bug.</summary>
+    public Func<Persistence.Io.IDisk, Persistence.Io.IDisk, MountedDisk> Mount { get; set; } = static (local, shared) => new MountedDisk(local, shared);
 
     /// <summary>Sees each message before it becomes bytes, and says what is sent in its place: planted faults change it.</summary>
     public Func<SimProcess, SimMachine, PeerMessage, IEnumerable<PeerMessage>> Rewrite { get; set; } = static (_, _, message) => [message];

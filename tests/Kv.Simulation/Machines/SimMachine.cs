@@ -41,6 +41,12 @@ internal sealed class SimMachine
 
     public SimDisk Disk { get; private set; }
 
+    /// <summary>The file system that its processes see, if that is more than <see cref="Disk"/>.</summary>
+    public Persistence.Io.IDisk? FileSystem { get; set; }
+
+    /// <summary>Returns HOCON that overrides the usual settings at a start.</summary>
+    public Func<string> Flags { get; set; } = static () => "";
+
     /// <summary>Whether somebody wants a member on it: a founder's from the start, a spare's once a member with its address was added.</summary>
     public bool IsUsed { get; private set; }
 
@@ -334,7 +340,7 @@ internal sealed class SimMachine
         else if (Process is { HasStopped: true } stopped)
         {
             // Its actors are gone. What is left, freeing names and the lock, is done on the pool and changes nothing that anybody sees.
-            var why = stopped.IsStopping ? null : stopped.Refusal ?? "its start failed";
+            var why = stopped.IsStopping ? null : stopped.Refusal ?? (World.ExitedByItself is null ? null : stopped.StartError) ?? "its start failed";
             if (why is not null)
             {
                 HasReason(stopped, why);
@@ -356,13 +362,13 @@ internal sealed class SimMachine
     /// <summary>A process that ends by itself has a disk that failed it, was held up, or could not join yet. Otherwise the fault is its own.</summary>
     private void HasReason(SimProcess process, string why)
     {
-        if (Original is not null && why.Contains("already runs at", StringComparison.Ordinal))
+        if (World.ExitedByItself is not null || (Original is not null && why.Contains("already runs at", StringComparison.Ordinal)))
         {
             return;
         }
 
         var isManaged = World.Setup.Plan.Faults.HasFlag(FaultKinds.Managed);
-        if (isManaged && (Differs || (HasForgotten && !IsServing)) && why.Contains("its next start", StringComparison.Ordinal))
+        if (isManaged && (Differs || (HasForgotten && !IsServing)) && why.Contains("its next start", StringComparison.OrdinalIgnoreCase))
         {
             return;
         }
@@ -395,7 +401,7 @@ internal sealed class SimMachine
         {
             var node = await KvNode.StartAsync(World.Setup.HoconOf(process), new NodeMetrics(new MetricsRegistry()), new HostServices
             {
-                Disk = Disk,
+                Disk = FileSystem ?? Disk,
                 Clock = Clock,
                 Executor = new SimWorkers(process),
                 Inspect = core => process.Raft = core,
@@ -465,6 +471,11 @@ internal sealed class SimMachine
         }
         else
         {
+            if (why is not null)
+            {
+                World.ExitedByItself?.Invoke(process, why);
+            }
+
             Disk.Kill();
         }
 

@@ -31,7 +31,17 @@ internal sealed class SimProcess
 
     static SimProcess() => AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) =>
     {
-        if (_inTurn is { IsGone: false, Node: null } process && Checkers.Refusal.IsClear(thrown.Exception.Message))
+        if (_inTurn is not { IsGone: false, Node: null } process)
+        {
+            return;
+        }
+
+        if (thrown.Exception is InvalidDataException or IOException)
+        {
+            process.StartError = thrown.Exception.Message;
+        }
+
+        if (Checkers.Refusal.IsClear(thrown.Exception.Message))
         {
             process.Refusal = thrown.Exception.Message;
         }
@@ -79,6 +89,9 @@ internal sealed class SimProcess
     /// <summary>The error message of a failed start, if it tells the operator what to do.</summary>
     /// <remarks>Recorded when the exception is first thrown: a failed start reports it from the thread pool, whose timing no seed determines.</remarks>
     public string? Refusal { get; private set; }
+
+    /// <summary>The last error about data or files during its start, recorded in the same way.</summary>
+    public string? StartError { get; private set; }
 
     /// <summary>Whether it has stopped or was killed.</summary>
     public bool IsGone { get; private set; }

@@ -9,6 +9,9 @@ namespace Kv.Simulation.Planted;
 /// <param name="Near">The seed from 1 that gave it away when this was written: where a test begins, to be quick.</param>
 internal sealed record PlantedFault(string Name, string How, SimPlan Plan, ulong Near)
 {
+    /// <summary>The start of the message of the check that must find it; empty if any check may.</summary>
+    public string Rule { get; init; } = "";
+
     /// <summary>Runs seeds, and tells of each that a checker did not let pass what it said.</summary>
     /// <param name="seeds">From seed 1 on, how many.</param>
     /// <param name="threads">How many run at once.</param>
@@ -39,7 +42,10 @@ internal sealed record PlantedFault(string Name, string How, SimPlan Plan, ulong
             }
             catch (ViolationException e)
             {
-                return (seed, e.Message);
+                if (e.Message.StartsWith(Rule, StringComparison.Ordinal))
+                {
+                    return (seed, e.Message);
+                }
             }
         }
 

@@ -32,15 +32,15 @@ internal static class PlantedFaults
         new("a torn tail is kept", "a journal that replays the last entry with its end missing",
             Cluster(FaultKinds.Crashes, static world => Journal<KeepsTornTail>(world)), 1),
         new("an earlier term's entry is committed by counting", "a leader whose core is shown is told to commit what a majority holds; new leaders are cut off at once",
-            Cluster(FaultKinds.None, CommitsByCounting), 55),
+            Cluster(FaultKinds.None, CommitsByCounting), 14),
         new("a read index without a quorum", "heartbeats are answered on the leader's own side of every cut",
             Cluster(FaultKinds.Network, static world => world.Rewrite = AnswersHeartbeats), 1),
         new("a leader serves reads from its own state", "clients' reads at a member that believes to lead skip the read gate",
             Cluster(Rough, static world => world.ReadFrom = static node => node.Status.Raft.IsLeader
                 ? Task.FromResult<Outcome<Kv.Actors.State.StoreRoot>>(node.PublishedState.Current)
-                : node.Reads.LinearizableAsync(CancellationToken.None).AsTask()), 45),
+                : node.Reads.LinearizableAsync(CancellationToken.None).AsTask()), 36),
         new("a snapshot is installed without its index", "snapshot offers on their way name the index before theirs",
-            Cluster(Rough, static world => world.Rewrite = MisplacesSnapshots), 3),
+            Cluster(Rough, static world => world.Rewrite = MisplacesSnapshots), 6),
         new("a forwarded write is carried out twice", "forwards on their way are repeated under a number of their own",
             Cluster(FaultKinds.None, static world => world.Rewrite = RepeatsForwards), 1),
         new("a watch skips a revision at catch-up", "of the responses that a stream sends one in fifty is lost",
@@ -52,7 +52,7 @@ internal static class PlantedFaults
         new("a snapshot is made of two states", "snapshots have the keys of the one taken before, and the rest of now",
             Cluster(FaultKinds.None, MixesSnapshots), 1),
         new("a member votes though its disk is an old copy", "handshakes on their way do not say what their sender knows of the receiver's past",
-            SimPlan.Accidents with { Plant = static world => world.Rewrite = HidesThePast }, 10),
+            SimPlan.Accidents with { Plant = static world => world.Rewrite = HidesThePast }, 80),
         new("a copy of a data directory passes for the disk itself", "a simulated disk that does not tell a file from its copies",
             SimPlan.Accidents with { Plant = static world => Each(world, static machine => machine.Disk.TellsCopies = false) }, 3),
         new("a member is removed that is only slow", "a StatefulSet whose number of pods is that of the machines which do not stand still",
@@ -61,6 +61,7 @@ internal static class PlantedFaults
             Cluster(FaultKinds.Managed | FaultKinds.Sizes, FoundsAlone), 1),
         new("reads are checked by remembered permissions", "roots for linearizable reads have the users and roles of an earlier one",
             Cluster(FaultKinds.Users, RemembersPermissions), 1),
+        .. PlantedRecoveryFaults.All,
     ];
 
     private static void FoundsAlone(SimWorld world)
@@ -161,6 +162,7 @@ internal static class PlantedFaults
                 new RaftMessage.HeartbeatReply(heartbeat.ReadPosition) { From = heartbeat.To, To = heartbeat.From, Term = heartbeat.Term, Incarnation = heartbeat.ToIncarnation })
             {
                 Cluster = consensus.Cluster,
+                Lineage = consensus.Lineage,
                 From = consensus.To,
                 To = consensus.From,
             };
