@@ -37,6 +37,9 @@ internal abstract record PeerCommand
     /// <param name="Instead">The process that it hears.</param>
     public sealed record Refused(NodeId By, RunningMember Instead) : PeerCommand;
 
+    /// <summary>A member with another id runs at the URL of one that was called. It may be an old volume of that machine.</summary>
+    public sealed record OtherMemberAt(string Url) : PeerCommand;
+
     /// <summary>Completes the promise when everything that was told before this has been processed.</summary>
     public sealed record Barrier(TaskCompletionSource Passed) : PeerCommand;
 

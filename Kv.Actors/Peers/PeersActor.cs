@@ -58,6 +58,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         Receive<PeerCommand.CheckTimeouts>(_ => CheckTimeouts());
         Receive<PeerCommand.Disconnected>(gone => Disconnected(gone.Member));
         Receive<PeerCommand.Refused>(Refused);
+        Receive<PeerCommand.OtherMemberAt>(other => AskOtherLineage([other.Url]));
         Receive<RejoinDecided>(decided => AnswerMembers(decided.Ask, decided.Wait));
         Receive<PeerCommand.Barrier>(barrier => barrier.Passed.TrySetResult());
     }
@@ -182,7 +183,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             }
 
             AnswerMembers(ask, wait: "");
-            if (ask.Cluster == _setup.Member.Status.Cluster && ask.Lineage != Lineage.Tag)
+            if (ask.Cluster == _setup.Member.Status.Cluster && (ask.Lineage != Lineage.Tag || _members.Find(ask.From) is null))
             {
                 AskOtherLineage(ask.PeerUrls);                 // that member has heard this one, which may never hear its pings
             }

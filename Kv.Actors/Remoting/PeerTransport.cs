@@ -17,6 +17,7 @@ namespace Kv.Actors.Remoting;
 internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncDisposable
 {
     private const int PromptBufferBytes = 4 * 1024, BulkBufferBytes = 64 * 1024;
+    private const string OtherMember = "to field mismatch";
 
     /// <summary>Size limit of the messages of one who names no cluster: a member that joins asks for the list of members.</summary>
     private const int MaxBytesOfStranger = 64 * 1024;
@@ -141,7 +142,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
 
         return self.Value != 0 && head.To.Value != 0 && head.To != self
-            ? $"to field mismatch: member {head.To} was called, and {self} runs here; this passes by itself if the one has just replaced the other"
+            ? $"{OtherMember}: member {head.To} was called, and {self} runs here; this passes by itself if the one has just replaced the other"
             : Instead(head)?.ToString();
     }
 
@@ -216,6 +217,11 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         catch (IOException refused) when (RunningMember.In(refused.Message) is { } other && other.Member == self)
         {
             Endpoint.Tell(new PeerCommand.Refused(to, other), ActorRefs.NoSender);
+            throw;
+        }
+        catch (IOException refused) when (refused.Message.Contains(OtherMember, StringComparison.Ordinal))
+        {
+            Endpoint.Tell(new PeerCommand.OtherMemberAt(url), ActorRefs.NoSender);
             throw;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

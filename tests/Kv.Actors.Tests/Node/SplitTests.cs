@@ -3,6 +3,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing.Processes;
 using Xunit;
 using static Kv.Actors.Tests.Apply.Requests;
 
@@ -125,6 +126,27 @@ public sealed class SplitTests
         Assert.Contains("(restored by --restore-from), and member b", (await cluster.EndOfAsync("a")).Reason, StringComparison.Ordinal);
         await cluster.StartAsync("c");
         Assert.Equal("kept", await cluster.GetAsync("b", "k"));
+    }
+
+    /// <summary>The lineage is the same. Over TCP, where streams for the member's new id are refused.</summary>
+    [Fact]
+    public async Task A_volume_from_before_the_cluster_grew_stops_also_after_its_member_was_replaced()
+    {
+        await using var cluster = await TestCluster.FoundAsync(remote: true, names: ["a"]);
+        await cluster.StopAsync("a");
+        (await Command.RunAsync("cp", ["-a", cluster.PathOf("a"), cluster.PathOf("old")])).Succeeded();
+        await cluster.StartAsync("a");
+        await cluster.GrowAsync("b");
+        await cluster.GrowAsync("c");
+        await cluster.ChangeAsync("b", ConfChangeMapper.Encode(new MemberChange.Remove(cluster["a"].Status.Self)));
+        await cluster.EndOfAsync("a");
+        cluster.LoseData("a");
+        await cluster.AddAsync("a");
+
+        cluster.MoveData("old", "a");
+        await cluster.StartAsync("a", publish: false);
+        Assert.Contains("runs on an old volume from when it was the only voter", (await cluster.EndOfAsync("a")).Reason, StringComparison.Ordinal);
+        await cluster.PutAsync("b", "k", "v");
     }
 
     [Fact]
