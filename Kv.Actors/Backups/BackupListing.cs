@@ -60,7 +60,7 @@ public sealed record BackupListing(
         var origin = lineage.Origin switch
         {
             LineageOrigin.Update => lineage.Id == 0 ? "written before the cluster had a lineage" : "continues the backups without a lineage",
-            LineageOrigin.Bootstrap => "started empty",
+            LineageOrigin.Bootstrap => "bootstrapped empty",
             LineageOrigin.Forced => "forced from one member's data",
             _ => "restored",
         };

@@ -74,7 +74,7 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         else if (host.Clock.GetElapsedTime(_leaderSeen) >= PeerQuestions.JoinTimeout)
         {
             _leaderSeen = host.Clock.GetTimestamp();
-            _wait = $"member {Sender(answer)} has data, but knows no leader with --manage-members. "
+            _wait = $"member {Sender(answer)} has data, but its cluster has no leader, or the leader lacks --manage-members. "
                 + "If the data of a majority is gone for good, stop that member and run kvactors recover there";
             log.Warning("this member waits to be admitted: {0}", _wait);
         }

@@ -25,7 +25,7 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         $"the data of {settings.Name} is of another history than that of most members, so it cannot join them. It may have acknowledged writes that they lack. "
         + $"Save it first: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}. To continue with the others' data, replace this member: "
         + $"{RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, member.ToString(), settings.Name, settings.AdvertisePeerUrls)}. "
-        + $"To continue with this member's data, stop all members and run kvactors recover --restore-from=SAVED on each. {reason}");
+        + $"To continue with this member's data, stop all members and run kvactors recover on each, with the saved file in --restore-from. Details: {reason}");
 
     /// <summary>Another process of the same member is heard by the others.</summary>
     public static NodeExitReason RunsElsewhere(NodeId member, string at) => new(

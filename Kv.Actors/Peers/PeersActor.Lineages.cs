@@ -168,7 +168,7 @@ internal sealed partial class PeersActor
 
         if (_votersOfOtherLineage.Values.Count(heard => now.Since(heard) < QuestionLife) > voters.Count / 2)
         {
-            Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory($"They are of lineage {there.Lineage}, among them {there.Self.Label}"));
+            Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory($"member {there.Self.Label} has lineage {there.Lineage.Description}"));
         }
     }
 
