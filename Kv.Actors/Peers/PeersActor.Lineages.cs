@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Event;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Replication;

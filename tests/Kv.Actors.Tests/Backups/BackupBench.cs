@@ -145,7 +145,9 @@ internal sealed class BackupBench
             OnRead?.Invoke();
             return Machine.Root with
             {
-                Lineage = Lineage, Members = _members, Alarms = HasAlarm ? AlarmSet.Empty.Raise(new NodeId(2), AlarmType.Corrupt) : AlarmSet.Empty,
+                Lineage = Lineage,
+                Members = _members,
+                Alarms = HasAlarm ? AlarmSet.Empty.Raise(new NodeId(2), AlarmType.Corrupt) : AlarmSet.Empty,
             };
         }
     }

@@ -9,7 +9,7 @@ namespace Kv.Gateway.Tests.Config;
 /// <summary>Tests that the tables of docs/etcd.md, which compare this service with etcd, have a true row for each flag and call.</summary>
 public sealed partial class ComparisonTests
 {
-    private static readonly string[] _own = ["grpc-server", "akka-cluster", "cluster-size", "enable-ui", "enable-consul", "listen-consul-dns", "listen-consul-urls", "restore-from", "manage-members", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag, EtcdFlags.TryClusterPortFlag, EtcdFlags.SaveSnapshotFlag, "config-file", "version", "help", "h"];
+    private static readonly string[] _own = ["grpc-server", "akka-cluster", "cluster-size", "enable-ui", "enable-consul", "listen-consul-dns", "listen-consul-urls", "restore-from", "restore-members", "restore-bump-revision", "manage-members", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag, EtcdFlags.TryClusterPortFlag, EtcdFlags.SaveSnapshotFlag, "config-file", "version", "help", "h"];
 
     [GeneratedRegex(@"^\| (?:`--(?<name>[^`]+)`|(?<name>[A-Z]\w+\.\w+)) \| (?<level>[a-z ]+) \| ?(?<note>.*)\|$", RegexOptions.Multiline)]
     private static partial Regex Row { get; }
