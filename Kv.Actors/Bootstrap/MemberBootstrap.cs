@@ -205,7 +205,11 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
 
     private string NotRestored => _notRestored is null ? "" : $". This member restores no backup: {_notRestored}";
 
-    private async Task<FirstStart> RejoinAsync(string reason) => new(await new Readmission(settings, peers, host, log).RunAsync(reason).ConfigureAwait(false));
+    private async Task<FirstStart> RejoinAsync(string reason)
+    {
+        UnusableData.NoteRejoining(host.Disk, settings.DataDir);
+        return new FirstStart(await new Readmission(settings, peers, host, log).RunAsync(reason).ConfigureAwait(false));
+    }
 
     private async Task<FirstStart> JoinAsync(PeerMessage.MemberListResponse? known)
     {
@@ -213,7 +217,8 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
             "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
             + string.Join(',', peers.Others.SelectMany(static other => other.PeerUrls)) + NotRestored);
         var here = FindHere(answer, settings);
-        if (here is null ? settings.Size.IsGiven : settings.ManagesMembers && InitialCluster.IsBootstrapped(here))
+        var wasInterrupted = here is { IsLearner: true } && UnusableData.IsRejoining(host.Disk, settings.DataDir);
+        if (here is null ? settings.Size.IsGiven : settings.ManagesMembers && (wasInterrupted || InitialCluster.IsBootstrapped(here)))
         {
             return await RejoinAsync(here is null ? IsNew : $"{settings.DataDir} does not hold this member's data").ConfigureAwait(false);
         }

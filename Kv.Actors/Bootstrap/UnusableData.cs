@@ -39,6 +39,18 @@ internal static class UnusableData
     /// <summary>Whether that was noted.</summary>
     public static bool WasLearner(IDisk disk, string dataDir) => disk.FileExists(LearnerNoteIn(dataDir));
 
+    /// <summary>Notes that a member without data asks to be admitted. After a crash, its new id must not pass for a learner that an operator has added.</summary>
+    public static void NoteRejoining(IDisk disk, string dataDir)
+    {
+        if (!IsRejoining(disk, dataDir))
+        {
+            SmallFile.Write(disk, RejoiningNoteIn(dataDir), "it has asked to be admitted\n"u8.ToArray());
+        }
+    }
+
+    /// <summary>Whether that was noted.</summary>
+    public static bool IsRejoining(IDisk disk, string dataDir) => disk.FileExists(RejoiningNoteIn(dataDir));
+
     /// <summary>Marks this bootstrap as mistaken: the member had lost its data. The next start discards it.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="dataDir">The data directory.</param>
@@ -80,6 +92,8 @@ internal static class UnusableData
     private static string MarkIn(string dataDir) => $"{dataDir}/member/kvactors-unusable";
 
     private static string LearnerNoteIn(string dataDir) => $"{dataDir}/member/kvactors-learner";
+
+    private static string RejoiningNoteIn(string dataDir) => $"{dataDir}/member/kvactors-rejoining";
 
     private static string FoundingMarkIn(string dataDir) => $"{dataDir}/member/kvactors-founded";
 
