@@ -181,7 +181,7 @@ internal sealed partial class Episodes(Deployment deployment, RecoveryOperator a
         return new Expectation(basis, deployment.World.Timeline.Now, members);
     }
 
-    private void SeparateSometimes(IReadOnlyList<MemberService> group)
+    private void SeparateSometimes(List<MemberService> group)
     {
         if (group.Count > 0 && deployment.Random.NextBool(0.5))
         {
