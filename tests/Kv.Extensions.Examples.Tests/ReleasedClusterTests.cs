@@ -26,7 +26,7 @@ public sealed class ReleasedClusterTests
         using var patience = new CancellationTokenSource(PatientTestKit.Patience);
         await foreach (var change in kv.WatchAsync("ledger/p", new KvWatchOptions { IncludeExisting = true }, patience.Token))
         {
-            if (change.Entry.Value.ToString() != "p1 p2")
+            if (change.Kind != KvEventKind.Reset && change.Entry.Value.ToString() != "p1 p2")
             {
                 Assert.Equal("p1 p2 p3", change.Entry.Value.ToString());
                 break;
