@@ -172,7 +172,7 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
         }
 
         var isAdded = !isInitial && !settings.JoinsExistingCluster;
-        if (settings.ManagesMembers && (isAdded || InitialCluster.IsBootstrapped(here)))
+        if (settings.ManagesMembers && (isAdded || WasReadmitted(here) || InitialCluster.IsBootstrapped(here)))
         {
             return await RejoinAsync($"{settings.DataDir} does not hold this member's data").ConfigureAwait(false);
         }
@@ -199,6 +199,9 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
         return new FirstStart(Joined(here, answer) with { MayHaveServed = answer.MayBeBehind || !settings.JoinsExistingCluster });
     }
 
+    /// <summary>Whether the learner at this member's URL answers a request of an earlier start, which ended before it had stored the new id.</summary>
+    private bool WasReadmitted(ClusterMember here) => here.IsLearner && UnusableData.IsRejoining(host.Disk, settings.DataDir);
+
     private InvalidDataException NotAMember() => new(
         "the cluster runs already, and this member cannot bootstrap it again. It is not one of it, or no longer: "
         + RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls) + NotRestored);
@@ -217,8 +220,7 @@ internal sealed class MemberBootstrap(KvSettings settings, PeerQuestions peers, 
             "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
             + string.Join(',', peers.Others.SelectMany(static other => other.PeerUrls)) + NotRestored);
         var here = FindHere(answer, settings);
-        var wasInterrupted = here is { IsLearner: true } && UnusableData.IsRejoining(host.Disk, settings.DataDir);
-        if (here is null ? settings.Size.IsGiven : settings.ManagesMembers && (wasInterrupted || InitialCluster.IsBootstrapped(here)))
+        if (here is null ? settings.Size.IsGiven : settings.ManagesMembers && (WasReadmitted(here) || InitialCluster.IsBootstrapped(here)))
         {
             return await RejoinAsync(here is null ? IsNew : $"{settings.DataDir} does not hold this member's data").ConfigureAwait(false);
         }
