@@ -83,7 +83,7 @@ internal sealed class BackupBench
 
         public Lineage Lineage { get; set; }
 
-        /// <summary>How far the date is off. The monotonic clock is not affected.</summary>
+        /// <summary>The offset of the wall clock. The monotonic clock is not affected.</summary>
         public TimeSpan ClockError { get; set; }
 
         public bool HasAlarm { get; set; }

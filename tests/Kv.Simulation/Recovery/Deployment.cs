@@ -63,7 +63,7 @@ internal sealed class Deployment
     /// <summary>Called when a process ends by itself, with its message.</summary>
     public Action<SimProcess, string> OnExit { get; set; } = static (_, _) => { };
 
-    /// <summary>How often each kind of event happened.</summary>
+    /// <summary>The number of events of each kind.</summary>
     public IReadOnlyDictionary<string, int> Counts => _counts;
 
     /// <summary>The operator's steps and the disasters so far, one line each.</summary>

@@ -41,7 +41,7 @@ internal sealed class MemberService
     /// <summary>Whether the process ended with exit code 0, after which it is not restarted.</summary>
     public bool HasEndedForGood { get; private set; }
 
-    /// <summary>How often the process has ended by itself with another exit code.</summary>
+    /// <summary>The number of times that the process has exited by itself with a failure code.</summary>
     public int Failures { get; set; }
 
     /// <summary>Whether the data in the directory has ever served clients.</summary>
