@@ -4,10 +4,10 @@ using Xunit;
 
 namespace Kv.Architecture.Tests;
 
-/// <summary>Holds the edge of the HTTP/2 and gRPC server in <c>Kv.Gateway/Http2</c>: a library that could serve any program.</summary>
+/// <summary>Holds the edge of the HTTP/2 and gRPC server in <c>Kv.Gateway/Transport/Http2</c>: a library that could serve any program.</summary>
 public sealed class Http2LibraryTests
 {
-    private const string Folder = "Kv.Gateway/Http2";
+    private const string Folder = "Kv.Gateway/Transport/Http2";
 
     private const string ImplicitUsings =
         "global using System; global using System.Collections.Generic; global using System.IO; global using System.Linq; global using System.Threading; global using System.Threading.Tasks;";
@@ -31,6 +31,6 @@ public sealed class Http2LibraryTests
     public void The_library_does_not_speak_of_etcd()
     {
         var findings = SourceTree.Of(Folder).Where(static file => file.Text.Contains("etcd", StringComparison.OrdinalIgnoreCase)).Select(static file => file.Path).ToList();
-        Assert.True(findings.Count == 0, SourceTree.Report($"What is etcd's belongs into Kv.Gateway/Grpc, not into {Folder}:", findings));
+        Assert.True(findings.Count == 0, SourceTree.Report($"What is etcd's belongs into Kv.Gateway/Protocols/Etcd/Grpc, not into {Folder}:", findings));
     }
 }

@@ -41,7 +41,7 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
     {
         using var http = new HttpClient(_handler) { BaseAddress = new Uri($"http://{node.Endpoint}"), Timeout = ServiceHost.Patience };
         var different = new List<string>();
-        foreach (var line in await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Json", "etcd-3.5-calls.jsonl")))
+        foreach (var line in await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Protocols", "Etcd", "Json", "etcd-3.5-calls.jsonl")))
         {
             var call = JsonNode.Parse(line.Replace("\"name\": \"n1\"", "\"name\": \"default\"", StringComparison.Ordinal))!;
             var number = (int)call["n"]!;
