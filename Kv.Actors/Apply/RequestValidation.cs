@@ -9,7 +9,7 @@ using Kv.Persistence.Bolt;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Checks a request by its own content, without the state, in etcd's order. Source: docs/semantics/kv.md §5.</summary>
+/// <summary>Checks a request by its own content, without the state, in etcd's order. Source: docs/reference/semantics/kv.md §5.</summary>
 public static class RequestValidation
 {
     /// <summary>Bytes that each put counts against the quota besides its key and value.</summary>

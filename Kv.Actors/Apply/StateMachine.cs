@@ -314,7 +314,7 @@ internal sealed class StateMachine
         return new ApplyResult(new LeaseGrantResponse { Header = Header(), ID = request.ID, TTL = ttlSeconds }, KvError.None);
     }
 
-    /// <summary>Revokes a lease and deletes its keys in one revision; without keys there is no new revision (docs/semantics/lease.md §3).</summary>
+    /// <summary>Revokes a lease and deletes its keys in one revision; without keys there is no new revision (docs/reference/semantics/lease.md §3).</summary>
     private ApplyResult Revoke(LeaseId id)
     {
         var error = _leases.Revoke(id, out var keys);

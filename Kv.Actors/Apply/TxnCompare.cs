@@ -4,7 +4,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Evaluates the conditions of a transaction. Source: docs/semantics/kv.md §6.</summary>
+/// <summary>Evaluates the conditions of a transaction. Source: docs/reference/semantics/kv.md §6.</summary>
 internal static class TxnCompare
 {
     /// <summary>Whether a condition is satisfied. Over a range it must be satisfied by every key; an empty range counts as one missing key.</summary>

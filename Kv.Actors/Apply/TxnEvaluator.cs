@@ -14,7 +14,7 @@ namespace Kv.Actors.Apply;
 ///  then [ if b=2 else [ … ],    true, false
 ///         put c, if d=3 then…]  true, false, true
 /// </code>
-/// Source: docs/semantics/kv.md §6 to §7.
+/// Source: docs/reference/semantics/kv.md §6 to §7.
 /// </remarks>
 /// <param name="state">A root for a read-only transaction, the open write transaction otherwise.</param>
 /// <param name="leases">Null for a read-only transaction.</param>

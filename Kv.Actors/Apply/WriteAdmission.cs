@@ -6,7 +6,7 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Decides which writes are refused: by an alarm, by the quota, or because another etcd is still the writer. Source: docs/semantics/membership.md §6.</summary>
+/// <summary>Decides which writes are refused: by an alarm, by the quota, or because another etcd is still the writer. Source: docs/reference/semantics/membership.md §6.</summary>
 /// <remarks>
 /// The member that answers asks for all of it before it proposes. Where a request is applied the quota refuses nothing, as quotas and sizes differ from
 /// member to member: one that is over its own applies the write as all others do, and answers that there is no space.

@@ -8,7 +8,7 @@ namespace Kv.Actors.Lease;
 ///  bit   63  62..48           47..8                8..0
 ///        0   low member bits  start, milliseconds  counts on
 /// </code>
-/// Source: docs/semantics/lease.md §1. Thread-safe.
+/// Source: docs/reference/semantics/lease.md §1. Thread-safe.
 /// </remarks>
 public sealed class LeaseIdSource(NodeId self, long startMilliseconds)
 {

@@ -16,7 +16,7 @@ namespace Kv.Actors.Lease;
 ///  delete a            7 -> (60 s, {b})
 ///  revoke 7            answers [b], for the caller to delete in one revision; 7 is gone
 /// </code>
-/// Source: docs/semantics/lease.md §1 to §3.
+/// Source: docs/reference/semantics/lease.md §1 to §3.
 /// </remarks>
 public sealed class LeaseTable : ILeaseAttachments
 {

@@ -33,7 +33,7 @@ public enum Renewal
 ///  t=100  PopExpired -> [7]                          7 handed over, due again at 103; Renew(7) -> Expiring
 ///  t=100.2 Forget(7)                                 gone; Renew(7) -> Gone
 /// </code>
-/// Source: docs/semantics/lease.md §4 to §8.
+/// Source: docs/reference/semantics/lease.md §4 to §8.
 /// </remarks>
 public sealed class Lessor(LessorLimits limits)
 {

@@ -7,7 +7,7 @@ namespace Kv.Actors.Membership;
 public sealed record InitialMember(string Name, ImmutableArray<string> PeerUrls);
 
 /// <summary>Rules for the member list of a first start: founding a cluster with it, or finding a joining member in it.</summary>
-/// <remarks>Source: docs/semantics/membership.md §5.</remarks>
+/// <remarks>Source: docs/reference/semantics/membership.md §5.</remarks>
 public static class InitialCluster
 {
     /// <summary>Reads <c>name=url</c> pairs; a name that comes again has several URLs.</summary>

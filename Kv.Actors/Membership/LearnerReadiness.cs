@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Membership;
 
-/// <summary>Decides whether a learner has enough of the leader's log to become a voter. Source: docs/semantics/membership.md §3.</summary>
+/// <summary>Decides whether a learner has enough of the leader's log to become a voter. Source: docs/reference/semantics/membership.md §3.</summary>
 internal static class LearnerReadiness
 {
     /// <summary>Smallest share of the leader's log that a learner must have to be promoted.</summary>

@@ -46,7 +46,7 @@ public sealed record ClusterMember(
 }
 
 /// <summary>The members of the cluster and the ids that were removed for ever. Immutable: every change gives a new set.</summary>
-/// <remarks>Source: docs/semantics/membership.md §2. Members are listed by ascending id.</remarks>
+/// <remarks>Source: docs/reference/semantics/membership.md §2. Members are listed by ascending id.</remarks>
 public sealed class MemberSet
 {
     /// <summary>The set without members.</summary>

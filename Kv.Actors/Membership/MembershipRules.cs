@@ -13,7 +13,7 @@ internal readonly record struct MembershipResult(MemberSet Members, KvError Erro
 
 /// <summary>Applies a committed membership change to the members, with the same result on every member.</summary>
 /// <remarks>
-/// <para>Source: docs/semantics/membership.md §3. The Raft actor and the state machine each keep a set and each ask at the same entry;
+/// <para>Source: docs/reference/semantics/membership.md §3. The Raft actor and the state machine each keep a set and each ask at the same entry;
 /// they agree because the result depends on nothing but ids, peer URLs and who is a learner, which only such entries change.
 /// Names and client URLs, which a member publishes by another kind of entry, play no part.</para>
 /// <code>

@@ -4,7 +4,7 @@ namespace Kv.Actors.Membership;
 
 /// <summary>Health checks that the answering member makes before it proposes a membership change, unless strict-reconfig-check is off.</summary>
 /// <remarks>
-/// Source: docs/semantics/membership.md §3; the connectivity rule is that of etcd 3.6.11. These are about health, so they can only be
+/// Source: docs/reference/semantics/membership.md §3; the connectivity rule is that of etcd 3.6.11. These are about health, so they can only be
 /// asked where the call is answered; <see cref="MembershipRules"/> has the last word when the entry is applied.
 /// </remarks>
 /// <param name="members">The members as this member knows them.</param>

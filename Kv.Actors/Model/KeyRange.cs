@@ -8,7 +8,7 @@ namespace Kv.Actors.Model;
 ///  K     00          every key >= K
 ///  K     E           K &lt;= key &lt; E; nothing when E &lt;= K
 /// </code>
-/// Keys compare as unsigned bytes. Source: docs/semantics/kv.md §2.
+/// Keys compare as unsigned bytes. Source: docs/reference/semantics/kv.md §2.
 /// </remarks>
 public readonly struct KeyRange : IEquatable<KeyRange>
 {

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Kv.Actors.Model;
 
 /// <summary>One change of one key: the value after a put, or a tombstone. Immutable, shared by store, history and watchers.</summary>
-/// <remarks>It is also the event of that change: a watch's PUT or DELETE carries exactly these fields. Source: docs/semantics/kv.md §1.</remarks>
+/// <remarks>It is also the event of that change: a watch's PUT or DELETE carries exactly these fields. Source: docs/reference/semantics/kv.md §1.</remarks>
 public sealed class KeyVersion
 {
     private object? _holder;                                   // null for the moment in which the value moves

@@ -2,7 +2,7 @@ namespace Kv.Actors.Model;
 
 /// <summary>
 /// The closed list of failures that a client can cause or meet. Codes and exact texts are in <c>Kv.Gateway/Protocols/Etcd/Grpc/ErrorMap.cs</c>;
-/// docs/semantics/errors.md explains them.
+/// docs/reference/semantics/errors.md explains them.
 /// </summary>
 public enum KvError
 {

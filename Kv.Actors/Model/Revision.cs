@@ -1,7 +1,7 @@
 namespace Kv.Actors.Model;
 
 /// <summary>A point in history: <paramref name="Main"/> counts write transactions, <paramref name="Sub"/> the changes inside one.</summary>
-/// <remarks>An empty store is at main revision 1; the first write gets 2. Source: docs/semantics/kv.md §1.</remarks>
+/// <remarks>An empty store is at main revision 1; the first write gets 2. Source: docs/reference/semantics/kv.md §1.</remarks>
 public readonly record struct Revision(long Main, int Sub) : IComparable<Revision>
 {
     /// <summary>Orders by main, then sub.</summary>

@@ -5,7 +5,7 @@ namespace Kv.Actors.Mvcc;
 /// <summary>Reads a range of one root in chunks that fit into a message, for RangeStream.</summary>
 /// <remarks>
 /// The first chunk holds up to 10 keys. The number doubles after a chunk below half the target size, and halves after one above
-/// twice that size. Later writes are not seen. Source: docs/semantics/kv.md §4.
+/// twice that size. Later writes are not seen. Source: docs/reference/semantics/kv.md §4.
 /// </remarks>
 public sealed class RangePager
 {

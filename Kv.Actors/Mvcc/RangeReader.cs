@@ -6,7 +6,7 @@ namespace Kv.Actors.Mvcc;
 /// <remarks>
 /// At the newest revision a count is O(log n) and a limited list costs what it returns, forwards and backwards. At an older
 /// revision every key of the range is read, because the tree only counts currently live keys. Sorting by anything but the key, and
-/// bounds on revisions, fetch the whole range first. Source: docs/semantics/kv.md §3.
+/// bounds on revisions, fetch the whole range first. Source: docs/reference/semantics/kv.md §3.
 /// </remarks>
 internal static class RangeReader
 {

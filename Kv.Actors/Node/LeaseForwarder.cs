@@ -79,7 +79,7 @@ internal sealed class LeaseForwarder(Func<PeerRpc, ReadOnlyMemory<byte>, Task<Pe
         return new LeaseTime(response.TTL, response.GrantedTTL, [.. response.Keys.Select(static key => key.ToByteArray())]);
     }
 
-    /// <summary>Another member may have applied a grant before this one: everything committed is applied first (docs/semantics/lease.md §4).</summary>
+    /// <summary>Another member may have applied a grant before this one: everything committed is applied first (docs/reference/semantics/lease.md §4).</summary>
     private static async Task<bool> IsUpToDateAsync(MemberState member, TimeProvider clock)
     {
         try

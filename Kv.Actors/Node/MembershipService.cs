@@ -22,7 +22,7 @@ public sealed record MembershipDependencies(
     Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> AskLeader);
 
 /// <summary>Handles membership calls on any member: checks what can be checked here, proposes the change, and returns the result of applying it.</summary>
-/// <remarks>Source: docs/semantics/membership.md §3. The checks are <see cref="ReconfigHealthCheck"/>, the last word is <see cref="MembershipRules"/>.</remarks>
+/// <remarks>Source: docs/reference/semantics/membership.md §3. The checks are <see cref="ReconfigHealthCheck"/>, the last word is <see cref="MembershipRules"/>.</remarks>
 public sealed class MembershipService(
     KvSettings settings, NodeStatus status, PublishedState published, PeerConnectivity peers, MembershipDependencies dependencies, TimeProvider clock)
 {

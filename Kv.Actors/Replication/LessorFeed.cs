@@ -77,7 +77,7 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
         }
         else if (_leadership == Leadership.PromotionDue && root.AppliedTerm >= _term)
         {
-            // The leader's first entry of its term is applied, so it knows all existing leases (docs/semantics/lease.md §7).
+            // The leader's first entry of its term is applied, so it knows all existing leases (docs/reference/semantics/lease.md §7).
             _leadership = Leadership.Settled;
             tell(new LessorCommand.Promote((long)_term, root.Leases) { Punctual = NodesOf(root) });
         }

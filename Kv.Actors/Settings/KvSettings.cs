@@ -202,7 +202,7 @@ public sealed record KvSettings
     /// <summary>Limits of watch streams.</summary>
     public required WatchLimits Watch { get; init; }
 
-    /// <summary>Time after which a request fails: 5 s and two election timeouts (docs/semantics/errors.md §3).</summary>
+    /// <summary>Time after which a request fails: 5 s and two election timeouts (docs/reference/semantics/errors.md §3).</summary>
     public TimeSpan RequestTimeout => RequestTimeoutOf(ElectionTimeout);
 
     /// <summary>Number of ticks in an election timeout.</summary>

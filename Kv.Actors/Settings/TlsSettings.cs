@@ -51,7 +51,7 @@ public sealed record TlsSettings
 
     /// <summary>
     /// Whether a connecting client or member must show a certificate: it is required explicitly, or by naming an authority
-    /// (docs/semantics/membership.md §8).
+    /// (docs/reference/semantics/membership.md §8).
     /// </summary>
     public bool IsMutual => ClientCertAuth || TrustedCaFile.Length > 0;
 

@@ -5,7 +5,7 @@ namespace Kv.Actors.State;
 /// <summary>Computes the hash of the whole database: CRC-32C over every bucket's name and records, in key order.</summary>
 /// <remarks>
 /// The records for consistent index, term, membership and storage version are left out, so that members with equal state have
-/// equal hashes. Source: docs/semantics/kv.md §10. For testing only; O(records).
+/// equal hashes. Source: docs/reference/semantics/kv.md §10. For testing only; O(records).
 /// </remarks>
 public static class DatabaseHash
 {

@@ -33,7 +33,7 @@ namespace Kv.Actors.State;
 ///                   scheduledCompactRev, finishedCompactRev  →  revision, 17 bytes
 ///                   storageVersion             →  text
 /// </code>
-/// A compaction is always written as finished: the records it has yet to remove are not written. Source: docs/semantics/kv.md §10.
+/// A compaction is always written as finished: the records it has yet to remove are not written. Source: docs/reference/semantics/kv.md §10.
 /// </remarks>
 public static class EtcdSchema
 {

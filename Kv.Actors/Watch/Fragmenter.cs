@@ -1,7 +1,7 @@
 namespace Kv.Actors.Watch;
 
 /// <summary>Splits a response that exceeds the size limit, between events and never inside one.</summary>
-/// <remarks>Source: docs/semantics/watch.md §5. A fragment stays below the limit unless a single event reaches it.</remarks>
+/// <remarks>Source: docs/reference/semantics/watch.md §5. A fragment stays below the limit unless a single event reaches it.</remarks>
 internal static class Fragmenter
 {
     /// <summary>Appends <paramref name="response"/> to <paramref name="output"/>: whole while it is below <paramref name="limitBytes"/>

@@ -23,7 +23,7 @@ public enum WatchResponseKind : byte
 }
 
 /// <summary>One <c>etcdserverpb.WatchResponse</c> before it is encoded: 40 bytes and references to shared batches, whatever its size.</summary>
-/// <remarks>Source: docs/semantics/watch.md §2.</remarks>
+/// <remarks>Source: docs/reference/semantics/watch.md §2.</remarks>
 public readonly struct WatchResponse
 {
     private readonly object? _payload;                     // EventBatch: all of it; EventRun: From and Count of it; string: a reason

@@ -18,7 +18,7 @@ public enum WatchFilters
 }
 
 /// <summary>A client's specification of one watcher. Immutable.</summary>
-/// <remarks>Source: docs/semantics/watch.md §1.</remarks>
+/// <remarks>Source: docs/reference/semantics/watch.md §1.</remarks>
 public sealed record WatchSpec
 {
     private static readonly byte[] FirstKey = [0];

@@ -10,7 +10,7 @@ namespace Kv.Actors.Watch;
 /// queue as it is and one number, and reads on from history when the client has taken what waits. Caught up, its watchers join the hub
 /// again; the hub names the revision it had pushed up to, the rest up to there is read at once, and nothing is missing or twice.</para>
 /// <para>Not thread-safe, no clock. What is for the hub lies in <see cref="Outbox"/> after each call; the shell sends it in order.</para>
-/// Source: docs/semantics/watch.md §1 to §7.
+/// Source: docs/reference/semantics/watch.md §1 to §7.
 /// </remarks>
 public sealed class WatchStreamCore
 {

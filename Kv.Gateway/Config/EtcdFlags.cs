@@ -22,7 +22,7 @@ public static class EtcdFlags
     public const string SaveSnapshotFlag = "save-snapshot";
 
     private const string Member = "Member", Clustering = "Clustering", Security = "Security", Auth = "Auth",
-        Compaction = "Compaction", Monitoring = "Monitoring", Logging = "Logging", Tuning = "Tuning", TakingOver = "Taking over from an etcd that runs (docs/moving.md)", Backups = "Backups and repair (docs/recovery.md)", Safety = "Unsafe", General = "General";
+        Compaction = "Compaction", Monitoring = "Monitoring", Logging = "Logging", Tuning = "Tuning", TakingOver = "Taking over from an etcd that runs (docs/operating/moving.md)", Backups = "Backups and repair (docs/operating/recovery.md)", Safety = "Unsafe", General = "General";
 
     /// <summary>All flags, in the order of <c>--help</c>.</summary>
     public static IReadOnlyList<EtcdFlag> All { get; } = Build();
@@ -121,7 +121,7 @@ public static class EtcdFlags
             Yes("strict-reconfig-check", Bool, Clustering, "kv.cluster.strict-reconfig-check", "Refuses membership changes that would endanger the quorum."),
             Yes("pre-vote", Bool, Clustering, "kv.raft.pre-vote", "A member asks the others whether it could win an election before it starts one, so that it does not disturb the leader."),
             Yes("max-learners", Count, Clustering, "kv.cluster.max-learners", "Largest number of learners in the cluster.") with { Max = int.MaxValue },
-            Yes("akka-cluster", Bool, Clustering, "kv.akka.cluster", "Makes the members' actor systems one Akka cluster, with sharding, singletons and publish/subscribe (docs/akka-cluster.md). The same on every member."),
+            Yes("akka-cluster", Bool, Clustering, "kv.akka.cluster", "Makes the members' actor systems one Akka cluster, with sharding, singletons and publish/subscribe (docs/guides/akka-cluster.md). The same on every member."),
             Yes("discovery", Text, Clustering, "kv.discovery.url", "URL of the cluster's directory at a discovery service, through which the members of a new cluster find each other: https://discovery.etcd.io/TOKEN, or http://HOST:2379/v2/keys/TOKEN."),
             Yes("discovery-endpoints", List, Clustering, "kv.discovery.endpoints", "Endpoints of a running etcd that serves as the discovery service through its v3 keys."),
             Yes("discovery-token", Text, Clustering, "kv.discovery.token", "Name of the new cluster in that etcd. The key /_etcd/registry/TOKEN/_config/size holds the number of members."),
@@ -141,7 +141,7 @@ public static class EtcdFlags
             Yes("discovery-srv", Text, Clustering, "kv.cluster.discovery-srv", "DNS domain whose SRV records name the members at the first start."),
             Yes("discovery-srv-name", Text, Clustering, "kv.cluster.discovery-srv-name", "Suffix of the service name in the SRV records."),
             Yes("enable-v2", Bool, Clustering, "kv.client.enable-v2", "Serves etcd 3.5's v2 keys API under /v2/keys. That API has no users here, so it refuses every call while auth is on."),
-            Yes("enable-consul", Bool, Clustering, "kv.consul.enabled", "Serves Consul's HTTP API on --listen-consul-urls (docs/consul.md)."),
+            Yes("enable-consul", Bool, Clustering, "kv.consul.enabled", "Serves Consul's HTTP API on --listen-consul-urls (docs/guides/consul.md)."),
             Yes("listen-consul-urls", Urls, Clustering, "kv.consul.listen-urls", "URLs to listen on for Consul's HTTP API."),
             Yes("listen-consul-dns", Text, Clustering, "kv.consul.dns-address", "IP:PORT at which Consul's DNS answers; empty for none."),
             Later("experimental-enable-v2v3", Text, "", Clustering, "Serves the v2 keys API from the v3 store, under a prefix. --enable-v2 does the same without a prefix."),

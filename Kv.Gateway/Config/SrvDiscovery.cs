@@ -10,7 +10,7 @@ public sealed record DiscoveredCluster(IReadOnlyList<InitialMember> Cluster, IRe
 
 /// <summary>Finds the members of a cluster by DNS SRV records (<c>--discovery-srv</c>), as etcd does.</summary>
 /// <remarks>
-/// Source: docs/semantics/membership.md §5. Records of <c>_etcd-server-ssl._tcp.DOMAIN</c> give https URLs, those of
+/// Source: docs/reference/semantics/membership.md §5. Records of <c>_etcd-server-ssl._tcp.DOMAIN</c> give https URLs, those of
 /// <c>_etcd-server._tcp.DOMAIN</c> http ones. The record whose address is this member's own gets its name.
 /// </remarks>
 public static class SrvDiscovery

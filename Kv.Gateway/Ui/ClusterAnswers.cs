@@ -253,7 +253,7 @@ internal sealed class ClusterAnswers
         : member.IsLearner ? "learner"
         : "follower";
 
-    /// <summary>Writes an alarm with the way out that docs/recovery.md and docs/monitoring.md describe.</summary>
+    /// <summary>Writes an alarm with the way out that docs/operating/recovery.md and docs/operating/monitoring.md describe.</summary>
     private static void Write(Utf8JsonWriter json, AlarmMember alarm, long revision)
     {
         var member = new NodeId(alarm.MemberID).ToString();

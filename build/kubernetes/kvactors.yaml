@@ -1,5 +1,5 @@
 # Three members of KvActors:  kubectl apply -f kvactors.yaml
-# With TLS, apply kvactors-tls.yaml first. docs/kubernetes.md describes both.
+# With TLS, apply kvactors-tls.yaml first. docs/operating/kubernetes.md describes both.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -1,4 +1,4 @@
-# Alerts for Prometheus: name the file in rule_files. docs/monitoring.md says what to do about each.
+# Alerts for Prometheus: name the file in rule_files. docs/operating/monitoring.md says what to do about each.
 groups:
   - name: kvactors
     rules:
@@ -49,14 +49,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The store of {{ $labels.instance }} has taken {{ $value | humanizePercentage }} of its quota"
-          description: "At 100 % writes are refused. See \"The store is full\" in docs/recovery.md."
+          description: "At 100 % writes are refused. See \"The store is full\" in docs/operating/recovery.md."
       - alert: KvEventsNearlyFull
         expr: kvactors_events_bytes / kvactors_events_quota_bytes > 0.8
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Persistent actors have taken {{ $value | humanizePercentage }} of their quota on {{ $labels.instance }}"
-          description: "At 100 % their new events are rejected; other clients notice nothing. See \"Limits\" in docs/persistence.md."
+          description: "At 100 % their new events are rejected; other clients notice nothing. See \"Limits\" in docs/guides/persistence.md."
       - alert: KvAlarm
         expr: etcd_debugging_server_alarms == 1
         labels: { severity: critical }
@@ -74,7 +74,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has met a member with the same cluster id and data of another lineage"
-          description: "Its log names that member. One of the two has stopped, and its last log line says what to do. See \"A split cluster\" in docs/recovery.md."
+          description: "Its log names that member. One of the two has stopped, and its last log line says what to do. See \"A split cluster\" in docs/operating/recovery.md."
       - alert: KvMemberReplaced
         expr: increase(kvactors_replaced_members_total[1h]) > 0
         labels: { severity: warning }

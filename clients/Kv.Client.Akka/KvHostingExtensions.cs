@@ -21,7 +21,7 @@ public static class KvHostingExtensions
     /// <summary>Keeps the events and snapshots of persistent actors in the cluster. Actors that name no journal of their own use it.</summary>
     /// <remarks>
     /// A persistence id has one writer at a time: when an actor recovers, the store refuses all later writes of another one with the same id.
-    /// docs/persistence.md has the limits and settings.
+    /// docs/guides/persistence.md has the limits and settings.
     /// </remarks>
     /// <example><code>
     /// builder.Services.AddAkka("shop", akka => akka.WithKvPersistence("http://localhost:2379"));

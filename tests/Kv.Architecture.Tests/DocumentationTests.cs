@@ -15,13 +15,13 @@ public sealed partial class DocumentationTests
     [GeneratedRegex(@"`(?<name>[A-Z][A-Za-z.]+\.cs)`")]
     private static partial Regex BareName { get; }
 
-    [GeneratedRegex(@"docs/semantics/(?<page>\w+)\.md(?: §(?<from>\d+)(?: to §(?<to>\d+))?)?")]
+    [GeneratedRegex(@"docs/reference/semantics/(?<page>\w+)\.md(?: §(?<from>\d+)(?: to §(?<to>\d+))?)?")]
     private static partial Regex Citation { get; }
 
     [Fact]
     public void Every_section_that_a_comment_cites_is_there()
     {
-        var pages = Directory.EnumerateFiles(Path.Combine(SourceTree.Root, "docs", "semantics"), "*.md")
+        var pages = Directory.EnumerateFiles(Path.Combine(SourceTree.Root, "docs", "reference", "semantics"), "*.md")
             .ToDictionary(static page => Path.GetFileNameWithoutExtension(page), static page => File.ReadAllLines(page));
         var (findings, cited) = (new List<string>(), 0);
         foreach (var (path, text) in SourceTree.Products.Append("tests").SelectMany(SourceTree.Of))
@@ -45,8 +45,8 @@ public sealed partial class DocumentationTests
             }
         }
 
-        Assert.True(cited > 0, "No comment cites docs/semantics: this test looks in the wrong place.");
-        Assert.True(findings.Count == 0, SourceTree.Report("Cite a page and a section of docs/semantics that exist:", findings));
+        Assert.True(cited > 0, "No comment cites docs/reference/semantics: this test looks in the wrong place.");
+        Assert.True(findings.Count == 0, SourceTree.Report("Cite a page and a section of docs/reference/semantics that exist:", findings));
     }
 
     [GeneratedRegex(@"<summary>(?:\s*///)?\s*(?:What|Who|Whom|Whose|Where|How|Everything)\b.*")]

@@ -17,7 +17,7 @@ public partial class ErrorTextTests
     {
         var sent = Errors(Sent, "Kv.Gateway/Protocols/Etcd/Grpc/ErrorMap.cs");
         Assert.True(sent.Count > 70, $"only {sent.Count} errors were found in ErrorMap.cs");
-        Assert.Equal(Errors(Documented, "docs/semantics/errors.md"), sent);
+        Assert.Equal(Errors(Documented, "docs/reference/semantics/errors.md"), sent);
     }
 
     private static SortedSet<string> Errors(Regex row, string path) => new(

@@ -10,7 +10,7 @@ public sealed class PlatformHazardsTests
     [InlineData("kubectl set image")]
     public void The_manual_starts_a_rollout_only_when_all_pods_are_ready(string command)
     {
-        var before = SourceTree.Read("docs/kubernetes.md").Split(command)[..^1];
+        var before = SourceTree.Read("docs/operating/kubernetes.md").Split(command)[..^1];
         Assert.NotEmpty(before);
         Assert.All(before, static text => Assert.EndsWith("kubectl rollout status statefulset/kvactors && ", text, StringComparison.Ordinal));
     }
@@ -18,7 +18,7 @@ public sealed class PlatformHazardsTests
     [Fact]
     public void The_page_on_moving_warns_of_Gardener_s_sidecar_before_its_first_command()
     {
-        var introduction = SourceTree.Read("docs/moving.md").Split("```")[0];
+        var introduction = SourceTree.Read("docs/operating/moving.md").Split("```")[0];
         Assert.Contains("etcd-backup-restore", introduction, StringComparison.Ordinal);
         Assert.Contains("member/snap/db", introduction, StringComparison.Ordinal);
     }

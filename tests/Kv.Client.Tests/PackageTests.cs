@@ -42,7 +42,7 @@ public sealed class PackageTests(SharedServers servers)
     /// <summary>The second way compiles the client again, so it is a slow test.</summary>
     public static TheoryData<string> Ways => TestLength.IncludesSlow ? ["dotnet add package", "git clone"] : ["dotnet add package"];
 
-    /// <summary>As a stranger does it: a project of his own, and one of the pairs of commands in docs/install.md.</summary>
+    /// <summary>As a stranger does it: a project of his own, and one of the pairs of commands in docs/operating/install.md.</summary>
     [Theory]
     [MemberData(nameof(Ways))]
     public async Task A_program_elsewhere_runs_with_the_client_as_the_manual_installs_it(string way)
@@ -55,7 +55,7 @@ public sealed class PackageTests(SharedServers servers)
         try
         {
             var root = KvServer.Repository();
-            var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "install.md"));
+            var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "operating", "install.md"));
             var pair = page.Split("```bash\n").Skip(1).Select(static block => block.Split("\n```")[0]).Single(block => block.Contains(way, StringComparison.Ordinal));
             if (way == "dotnet add package")
             {

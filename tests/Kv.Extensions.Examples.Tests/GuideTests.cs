@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Follows docs/extensions.md as a newcomer does: each command and each file, in an empty folder.</summary>
+/// <summary>Follows docs/guides/extensions.md as a newcomer does: each command and each file, in an empty folder.</summary>
 /// <remarks>But for three things: the packages are made of what is built already, the service is the process that is built already, and its ports are free ones.</remarks>
 [Heavy]
 public sealed partial class GuideTests : IDisposable
@@ -30,7 +30,7 @@ public sealed partial class GuideTests : IDisposable
         try
         {
             var last = "";
-            foreach (var line in File.ReadLines(Path.Combine(root, "docs", "extensions.md")).SkipWhile(static line => line != "## In fifteen minutes").TakeWhile(static line => line != "## What it gets"))
+            foreach (var line in File.ReadLines(Path.Combine(root, "docs", "guides", "extensions.md")).SkipWhile(static line => line != "## In fifteen minutes").TakeWhile(static line => line != "## What it gets"))
             {
                 if (line == "```")
                 {

@@ -141,7 +141,7 @@ public sealed partial class AuthTests : IDisposable
         Assert.Equal("", await Ctl(again.Endpoint, "--user=alice:alice", "get", "later"));
     }
 
-    /// <summary>The commands of docs/operations.md as they stand there.</summary>
+    /// <summary>The commands of docs/operating/operations.md as they stand there.</summary>
     [InteropFact("etcdctl")]
     public async Task The_manuals_commands_lead_to_an_administrator_and_a_user()
     {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Each way to install that docs/install.md describes, with its commands, from packages made of what is built already.</summary>
+/// <summary>Each way to install that docs/operating/install.md describes, with its commands, from packages made of what is built already.</summary>
 public sealed partial class InstallTests : IDisposable
 {
     private const string Version = "0.2.0", Next = "0.3.0";
@@ -32,7 +32,7 @@ public sealed partial class InstallTests : IDisposable
             files.Add(Path.GetFileName(made), made);
         }
 
-        var manual = Manual.Commands("install.md", "Debian and Ubuntu").Select(static block => block.Replace("amd64", Architecture, StringComparison.Ordinal)).ToList();
+        var manual = Manual.Commands("operating/install.md", "Debian and Ubuntu").Select(static block => block.Replace("amd64", Architecture, StringComparison.Ordinal)).ToList();
         var run = await ThrowawayMachine.RunAsync($$"""
             sudo() { "$@"; }
             apt() { apt-get -qq -y "$@" >&2; }

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>The manifest and the commands of docs/kubernetes.md, under the real StatefulSet and disruption controllers.</summary>
+/// <summary>The manifest and the commands of docs/operating/kubernetes.md, under the real StatefulSet and disruption controllers.</summary>
 [Heavy]
 public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : IDisposable
 {
@@ -26,12 +26,12 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     public Task The_manual_s_members_serve_with_tls_and_go_on_through_restarts_and_a_drain() => RunAsync(async (nodes, run) =>
     {
         var started = Stopwatch.GetTimestamp();
-        var plain = Manual.Commands("kubernetes.md", "Three members");
+        var plain = Manual.Commands("operating/kubernetes.md", "Three members");
         Assert.EndsWith("OK\ngreeting\nhello\n", await run(plain[0]), StringComparison.Ordinal);
         output.WriteLine($"from nothing to a write: {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s");
         await run(plain[1]);
 
-        var secure = Manual.Commands("kubernetes.md", "TLS and users");
+        var secure = Manual.Commands("operating/kubernetes.md", "TLS and users");
         await run(secure[0]);
         await using (var load = new Load(nodes, _folder))
         {
@@ -60,7 +60,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         await run("sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml && kubectl apply -f kvactors.yaml && kubectl rollout status statefulset/kvactors && kubectl exec kvactors-0 -- etcdctl put greeting hello");
         await using (var clients = await JudgedClients.StartAsync(nodes))
         {
-            var scale = Manual.Commands("kubernetes.md", "Scale")[0];
+            var scale = Manual.Commands("operating/kubernetes.md", "Scale")[0];
             Assert.Contains("--replicas=5", scale, StringComparison.Ordinal);
             foreach (var size in (int[])[3, 5])
             {
@@ -68,7 +68,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             }
 
             var before = await run("kubectl exec kvactors-0 -- etcdctl member list | grep kvactors-1");
-            await TimedAsync("volume replaced", VolumeCommand.Match(File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "kubernetes.md"))).Value
+            await TimedAsync("volume replaced", VolumeCommand.Match(File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "kubernetes.md"))).Value
                 + $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c '^{before.Split(',')[0]},')\" = 0 ]; do sleep 0.2; done" + Until(5));
             await TimedAsync("scaled to 1", "kubectl scale statefulset/kvactors --replicas=1\nkubectl wait --for=delete --timeout=60s pod/kvactors-1 pod/kvactors-2 pod/kvactors-3 pod/kvactors-4" + Until(1));
             await TimedAsync("scaled to 2, on the old volume", "kubectl scale statefulset/kvactors --replicas=2" + Until(2));

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>The commands for .NET in docs/install.md, outside the checkout, with packages made of what is built already.</summary>
+/// <summary>The commands for .NET in docs/operating/install.md, outside the checkout, with packages made of what is built already.</summary>
 /// <remarks>NuGet finds its settings in the home folder: here it is one of the test's own, without any source on the network.</remarks>
 [Heavy]
 public sealed class PackageTests : IDisposable
@@ -18,7 +18,7 @@ public sealed class PackageTests : IDisposable
     public async Task The_server_installs_as_a_tool_and_the_client_into_a_project()
     {
         var repository = KvServer.Repository();
-        var (tool, client, clone) = Manual.Commands("install.md", ".NET") is [var first, var second, var third] ? (first, second.Split('\n'), third) : throw new InvalidOperationException("the section has other commands");
+        var (tool, client, clone) = Manual.Commands("operating/install.md", ".NET") is [var first, var second, var third] ? (first, second.Split('\n'), third) : throw new InvalidOperationException("the section has other commands");
         var (port, peer) = (FreePorts.Next(), FreePorts.Next());
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
         var settings = Directory.CreateDirectory(Path.Combine(_folder, "home", ".nuget", "NuGet")).FullName;

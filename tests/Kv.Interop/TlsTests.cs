@@ -47,7 +47,7 @@ public sealed partial class TlsTests : IDisposable
         Assert.EndsWith("status, snapshot\n", printed, StringComparison.Ordinal);
     }
 
-    /// <summary>The commands of docs/operations.md as they stand there, with addresses of this machine, free ports and the program that was built.</summary>
+    /// <summary>The commands of docs/operating/operations.md as they stand there, with addresses of this machine, free ports and the program that was built.</summary>
     [InteropFact("etcdctl", "openssl")]
     public async Task The_manual_s_commands_lead_to_three_members_with_tls_and_users()
     {

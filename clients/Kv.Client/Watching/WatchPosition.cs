@@ -21,7 +21,7 @@ internal enum WatchStep
     Refused,
 }
 
-/// <summary>The position of a watch in history, from which it is taken up when its stream breaks (docs/semantics/watch.md §5).</summary>
+/// <summary>The position of a watch in history, from which it is taken up when its stream breaks (docs/reference/semantics/watch.md §5).</summary>
 /// <param name="from">First revision of interest; 0 for the next one of the store.</param>
 /// <remarks><code>
 ///   response                            Next

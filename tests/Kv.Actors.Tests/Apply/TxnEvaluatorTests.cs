@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Apply;
 
-/// <summary>Rules of transactions that random runs may miss, one by one. Source: docs/semantics/kv.md §6 to §7.</summary>
+/// <summary>Rules of transactions that random runs may miss, one by one. Source: docs/reference/semantics/kv.md §6 to §7.</summary>
 public sealed class TxnEvaluatorTests
 {
     private readonly KvApplier _applier = new(new MvccStore(), new LeaseTable());

@@ -138,7 +138,7 @@ public sealed class EtcdSchemaTests
         };
     }
 
-    /// <summary>Pins the bytes of every bucket that docs/semantics/kv.md §10 lists.</summary>
+    /// <summary>Pins the bytes of every bucket that docs/reference/semantics/kv.md §10 lists.</summary>
     [Fact]
     public void Records_have_etcds_bytes()
     {

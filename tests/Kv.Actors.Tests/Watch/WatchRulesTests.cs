@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Watch;
 
-/// <summary>Tests the rules of docs/semantics/watch.md §1 to §6, one by one.</summary>
+/// <summary>Tests the rules of docs/reference/semantics/watch.md §1 to §6, one by one.</summary>
 public sealed class WatchRulesTests
 {
     private readonly FakeStore _store = new();

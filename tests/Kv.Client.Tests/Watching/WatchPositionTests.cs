@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Watching;
 
-/// <summary>Tests where a watch goes on (docs/semantics/watch.md §2 to §6).</summary>
+/// <summary>Tests where a watch goes on (docs/reference/semantics/watch.md §2 to §6).</summary>
 public sealed class WatchPositionTests
 {
     [Fact]

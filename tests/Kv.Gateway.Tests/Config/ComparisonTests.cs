@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Config;
 
-/// <summary>Tests that the tables of docs/etcd.md, which compare this service with etcd, have a true row for each flag and call.</summary>
+/// <summary>Tests that the tables of docs/reference/etcd.md, which compare this service with etcd, have a true row for each flag and call.</summary>
 public sealed partial class ComparisonTests
 {
     private static readonly string[] _own = ["grpc-server", "akka-cluster", "cluster-size", "enable-ui", "enable-consul", "listen-consul-dns", "listen-consul-urls", "restore-from", "restore-members", "restore-bump-revision", "manage-members", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag, EtcdFlags.TryClusterPortFlag, EtcdFlags.SaveSnapshotFlag, "config-file", "version", "help", "h"];
@@ -37,6 +37,6 @@ public sealed partial class ComparisonTests
             Rows().Keys.Where(static name => name.Contains('.', StringComparison.Ordinal)).Order(StringComparer.Ordinal));
     }
 
-    private static Dictionary<string, (string Level, string Note)> Rows() => Row.Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "etcd.md")))
+    private static Dictionary<string, (string Level, string Note)> Rows() => Row.Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "etcd.md")))
         .ToDictionary(static row => row.Groups["name"].Value, static row => (row.Groups["level"].Value, row.Groups["note"].Value.Trim()));
 }

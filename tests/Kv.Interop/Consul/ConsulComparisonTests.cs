@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Interop.Consul;
 
-/// <summary>Sends the same calls to Consul 1.7.3 and to this service and compares the answers: status, headers and bodies. <c>docs/consul.md</c> names the differences.</summary>
+/// <summary>Sends the same calls to Consul 1.7.3 and to this service and compares the answers: status, headers and bodies. <c>docs/guides/consul.md</c> names the differences.</summary>
 public sealed class ConsulComparisonTests
 {
     private const string Strange = "adf4238a-882b-9ddc-4a9d-5b6758e4159e";

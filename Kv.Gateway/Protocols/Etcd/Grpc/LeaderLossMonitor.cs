@@ -4,7 +4,7 @@ namespace Kv.Gateway.Grpc;
 
 /// <summary>Ends the streams that require a leader (metadata <c>hasleader: true</c>) when there has been none for three election timeouts.</summary>
 /// <remarks>
-/// Source: docs/semantics/watch.md §8. Like etcd it looks once an election timeout and counts, so that an election that
+/// Source: docs/reference/semantics/watch.md §8. Like etcd it looks once an election timeout and counts, so that an election that
 /// succeeds at once disturbs nobody; with the defaults a stream ends 3 s after the leader is lost.
 /// </remarks>
 public sealed class LeaderLossMonitor : IDisposable

@@ -8,7 +8,7 @@ namespace Kv.Gateway.Grpc;
 /// Refuses calls which this member cannot serve in its state: most calls on a learner, and those with <c>hasleader:
 /// true</c> without a leader.
 /// </summary>
-/// <remarks>Source: docs/semantics/membership.md §4, docs/semantics/watch.md §8.</remarks>
+/// <remarks>Source: docs/reference/semantics/membership.md §4, docs/reference/semantics/watch.md §8.</remarks>
 internal static class MemberStateCheck
 {
     private const string StatusCall = "/etcdserverpb.Maintenance/Status", SnapshotCall = "/etcdserverpb.Maintenance/Snapshot", RangeCall = "/etcdserverpb.KV/Range";

@@ -45,7 +45,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         {
             var id = requestStream.Current.ID;
             await CheckKeysAsync(context, new LeaseId(id), static (access, leases, lease) => access.CanWriteAll(leases.KeysOf(lease))).ConfigureAwait(false);
-            // The revision is read before the renewal, so it is never above the revision at renewal (docs/semantics/lease.md §4).
+            // The revision is read before the renewal, so it is never above the revision at renewal (docs/reference/semantics/lease.md §4).
             var header = node.Status.Header(node.PublishedState.Current.Kv.CurrentRevision);
             node.Metrics.ServedRequests.Add();
             var kept = await node.Leases.KeepAliveAsync(new LeaseId(id)).ConfigureAwait(false);

@@ -23,7 +23,7 @@ public sealed partial class V2RecordedCallsTests(V2EndpointsTests.Host node) : I
     {
         using var http = new HttpClient(_handler, disposeHandler: false) { Timeout = ServiceHost.Patience };
         var different = new List<string>();
-        foreach (var line in await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "V2", "etcd-3.5-calls.jsonl")))
+        foreach (var line in await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Protocols", "V2", "etcd-3.5-calls.jsonl")))
         {
             var call = JsonNode.Parse(line)!;
             var (status, index, body) = await SendAsync(http, call);

@@ -6,7 +6,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Alarms: the writes that they forbid, the quota that raises one, and how they are cleared (docs/semantics/membership.md §6).</summary>
+/// <summary>Alarms: the writes that they forbid, the quota that raises one, and how they are cleared (docs/reference/semantics/membership.md §6).</summary>
 public sealed class AlarmTests(AlarmTests.Host node) : IClassFixture<AlarmTests.Host>
 {
     /// <summary>A node with room for about a megabyte.</summary>

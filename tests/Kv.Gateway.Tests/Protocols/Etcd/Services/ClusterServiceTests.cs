@@ -6,7 +6,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests membership calls to a cluster of one (docs/semantics/membership.md §3); Kv.Interop has those that need several members.</summary>
+/// <summary>Tests membership calls to a cluster of one (docs/reference/semantics/membership.md §3); Kv.Interop has those that need several members.</summary>
 public sealed class ClusterServiceTests : IAsyncLifetime
 {
     private readonly NodeHost _node = new();

@@ -8,7 +8,7 @@ using Target = Kv.Actors.Protos.Etcdserverpb.RangeRequest.Types.SortTarget;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests range, put, delete and compact over the wire (docs/semantics/kv.md).</summary>
+/// <summary>Tests range, put, delete and compact over the wire (docs/reference/semantics/kv.md).</summary>
 public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private const string EmptyKey = "etcdserver: key is not provided";

@@ -5,7 +5,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests leases over the wire (docs/semantics/lease.md).</summary>
+/// <summary>Tests leases over the wire (docs/reference/semantics/lease.md).</summary>
 public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private const string NotFound = "etcdserver: requested lease not found";

@@ -7,7 +7,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests status, hashes, snapshots, alarms and members over the wire (docs/semantics/membership.md, docs/semantics/kv.md §10).</summary>
+/// <summary>Tests status, hashes, snapshots, alarms and members over the wire (docs/reference/semantics/membership.md, docs/reference/semantics/kv.md §10).</summary>
 public sealed class MaintenanceServiceTests(NodeHost node) : IClassFixture<NodeHost>
 {
     [Fact]

@@ -7,7 +7,7 @@ using Target = Kv.Actors.Protos.Etcdserverpb.Compare.Types.CompareTarget;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests transactions over the wire (docs/semantics/kv.md §6 to §7).</summary>
+/// <summary>Tests transactions over the wire (docs/reference/semantics/kv.md §6 to §7).</summary>
 public sealed class TxnServiceTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private const string Duplicate = "etcdserver: duplicate key given in txn request";

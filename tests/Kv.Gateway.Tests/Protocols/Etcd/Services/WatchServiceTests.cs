@@ -7,7 +7,7 @@ using Filter = Kv.Actors.Protos.Etcdserverpb.WatchCreateRequest.Types.FilterType
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests watches over the wire (docs/semantics/watch.md).</summary>
+/// <summary>Tests watches over the wire (docs/reference/semantics/watch.md).</summary>
 public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixture<WatchServiceTests.Host>
 {
     /// <summary>A node that reports progress every 100 ms.</summary>
