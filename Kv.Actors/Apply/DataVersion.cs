@@ -40,7 +40,7 @@ public static class DataVersion
     /// <exception cref="NewerDataException">It does not.</exception>
     public static int Check(int version) => version <= Latest
         ? version
-        : throw new NewerDataException($"the cluster's data have version {version}, and this program knows up to {Latest}");
+        : throw new NewerDataException($"the cluster's data has version {version}, but this program supports only versions up to {Latest}");
 }
 
 /// <summary>A later release has written what this program cannot apply. Its member must stop: it would differ from the others without a word.</summary>

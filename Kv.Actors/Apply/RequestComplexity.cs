@@ -132,7 +132,7 @@ public static class RequestComplexity
                 }
                 else
                 {
-                    count += depth > 0 ? CountParts(operation.Bytes(), maxParts - count, depth - 1) : throw operation.Bad("too many transactions in each other");
+                    count += depth > 0 ? CountParts(operation.Bytes(), maxParts - count, depth - 1) : throw operation.Bad("transactions are nested too deeply");
                 }
             }
         }

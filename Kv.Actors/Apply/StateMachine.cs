@@ -186,7 +186,7 @@ internal sealed class StateMachine
                 return new ApplyResult(misfit == KvError.None ? new EmptyResponse() : null, misfit);
             default:
                 // A body from a later version: a member that cannot apply it would silently differ from those that can.
-                throw new NewerDataException($"the log's entry {index} is of a kind that this program does not know");
+                throw new NewerDataException($"log entry {index} is of a kind that this program does not know");
         }
     }
 

@@ -56,7 +56,7 @@ internal abstract class EventJournal : PromptJournal
 
     /// <inheritdoc/>
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        throw new NotSupportedException("Writes are answered before they come here.");
+        throw new NotSupportedException("Writes are handled by StoreAsync and never reach this method.");
 
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
@@ -120,7 +120,7 @@ internal abstract class EventJournal : PromptJournal
         if (!writer.Actor.Equals(actor))
         {
             return Task.FromException<IImmutableList<Exception>?>(new EventStoreException(EventStoreFailure.Refused, string.Create(
-                CultureInfo.InvariantCulture, $"Event {writes[0].LowestSequenceNr} of {id} is not stored: another actor with the same persistence id has recovered since, and writes now. It is {writer.Actor}.")));
+                CultureInfo.InvariantCulture, $"Event {writes[0].LowestSequenceNr} of {id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is {writer.Actor}.")));
         }
 
         var (timestamp, rejected, events) = (_store.Clock.GetUtcNow().Ticks, new Exception?[writes.Count], new List<NewEvent>[writes.Count]);
@@ -146,12 +146,12 @@ internal abstract class EventJournal : PromptJournal
         var payload = (IImmutableList<IPersistentRepresentation>)write.Payload;
         if (payload.Count > EventWriter.MaxAtomicEvents)
         {
-            throw new ArgumentException($"{payload.Count} events of {write.PersistenceId} are to be stored at once, and {EventWriter.MaxAtomicEvents} can be: persist them with several calls.");
+            throw new ArgumentException($"An atomic write of {write.PersistenceId} has {payload.Count} events, but the limit is {EventWriter.MaxAtomicEvents}: persist them with several calls.");
         }
 
         List<NewEvent> events = [.. payload.Select(one => new NewEvent(one.SequenceNr, _payloads.Write(one.Payload, one.Manifest ?? "", one.WriterGuid ?? "", timestamp)))];
         return events.Sum(static one => one.Keys) is var keys && keys <= EventWriter.MaxAtomicKeys ? events : throw new ArgumentException(
-            $"{payload.Count} events of {write.PersistenceId} with {keys - payload.Count} tags are to be stored at once, and {EventWriter.MaxAtomicKeys} events and tags together can be: persist them with several calls.");
+            $"An atomic write of {write.PersistenceId} has {payload.Count} events and {keys - payload.Count} tags, but the limit is {EventWriter.MaxAtomicKeys} for both together: persist them with several calls.");
     }
 
     private async Task<IImmutableList<Exception>?> StoreAsync(EventOwner owner, List<NewEvent>[] writes, Exception?[] rejected)

@@ -101,7 +101,7 @@ internal sealed class EventKeys
     private static long ParseNumber(ReadOnlySpan<byte> text) =>
         text.Length >= Digits && Utf8Parser.TryParse(text[..Digits], out long number, out var read) && read == Digits ? number : throw Strange(text);
 
-    private static InvalidDataException Strange(ReadOnlySpan<byte> key) => new($"The key {Encoding.UTF8.GetString(key)} is no event's: somebody else has put it there.");
+    private static InvalidDataException Strange(ReadOnlySpan<byte> key) => new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it.");
 
     private static byte[] Bytes(string text) => _utf8.GetBytes(text);
 

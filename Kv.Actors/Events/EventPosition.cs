@@ -16,7 +16,7 @@ internal static class EventPosition
     /// <exception cref="InvalidDataException">The value is no place.</exception>
     public static long Of(long revision, ReadOnlySpan<byte> place) => place.Length == sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(place) is >= 0 and <= MaxPlace and var number
         ? (revision << PlaceBits) | (long)number
-        : throw new InvalidDataException($"A key at revision {revision} is no entry of a tag's index: somebody else has put it there.");
+        : throw new InvalidDataException($"A key at revision {revision} is not a tag index entry: another client has written it.");
 
     /// <summary>The revision of a position.</summary>
     public static long RevisionOf(long position) => position >> PlaceBits;

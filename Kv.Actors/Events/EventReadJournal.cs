@@ -54,7 +54,7 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
         {
             null or NoOffset => 0,
             Sequence sequence => sequence.Value,
-            _ => throw new ArgumentException($"The offset {offset} is none of this journal's, which are of type {nameof(Sequence)}.", nameof(offset)),
+            _ => throw new ArgumentException($"The offset {offset} is not supported: this journal uses offsets of type {nameof(Sequence)}.", nameof(offset)),
         };
         return Read(() => _reader.ByTagAsync(tag, after, isLive, CancellationToken.None), Adapt);
     }

@@ -82,7 +82,7 @@ internal sealed record EventRecord(string WriterGuid, long Timestamp, int Serial
             using var reader = new BinaryReader(stream, Encoding.UTF8);
             if (reader.ReadByte() is var version and not Version)
             {
-                throw new InvalidDataException($"The key {Encoding.UTF8.GetString(key)} has an event of version {version}, and this program reads version {Version}: it was written by a later release, or is no event.");
+                throw new InvalidDataException($"The key {Encoding.UTF8.GetString(key)} has an event of version {version}, and this program reads version {Version}: it was written by a later release, or is not an event.");
             }
 
             var (section, timestamp) = (reader.Read7BitEncodedInt64(), reader.ReadInt64());
@@ -98,7 +98,7 @@ internal sealed record EventRecord(string WriterGuid, long Timestamp, int Serial
         }
         catch (Exception broken) when (broken is EndOfStreamException or FormatException or ArgumentException or OverflowException)
         {
-            throw new InvalidDataException($"The key {Encoding.UTF8.GetString(key)} has no event: {broken.Message}", broken);
+            throw new InvalidDataException($"The key {Encoding.UTF8.GetString(key)} does not hold a valid event: {broken.Message}", broken);
         }
     }
 }

@@ -92,7 +92,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             {
                 if (store.Clock.GetElapsedTime(began) > patience)
                 {
-                    throw new EventStoreException(failure.Failure, string.Create(CultureInfo.InvariantCulture, $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {patience.TotalSeconds} s, and may be found at the next recovery: {failure.Message}"), failure);
+                    throw new EventStoreException(failure.Failure, string.Create(CultureInfo.InvariantCulture, $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {patience.TotalSeconds} s, but may still appear at the next recovery: {failure.Message}"), failure);
                 }
 
                 mayBeThere = true;
@@ -149,12 +149,12 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         }
 
         var note = new EventStoreWrite { Conditions = { (key, found[0]?.ModRevision ?? 0) }, Puts = { (key, Encoding.UTF8.GetBytes(highest.ToString(CultureInfo.InvariantCulture))) } };
-        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsMade ? true : throw new EventStoreException(EventStoreFailure.NotDone, $"The events of {id} are being deleted by others too.");
+        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsMade ? true : throw new EventStoreException(EventStoreFailure.NotDone, $"Another process is deleting the events of {id} at the same time.");
     }
 
     private static long DeletedOf(EventStoreEntry id) => long.TryParse(id.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
         ? number
-        : throw new InvalidDataException($"The key {Encoding.UTF8.GetString(id.Key.Span)} must have the highest deleted sequence number, and has {Encoding.UTF8.GetString(id.Value.Span)}.");
+        : throw new InvalidDataException($"The key {Encoding.UTF8.GetString(id.Key.Span)} must hold the highest deleted sequence number, but holds {Encoding.UTF8.GetString(id.Value.Span)}.");
 
     /// <param name="owner">The actor.</param>
     /// <param name="events">Its events.</param>
@@ -210,7 +210,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         {
             var other = EventRecord.Decode(there.Value, key);
             return (other.WriterGuid, other.Timestamp) == (record.WriterGuid, record.Timestamp) ? true : throw new EventStoreException(
-                EventStoreFailure.Refused, $"Event {number} of {owner.Id} is there already, from another actor with the same persistence id. This one must stop: it does not know that event.");
+                EventStoreFailure.Refused, $"Event {number} of {owner.Id} was already stored by another actor with the same persistence id. This actor must stop, because its state lacks that event.");
         }
 
         Volatile.Write(ref _section, found[2]?.ModRevision ?? 0);
@@ -219,14 +219,14 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             return false;
         }
 
-        var writer = found[1] is { } claimed ? Encoding.UTF8.GetString(claimed.Value.Span) : "nobody: its key was deleted";
+        var writer = found[1] is { } claimed ? Encoding.UTF8.GetString(claimed.Value.Span) : "unknown, because the writer's key was deleted";
         if (writer == owner.Token && found[1] is { } own)
         {
             owner.Revision = own.ModRevision;                  // the recovery was made twice, as its first answer was lost
             return false;
         }
 
-        throw new EventStoreException(EventStoreFailure.Refused, $"Event {number} of {owner.Id} is not stored: another actor with the same persistence id has recovered since, and writes now. It is {writer}.");
+        throw new EventStoreException(EventStoreFailure.Refused, $"Event {number} of {owner.Id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is {writer}.");
     }
 
     /// <summary>Returns the current section of the tag index, and begins the first.</summary>

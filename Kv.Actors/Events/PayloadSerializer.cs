@@ -45,7 +45,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system)
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             throw new SerializationException(
-                $"{type} is not stored, because it could not be read again: {failure.GetBaseException().Message} Give its lists the type of an array or List<T>, or give it a serializer in akka.actor.serialization-bindings.", failure);
+                $"{type} was not stored, because it could not be deserialized again: {failure.GetBaseException().Message} Declare its collections as arrays or List<T>, or bind a serializer to it in akka.actor.serialization-bindings.", failure);
         }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ExtensionFolder
     private readonly string[] _folders;
     private readonly AssemblyDependencyResolver[] _resolvers;
 
-    [RequiresUnreferencedCode("What it finds is known to nobody before.")]
+    [RequiresUnreferencedCode("Loads assemblies that are unknown at build time.")]
     private ExtensionFolder(string path)
     {
         _folders = Directory.Exists(path) ? [path, .. Directory.GetDirectories(path).Order(StringComparer.Ordinal)] : [];
@@ -29,10 +29,10 @@ internal sealed class ExtensionFolder
     }
 
     /// <summary>Finds assemblies in a folder from now on, for the life of the process.</summary>
-    [RequiresUnreferencedCode("What it finds is known to nobody before.")]
+    [RequiresUnreferencedCode("Loads assemblies that are unknown at build time.")]
     public static void Open(string path) => _open.GetOrAdd(Path.GetFullPath(path), static full => new ExtensionFolder(full));
 
-    [RequiresUnreferencedCode("What it finds is known to nobody before.")]
+    [RequiresUnreferencedCode("Loads assemblies that are unknown at build time.")]
     private Assembly? Resolve(AssemblyLoadContext context, AssemblyName name)
     {
         var file = _resolvers.Select(resolver => resolver.ResolveAssemblyToPath(name)).FirstOrDefault(static found => found is not null)

@@ -28,7 +28,7 @@ internal static class ExtensionLoader
         : RuntimeBuild.LoadsCode ? LoadFiles(names, folder)
         : throw RuntimeBuild.Refuse("kv.extensions", "actors from DLL files");
 
-    [RequiresUnreferencedCode("They need code that nothing here refers to.")]
+    [RequiresUnreferencedCode("Extensions may need code that the service does not reference.")]
     private static List<ExtensionType> LoadFiles(IReadOnlyList<string> names, string folder)
     {
         ExtensionFolder.Open(folder);
@@ -38,7 +38,7 @@ internal static class ExtensionLoader
             var type = Check(Find(name, folder), name);
             if (types.Find(other => other.Name == type.Name) is { } other)
             {
-                throw Refuse(name, other.Actor == type.Actor ? "it is there twice: take one out" : $"another extension is called {type.Name} too: rename one of the classes");
+                throw Refuse(name, other.Actor == type.Actor ? "it is listed twice: remove one entry" : $"another extension is called {type.Name} too: rename one of the classes");
             }
 
             types.Add(type);
@@ -50,7 +50,7 @@ internal static class ExtensionLoader
     /// <summary>Assemblies that extensions share with the service, in the service's version.</summary>
     private static readonly System.Reflection.Assembly[] _shared = [typeof(KvContext).Assembly, typeof(ActorBase).Assembly, typeof(Akka.Streams.IMaterializer).Assembly];
 
-    [RequiresUnreferencedCode("It may be any class.")]
+    [RequiresUnreferencedCode("The extension's class is unknown at build time.")]
     private static Type Find(string name, string folder)
     {
         if (name.Split(',', 2, StringSplitOptions.TrimEntries) is not [{ Length: > 0 } className, { Length: > 0 } assemblyName])
@@ -65,7 +65,7 @@ internal static class ExtensionLoader
         }
         catch (FileNotFoundException missing) when (missing.FileName is null || missing.FileName.StartsWith(assemblyName, StringComparison.Ordinal))
         {
-            throw Refuse(name, $"there is no {assemblyName}.dll. Put it with all it needs (dotnet publish) into {folder}, or a folder in that");
+            throw Refuse(name, $"there is no {assemblyName}.dll. Put it and its dependencies (dotnet publish) into {folder} or one of its subfolders");
         }
         catch (Exception broken) when (broken is IOException or BadImageFormatException)
         {
@@ -77,7 +77,7 @@ internal static class ExtensionLoader
         {
             if (assembly.GetReferencedAssemblies().FirstOrDefault(other => other.Name == own.Name && other.Version > own.Version) is { } newer)
             {
-                throw Refuse(name, $"{assemblyName}.dll was built against {newer.Name} {newer.Version}, and this service has {own.Version}: build it against that");
+                throw Refuse(name, $"{assemblyName}.dll was built against {newer.Name} {newer.Version}, but this service has {own.Version}: rebuild it against that version");
             }
         }
 
@@ -87,7 +87,7 @@ internal static class ExtensionLoader
         }
         catch (IOException missing)
         {
-            throw Refuse(name, $"a part of it is missing beside {assemblyName}.dll: {missing.Message}");
+            throw Refuse(name, $"a dependency is missing from the folder of {assemblyName}.dll: {missing.Message}");
         }
         catch (TypeLoadException other)
         {
@@ -95,20 +95,20 @@ internal static class ExtensionLoader
         }
     }
 
-    [RequiresUnreferencedCode("It may be any class.")]
+    [RequiresUnreferencedCode("The extension's class is unknown at build time.")]
     private static ExtensionType Check(Type type, string name)
     {
         if (!typeof(ActorBase).IsAssignableFrom(type) || type.IsAbstract)
         {
-            throw Refuse(name, $"the class is no actor: derive it from ReceiveActor of Akka {typeof(ActorBase).Assembly.GetName().Version?.ToString(3)}");
+            throw Refuse(name, $"the class is not an actor: derive it from ReceiveActor of Akka {typeof(ActorBase).Assembly.GetName().Version?.ToString(3)}");
         }
 
         return type.GetConstructor([typeof(KvContext)]) is not null ? new ExtensionType(type, TakesContext: true)
             : type.GetConstructor([]) is not null ? new ExtensionType(type, TakesContext: false)
-            : throw Refuse(name, "it needs a public constructor whose only parameter is a KvContext, or one without any");
+            : throw Refuse(name, "it needs a public constructor whose only parameter is a KvContext, or a parameterless one");
     }
 
-    [RequiresUnreferencedCode("It names any class.")]
+    [RequiresUnreferencedCode("Lists classes that are unknown at build time.")]
     private static string ActorsOf(System.Reflection.Assembly assembly)
     {
         try
@@ -118,7 +118,7 @@ internal static class ExtensionLoader
         }
         catch (IOException missing)
         {
-            return $"not to be told, as a part is missing: {missing.Message}";
+            return $"unknown, because a dependency is missing: {missing.Message}";
         }
     }
 

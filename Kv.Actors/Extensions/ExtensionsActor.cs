@@ -49,7 +49,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         });
         Receive<ExtensionsCommand.Retry>(retry => StartOrStop(_extensions[retry.Name]));
         Receive<ExtensionsCommand.Check>(_ => Check());
-        Receive<ExtensionsCommand.Missed>(missed => _log.Warning("{0} reads changes so slowly that those from revision {1} on were compacted before it had them", missed.Reader, missed.From));
+        Receive<ExtensionsCommand.Missed>(missed => _log.Warning("{0} reads changes too slowly: the changes from revision {1} on were compacted before it received them", missed.Reader, missed.From));
         Receive<ExtensionsCommand.Stop>(Stop);
         Receive<ExtensionsCommand.GiveUp>(GiveUp);
         Receive<Terminated>(Ended);
@@ -191,7 +191,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         else if (!extension.IsStopping)
         {
             extension.IsDone = true;
-            _log.Info("extension {0} has ended by its own will, and does not start again", name);
+            _log.Info("extension {0} stopped itself and will not be restarted", name);
         }
 
         extension.Ended();
@@ -223,7 +223,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
     {
         foreach (var extension in _extensions.Values.Where(extension => giveUp.IsLast && extension.Actor is not null))
         {
-            _log.Warning("extension {0} does not stop, and is left behind", extension.Type.Name);
+            _log.Warning("extension {0} does not stop and is abandoned", extension.Type.Name);
         }
 
         _stopping?.TrySetResult(false);
@@ -238,13 +238,13 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         {
             if (extension.Requests.TakeWarning() is { } refused)
             {
-                _log.Warning("extension {0} has {1} writes under way, which is the limit: {2} more were refused", extension.Type.Name, extension.Requests.Limit, refused);
+                _log.Warning("extension {0} has reached the limit of {1} writes in flight: {2} more were refused", extension.Type.Name, extension.Requests.Limit, refused);
             }
         }
 
         if (_services.Memory.Check(running.Select(static extension => (extension, extension.AllocatedSinceStart))) is { Actor: { } actor } greediest)
         {
-            greediest.Failure ??= new InsufficientMemoryException($"the process runs short of memory, and no extension has allocated more: {greediest.AllocatedSinceStart >> 20} MiB since it started");
+            greediest.Failure ??= new InsufficientMemoryException($"the process is low on memory, and this extension has allocated the most: {greediest.AllocatedSinceStart >> 20} MiB since it started");
             Context.Stop(actor);
         }
     }
@@ -271,7 +271,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
     {
         if (ignored.Message is KvUpdate && ExtensionOf(ignored.Recipient) is { } extension)
         {
-            _log.Warning("extension {0} has no handler for {1}, and misses what it says", extension.Type.Name, ignored.Message.GetType().Name);
+            _log.Warning("extension {0} has no handler for {1}, so these messages are dropped", extension.Type.Name, ignored.Message.GetType().Name);
         }
     }
 }

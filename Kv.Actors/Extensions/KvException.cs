@@ -18,7 +18,7 @@ public sealed class KvException : Exception
 {
     /// <summary>Creates the exception for an error.</summary>
     public KvException(KvError error)
-        : base($"the service answered {error}{(MayBeDone(error) ? "; what was asked for may still be done" : "")}") => Error = error;
+        : base($"the service answered {error}{(MayBeDone(error) ? "; the request may still take effect" : "")}") => Error = error;
 
     /// <summary>The error, as clients get it.</summary>
     public KvError Error { get; }

@@ -45,17 +45,17 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
 
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) =>
-        RuntimeBuild.LoadsCode ? Read(bytes, manifest) : new PeerMessage.Unreadable($"'{manifest}' is a message of an extension, and the native program has none");
+        RuntimeBuild.LoadsCode ? Read(bytes, manifest) : new PeerMessage.Unreadable($"'{manifest}' is an extension message, but the native program does not support extensions");
 
-    [RequiresUnreferencedCode("Extensions name their types.")]
-    [RequiresDynamicCode("Extensions name their types.")]
+    [RequiresUnreferencedCode("The message types of extensions are unknown at build time.")]
+    [RequiresDynamicCode("The message types of extensions are unknown at build time.")]
     private object Read(byte[] bytes, string manifest)
     {
         if (!_known.TryGetValue(manifest, out var type))
         {
             if (Find(manifest) is not { } found)
             {
-                return new PeerMessage.Unreadable($"'{manifest}' is no message of an extension here");
+                return new PeerMessage.Unreadable($"'{manifest}' is not a message type of an extension on this member");
             }
 
             _known[manifest] = type = found;
@@ -75,14 +75,14 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
     private static bool IsPlain(object? o) => o is not null && Array.IndexOf(_plain, o.GetType()) >= 0;
 
     /// <summary>Finds a marked type by <c>Namespace.Class, Assembly</c>. Nothing is loaded for it.</summary>
-    [RequiresUnreferencedCode("Extensions name their types.")]
+    [RequiresUnreferencedCode("The message types of extensions are unknown at build time.")]
     private static Type? Find(string manifest) =>
         manifest.Split(", ") is [var name, var assembly]
         && Array.Find(AppDomain.CurrentDomain.GetAssemblies(), one => one.GetName().Name == assembly)?.GetType(name) is { IsAbstract: false, ContainsGenericParameters: false } type
         && typeof(IKvMessage).IsAssignableFrom(type) ? type : null;
 
     private static UnsendableException Refused(object? o) => new(
-        $"{o?.GetType()} is neither stored nor sent. If it is a message of yours to an extension on another member, have it implement {typeof(IKvMessage)}, "
+        $"{o?.GetType()} cannot be stored or sent. To send it to an extension on another member, implement {typeof(IKvMessage)}, "
         + "or bind a serializer to it in akka.actor.serialization-bindings.");
 
     /// <summary>Actors as their full paths.</summary>

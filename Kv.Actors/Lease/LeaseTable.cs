@@ -64,7 +64,7 @@ public sealed class LeaseTable : ILeaseAttachments
     {
         if (lease.Id.IsNone || _leases.ContainsKey(lease.Id.Value))
         {
-            throw new InvalidDataException($"lease {lease.Id}: not an id, or listed twice");
+            throw new InvalidDataException($"lease {lease.Id}: the id is invalid or listed twice");
         }
 
         Add(lease);

@@ -227,7 +227,7 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
         _rateLimiter.Answered(answered.Count);
         if (answered.Error is not null)
         {
-            _log.Warning("revoking {0} expired leases failed and is tried again: {1}", answered.Count, answered.Error.Message);
+            _log.Warning("revoking {0} expired leases failed and will be retried: {1}", answered.Count, answered.Error.Message);
         }
 
         Pump();
@@ -257,7 +257,7 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
         _checkpointing = false;
         if (checkpointed.Outcome != nameof(KvError.None))
         {
-            _log.Warning("remaining lease TTLs were not replicated and wait for the next interval: {0}", checkpointed.Outcome);
+            _log.Warning("remaining lease TTLs were not replicated, retrying at the next interval: {0}", checkpointed.Outcome);
         }
 
         Pump();

@@ -165,7 +165,7 @@ public sealed class SynchronizedLessor
                     case LeaseChangeKind.Granted: _lessor.Grant(lease, seconds, now); break;
                     case LeaseChangeKind.Revoked: _lessor.Forget(lease); break;
                     case LeaseChangeKind.Checkpointed: _lessor.Checkpointed(lease, seconds); break;
-                    default: throw new InvalidOperationException($"lease {lease}: a change of kind {kind}");
+                    default: throw new InvalidOperationException($"lease {lease}: unknown kind of change {kind}");
                 }
             }
 

@@ -72,19 +72,19 @@ public static class IncarnationRecordJson
         var peers = ImmutableSortedDictionary.CreateBuilder<ulong, ImmutableArray<ulong>>();
         foreach (var peer in MemberJson.Field(read, "peers", JsonValueKind.Object)?.EnumerateObject() ?? default)
         {
-            var id = ulong.TryParse(peer.Name, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var known) ? known : throw new JsonException($"{peer.Name} is no id.");
+            var id = ulong.TryParse(peer.Name, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var known) ? known : throw new JsonException($"{peer.Name} is not a valid id.");
             peers[id] = Incarnations(peer.Value, peer.Name);
         }
 
         file = Identity(read, "file");
         return new IncarnationRecord(
             Incarnations(MemberJson.Field(read, "runs", JsonValueKind.Array), "runs"),
-            MemberJson.Field(read, "directory", JsonValueKind.Number) is { } made && made.TryGetInt64(out var ticks) ? ticks : throw new JsonException("directory is no time."),
+            MemberJson.Field(read, "directory", JsonValueKind.Number) is { } made && made.TryGetInt64(out var ticks) ? ticks : throw new JsonException("directory is not a valid time."),
             MemberJson.Text(MemberJson.Field(read, "doubt", JsonValueKind.String)), peers.ToImmutable())
         {
-            LogIncarnation = MemberJson.Field(read, "log", JsonValueKind.Number) is { } log ? log.TryGetUInt64(out var incarnation) ? incarnation : throw new JsonException("log is no run.") : 0,
+            LogIncarnation = MemberJson.Field(read, "log", JsonValueKind.Number) is { } log ? log.TryGetUInt64(out var incarnation) ? incarnation : throw new JsonException("log is not a valid run number.") : 0,
             LogFile = Identity(read, "log-file"),
-            LossyTerm = MemberJson.Field(read, "lossy-term", JsonValueKind.Number) is { } lossy ? lossy.TryGetUInt64(out var term) ? term : throw new JsonException("lossy-term is no term.") : 0,
+            LossyTerm = MemberJson.Field(read, "lossy-term", JsonValueKind.Number) is { } lossy ? lossy.TryGetUInt64(out var term) ? term : throw new JsonException("lossy-term is not a valid term.") : 0,
             LeastLogForVote = MemberJson.Field(read, "least-log-for-vote", JsonValueKind.Array) is { } least ? Position(least) : default,
         };
     }
@@ -92,7 +92,7 @@ public static class IncarnationRecordJson
     private static (ulong Term, ulong Index) Position(JsonElement value) =>
         value.EnumerateArray().Select(static item => item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var number) ? number : 0).ToArray() is [> 0 and var term, var index]
             ? (term, index)
-            : throw new JsonException("least-log-for-vote is no term and index.");
+            : throw new JsonException("least-log-for-vote is not a valid term and index.");
 
     private static void Write(Utf8JsonWriter json, string name, FileIdentity file)
     {
@@ -112,7 +112,7 @@ public static class IncarnationRecordJson
         : identity.GetArrayLength() == 2 && identity[0].ValueKind == JsonValueKind.Number && identity[0].TryGetInt64(out var born)
             && identity[1].ValueKind == JsonValueKind.Number && identity[1].TryGetUInt64(out var inode)
             ? new FileIdentity(born, inode)
-            : throw new JsonException($"{name} is no identity of a file.");
+            : throw new JsonException($"{name} is not a valid file identity.");
 
     private static void Write(Utf8JsonWriter json, string name, ImmutableArray<ulong> incarnations)
     {
@@ -129,12 +129,12 @@ public static class IncarnationRecordJson
     {
         if (value is not { ValueKind: JsonValueKind.Array } array)
         {
-            throw new JsonException($"{name} is no list of runs.");
+            throw new JsonException($"{name} is not a list of run numbers.");
         }
 
         var incarnations = array.EnumerateArray()
-            .Select(item => item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var incarnation) && incarnation > 0 ? incarnation : throw new JsonException($"{name} has {item}, which is no run."))
+            .Select(item => item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var incarnation) && incarnation > 0 ? incarnation : throw new JsonException($"{name} has {item}, which is not a valid run number."))
             .ToImmutableArray();
-        return incarnations.IsEmpty || !incarnations.SequenceEqual(incarnations.Distinct().Order()) ? throw new JsonException($"{name} is no ascending list of runs.") : incarnations;
+        return incarnations.IsEmpty || !incarnations.SequenceEqual(incarnations.Distinct().Order()) ? throw new JsonException($"{name} is not an ascending list of run numbers.") : incarnations;
     }
 }

@@ -22,7 +22,7 @@ public static class InitialCluster
             var at = pair.IndexOf('=', StringComparison.Ordinal);
             if (at <= 0 || at == pair.Length - 1)
             {
-                throw new FormatException($"initial cluster has \"{pair}\", which is no name=url");
+                throw new FormatException($"initial cluster has \"{pair}\", which is not of the form name=url");
             }
 
             var (name, url) = (pair[..at].Trim(), pair[(at + 1)..].Trim());

@@ -47,13 +47,13 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
     {
         var reader = new Utf8JsonReader(json);
         var element = JsonElement.ParseValue(ref reader);
-        return !reader.Read() ? element : throw new JsonException($"{reader.TokenType} after the value.");
+        return !reader.Read() ? element : throw new JsonException($"Unexpected {reader.TokenType} after the value.");
     }
 
     /// <summary>Finds a field; null where it is missing or the JSON value null.</summary>
     /// <exception cref="JsonException">It is of another kind, or <paramref name="json"/> is no object.</exception>
     public static JsonElement? Field(JsonElement json, string name, params ReadOnlySpan<JsonValueKind> kinds) =>
-        json.ValueKind != JsonValueKind.Object ? throw new JsonException($"{json.ValueKind} where an object should be.")
+        json.ValueKind != JsonValueKind.Object ? throw new JsonException($"Expected an object, found {json.ValueKind}.")
         : !json.TryGetProperty(name, out var field) || field.ValueKind == JsonValueKind.Null ? null
         : kinds.Contains(field.ValueKind) ? field
         : throw new JsonException($"{name} is {field.ValueKind}.");
@@ -65,7 +65,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         var id = 0UL;
         if (Field(json, "id", JsonValueKind.Number) is { } number && !number.TryGetUInt64(out id))
         {
-            throw new JsonException($"{number} is no id.");
+            throw new JsonException($"{number} is not a valid id.");
         }
 
         return new MemberJson(id, Texts(json, "peerURLs"))
@@ -173,7 +173,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         }
         catch (InvalidOperationException invalid)
         {
-            throw new JsonException("A text is no Unicode.", invalid);     // half a surrogate pair
+            throw new JsonException("A string is not valid Unicode.", invalid);     // half a surrogate pair
         }
     }
 }

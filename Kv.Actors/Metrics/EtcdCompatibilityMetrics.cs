@@ -4,7 +4,7 @@ namespace Kv.Actors.Metrics;
 /// <remarks>Dashboards, alerts and agents look for these names; what they miss they show as broken. Registered when a page is first read.</remarks>
 internal static class EtcdCompatibilityMetrics
 {
-    private const string NotApplicable = "A part of etcd that this service does not have: always 0.";
+    private const string NotApplicable = "Always 0: this service does not have this part of etcd.";
 
     private static readonly string[] _zeroGauges =
     [
@@ -43,12 +43,12 @@ internal static class EtcdCompatibilityMetrics
 
     private static void RegisterStore(MetricsRegistry registry, NodeMetrics metrics)
     {
-        registry.HistogramFrom("etcd_debugging_disk_backend_commit_write_duration_seconds", "Seconds that writing to the log took, without its sync.", metrics.WalWriteDuration);
-        registry.HistogramFrom("etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", "Milliseconds that one step of compaction held up writes.", metrics.CompactionPause);
-        registry.HistogramFrom("etcd_debugging_snap_save_total_duration_seconds", "Seconds that writing a checkpoint took.", metrics.CheckpointDuration);
-        registry.HistogramFrom("etcd_debugging_snap_save_marshalling_duration_seconds", "Seconds that writing a checkpoint took.", metrics.CheckpointDuration);
-        registry.HistogramFrom("etcd_snap_fsync_duration_seconds", "Seconds that syncing a checkpoint took.", metrics.CheckpointFsyncDuration);
-        registry.GaugeFrom("etcd_server_snapshot_apply_in_progress_total", "Snapshots of the leader that are being taken in.",
+        registry.HistogramFrom("etcd_debugging_disk_backend_commit_write_duration_seconds", "Time to write to the WAL, excluding fsync, in seconds.", metrics.WalWriteDuration);
+        registry.HistogramFrom("etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", "Time for which one compaction step blocked writes, in milliseconds.", metrics.CompactionPause);
+        registry.HistogramFrom("etcd_debugging_snap_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", metrics.CheckpointDuration);
+        registry.HistogramFrom("etcd_debugging_snap_save_marshalling_duration_seconds", "Time to write a checkpoint, in seconds.", metrics.CheckpointDuration);
+        registry.HistogramFrom("etcd_snap_fsync_duration_seconds", "Time to fsync a checkpoint, in seconds.", metrics.CheckpointFsyncDuration);
+        registry.GaugeFrom("etcd_server_snapshot_apply_in_progress_total", "Number of snapshots from the leader that are being received.",
             () => metrics.Peers.SnapshotReceives.Series().Sum(static series => ((Gauge)series.Instrument).Value));
         registry.CounterFrom("etcd_debugging_mvcc_range_total", "Total number of ranges seen by this member.", () => metrics.Ranges.Value);
         registry.Counters("etcd_debugging_store_reads_total", "Total number of ranges seen by this member.", "action").With("getRecursive").From(() => metrics.Ranges.Value);
@@ -62,20 +62,20 @@ internal static class EtcdCompatibilityMetrics
         var version = $"dotnet{Environment.Version}";
         registry.Gauges("etcd_server_go_version", "Which runtime the server is running with.", "server_go_version").With(version).Set(1);
         registry.Gauges("go_info", "Information about the runtime.", "version").With(version).Set(1);
-        registry.SummaryFrom("go_gc_duration_seconds", "Pauses of the garbage collector; each quantile is the last one's.",
+        registry.SummaryFrom("go_gc_duration_seconds", "Garbage collector pauses; every quantile reports the most recent pause.",
             static () => new Summary(LastPause(), GC.GetTotalPauseDuration().TotalSeconds, GC.CollectionCount(0)));
-        registry.GaugeFrom("go_goroutines", "Threads of the pool, and work that waits for one.", static () => ThreadPool.ThreadCount + ThreadPool.PendingWorkItemCount);
+        registry.GaugeFrom("go_goroutines", "Number of thread pool threads plus queued work items.", static () => ThreadPool.ThreadCount + ThreadPool.PendingWorkItemCount);
         registry.GaugeFrom("go_threads", "Threads of the process.", static () => MetricsProcess.Threads());
         registry.GaugeFrom("go_sched_gomaxprocs_threads", "Processors that the process may use.", static () => Environment.ProcessorCount);
         registry.GaugeFrom("go_gc_gomemlimit_bytes", "Memory that the garbage collector may use.", static () => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
         registry.GaugeFrom("go_memstats_alloc_bytes", "Bytes in the managed heap.", static () => GC.GetTotalMemory(false));
-        registry.CounterFrom("go_memstats_alloc_bytes_total", "Bytes ever allocated.", static () => GC.GetTotalAllocatedBytes());
+        registry.CounterFrom("go_memstats_alloc_bytes_total", "Total number of bytes allocated.", static () => GC.GetTotalAllocatedBytes());
         registry.GaugeFrom("go_memstats_heap_alloc_bytes", "Bytes in the managed heap.", static () => GC.GetTotalMemory(false));
         registry.GaugeFrom("go_memstats_heap_inuse_bytes", "Size of the managed heap after the last collection.", static () => GC.GetGCMemoryInfo().HeapSizeBytes);
-        registry.GaugeFrom("go_memstats_heap_idle_bytes", "Memory that the managed heap has and does not use.", static () => GC.GetGCMemoryInfo() is var heap ? Math.Max(0, heap.TotalCommittedBytes - heap.HeapSizeBytes) : 0);
-        registry.GaugeFrom("go_memstats_heap_sys_bytes", "Memory that the managed heap has.", static () => GC.GetGCMemoryInfo().TotalCommittedBytes);
-        registry.GaugeFrom("go_memstats_sys_bytes", "Memory that the managed heap has.", static () => GC.GetGCMemoryInfo().TotalCommittedBytes);
-        registry.GaugeFrom("go_memstats_next_gc_bytes", "Memory load at which the garbage collector begins to hurry.", static () => GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
+        registry.GaugeFrom("go_memstats_heap_idle_bytes", "Bytes committed to the managed heap but not in use.", static () => GC.GetGCMemoryInfo() is var heap ? Math.Max(0, heap.TotalCommittedBytes - heap.HeapSizeBytes) : 0);
+        registry.GaugeFrom("go_memstats_heap_sys_bytes", "Bytes committed to the managed heap.", static () => GC.GetGCMemoryInfo().TotalCommittedBytes);
+        registry.GaugeFrom("go_memstats_sys_bytes", "Bytes committed to the managed heap.", static () => GC.GetGCMemoryInfo().TotalCommittedBytes);
+        registry.GaugeFrom("go_memstats_next_gc_bytes", "The garbage collector's high memory load threshold, in bytes.", static () => GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
     }
 
     private static double LastPause() => GC.GetGCMemoryInfo(GCKind.Any).PauseDurations is [var pause, ..] ? pause.TotalSeconds : 0;

@@ -28,7 +28,7 @@ public static class MetricsProcess
         registry.GaugeFrom("os_fd_limit", "The file descriptor limit.", static () => FileLimit());
         registry.GaugeFrom("dotnet_gc_heap_bytes", "Bytes in the managed heap.", static () => GC.GetTotalMemory(false));
         registry.CounterFrom("dotnet_gc_pause_seconds_total", "Time that the garbage collector kept the process paused.", static () => GC.GetTotalPauseDuration().TotalSeconds);
-        registry.CounterFrom("dotnet_gc_allocated_bytes_total", "Bytes ever allocated.", static () => GC.GetTotalAllocatedBytes());
+        registry.CounterFrom("dotnet_gc_allocated_bytes_total", "Total number of bytes allocated.", static () => GC.GetTotalAllocatedBytes());
         registry.GaugeFrom("dotnet_threadpool_threads", "Threads in the pool.", static () => ThreadPool.ThreadCount);
         registry.GaugeFrom("dotnet_threadpool_queue_length", "Work items waiting for a pool thread.", static () => ThreadPool.PendingWorkItemCount);
         registry.CounterFrom("dotnet_gc_gen2_collections_total", "Full garbage collections.", static () => GC.CollectionCount(2));

@@ -283,19 +283,19 @@ public sealed class NodeMetrics
         ReadIndexesFailed = registry.Counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen.");
         SlowReadIndexes = registry.Counter("etcd_server_slow_read_indexes_total", "The total number of pending read indexes not in sync with leader's or timed out read index requests.");
         SlowApplies = registry.Counter("etcd_server_slow_apply_total", "The total number of slow apply requests (likely overloaded from slow disk).");
-        ApplyDuration = registry.Histograms("etcd_server_apply_duration_seconds", "Seconds that applying one request took, by operation and success.", 0.0001, 2, 20, "version", "op", "success");
-        RangeDuration = registry.Histograms("etcd_server_range_duration_seconds", "Seconds that a range took, by success.", 0.0001, 2, 20, "success");
+        ApplyDuration = registry.Histograms("etcd_server_apply_duration_seconds", "Time to apply one request, in seconds, by operation and success.", 0.0001, 2, 20, "version", "op", "success");
+        RangeDuration = registry.Histograms("etcd_server_range_duration_seconds", "Time to serve a range request, in seconds, by success.", 0.0001, 2, 20, "success");
         RequestDuration = registry.Histograms(
-            "etcd_server_request_duration_seconds", "Seconds that a client's request took, by type and success.", 0.001, 2, 14, "type", "success");
+            "etcd_server_request_duration_seconds", "Time to serve a client request, in seconds, by type and success.", 0.001, 2, 14, "type", "success");
         ServerId = registry.Gauges("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", "server_id");
         ServerVersion = registry.Gauges("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", "server_version");
-        OwnVersion = registry.Gauges("kvactors_build_info", "This service's own version; etcd_server_version is the etcd that it stands for.", "version");
+        OwnVersion = registry.Gauges("kvactors_build_info", "The version of this service; etcd_server_version is the etcd version that it is compatible with.", "version");
         ClusterVersion = registry.Gauges("etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label with current cluster version.", "cluster_version");
         AuthRevision = registry.Gauge("etcd_debugging_auth_revision", "The current revision of auth store.");
-        Alarms = registry.Gauges("etcd_debugging_server_alarms", "1 while that member has that alarm.", "server_id", "alarm_type");
-        KeysCompared = registry.Gauge("kvactors_keys_compared_timestamp_seconds", "Unix time at which this member, as leader, had last compared all keys with the others; 0 if it never has.");
-        DifferingMembers = registry.Counter("kvactors_differing_members_total", "CORRUPT alarms raised since this member started, each for a member whose data differ.");
-        ReplacedMembers = registry.Counter("kvactors_replaced_members_total", "Members without usable data in whose place this member, as leader, put a new one.");
+        Alarms = registry.Gauges("etcd_debugging_server_alarms", "1 while the given alarm is raised for the given member.", "server_id", "alarm_type");
+        KeysCompared = registry.Gauge("kvactors_keys_compared_timestamp_seconds", "Unix time at which this member, as leader, last compared all keys with the other members; 0 if it never has.");
+        DifferingMembers = registry.Counter("kvactors_differing_members_total", "CORRUPT alarms raised since this member started, each for a member whose data has diverged.");
+        ReplacedMembers = registry.Counter("kvactors_replaced_members_total", "Members without usable data that this member replaced while it was the leader.");
         QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.");
 
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
@@ -304,23 +304,23 @@ public sealed class NodeMetrics
         // Disk
         WalFsyncDuration = registry.Histogram("etcd_disk_wal_fsync_duration_seconds", "The latency distributions of fsync called by WAL.", 0.001, 2, 14);
         WalWriteDuration = registry.Histogram("etcd_disk_wal_write_duration_seconds", "The latency distributions of write called by WAL.", 0.001, 2, 14);
-        BackendCommitDuration = registry.Histogram("etcd_disk_backend_commit_duration_seconds", "Seconds that making writes durable took: the log's write and sync.", 0.001, 2, 14);
+        BackendCommitDuration = registry.Histogram("etcd_disk_backend_commit_duration_seconds", "Time to make writes durable (WAL write and fsync), in seconds.", 0.001, 2, 14);
         WalWriteBytes = registry.Gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.");
-        DiskWait = registry.Gauge("kvactors_disk_wait_seconds", "Seconds that the log's write under way has been waiting for the disk; 0 while there is none.");
+        DiskWait = registry.Gauge("kvactors_disk_wait_seconds", "Seconds that the current WAL write has been waiting for the disk; 0 if no write is in progress.");
         DiskFree = registry.Gauges("kvactors_disk_free_bytes", "Free bytes on the disk that holds the data, or the log.", "directory");
         DiskSize = registry.Gauges("kvactors_disk_size_bytes", "Size in bytes of the disk that holds the data, or the log.", "directory");
-        CertificateEnd = registry.Gauges("kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's certificate for clients, or for other members, ends.", "use");
-        BackupInterval = registry.Gauge("kvactors_backup_interval_seconds", "Seconds between two scheduled backups; 0 without any.");
+        CertificateEnd = registry.Gauges("kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's client or peer certificate expires.", "use");
+        BackupInterval = registry.Gauge("kvactors_backup_interval_seconds", "Seconds between two scheduled backups; 0 if none are scheduled.");
         NewestBackup = registry.Gauge(
             "kvactors_backup_newest_timestamp_seconds", "Unix time of the lineage's newest good backup in this member's directory; 0 while there is none.");
         BackupAge = registry.Gauge("kvactors_backup_age_seconds", "Age of the newest backup by the monotonic clock; the time since 1970 while there is none.");
         UnrelatedBackupHistories = registry.Gauge(
             "kvactors_backup_unrelated_histories", "Histories of this cluster in the backup directory that this member's data does not descend from.");
         BackupFailures = registry.Counter("kvactors_backup_failures_total", "Scheduled backups that could not be written or verified.");
-        HeldTurns = registry.Counter("kvactors_akka_held_turns_total", "Turns of busy actors in the Akka cluster that waited because the store needed the processors.");
-        CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Seconds that writing a checkpoint took.", 0.1, 2, 10);
-        CheckpointFsyncDuration = registry.Histogram("etcd_snap_db_fsync_duration_seconds", "Seconds that syncing a checkpoint took.", 0.001, 2, 14);
-        SnapshotDuration = registry.Histogram("etcd_disk_backend_snapshot_duration_seconds", "Seconds that streaming a snapshot took.", .01, 2, 17);
+        HeldTurns = registry.Counter("kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
+        CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", 0.1, 2, 10);
+        CheckpointFsyncDuration = registry.Histogram("etcd_snap_db_fsync_duration_seconds", "Time to fsync a checkpoint, in seconds.", 0.001, 2, 14);
+        SnapshotDuration = registry.Histogram("etcd_disk_backend_snapshot_duration_seconds", "Time to stream a snapshot, in seconds.", .01, 2, 17);
         DefragmentDuration = registry.Histogram("etcd_disk_backend_defrag_duration_seconds", "The latency distribution of backend defragmentation.", .1, 2, 13);
         DefragmentInflight = registry.Gauge("etcd_disk_defrag_inflight", "Whether or not defrag is active on the member. 1 means active, 0 means not.");
 
@@ -337,7 +337,7 @@ public sealed class NodeMetrics
         DbSizeInUse = registry.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Total size of the underlying database logically in use in bytes.");
         CompactedKeys = registry.Counter("etcd_debugging_mvcc_db_compaction_keys_total", "Total number of db keys compacted.");
         LastCompaction = registry.Gauge("etcd_debugging_mvcc_db_compaction_last", "Unix time at which the last compaction ended; 0 if there was none since the start.");
-        CompactionPause = registry.Histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", "Milliseconds that one step of compaction held up writes.", 1, 2, 13);
+        CompactionPause = registry.Histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", "Time for which one compaction step blocked writes, in milliseconds.", 1, 2, 13);
         CompactionDuration = registry.Histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", "Milliseconds from the start of a compaction to its end.", 100, 2, 14);
         HashDuration = registry.Histogram("etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation.", .01, 2, 15);
         HashRevisionDuration = registry.Histogram("etcd_mvcc_hash_rev_duration_seconds", "The latency distribution of storage hash by revision operation.", .01, 2, 15);

@@ -9,12 +9,12 @@ public sealed class PeerMetrics
         ArgumentNullException.ThrowIfNull(registry);
         Active = registry.Gauges("etcd_network_active_peers", "The current number of active peer connections.", "Local", "Remote");
         Known = registry.Gauges("etcd_network_known_peers", "The current number of known peers.", "Local", "Remote");
-        LeftOut = registry.Gauges("kvactors_left_out_peers", "1 for a member whose messages are dropped, for its history contradicts this member's.", "Local", "Remote");
-        LineageConflicts = registry.Counter("kvactors_lineage_conflicts_total", "Answers of members that have this cluster's id and data of another lineage.");
+        LeftOut = registry.Gauges("kvactors_left_out_peers", "1 for a member whose messages are dropped because its history contradicts this member's.", "Local", "Remote");
+        LineageConflicts = registry.Counter("kvactors_lineage_conflicts_total", "Responses from members that have this cluster's id but data of another lineage.");
         Disconnected = registry.Counters("etcd_network_disconnected_peers_total", "The total number of disconnected peers.", "Local", "Remote");
-        SentBytes = registry.Counters("etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers, about.", "To");
-        ReceivedBytes = registry.Counters("etcd_network_peer_received_bytes_total", "The total number of bytes received from peers, about.", "From");
-        SentFailures = registry.Counters("etcd_network_peer_sent_failures_total", "The total number of messages to peers that were dropped because too much waited.", "To");
+        SentBytes = registry.Counters("etcd_network_peer_sent_bytes_total", "The approximate total number of bytes sent to peers.", "To");
+        ReceivedBytes = registry.Counters("etcd_network_peer_received_bytes_total", "The approximate total number of bytes received from peers.", "From");
+        SentFailures = registry.Counters("etcd_network_peer_sent_failures_total", "The total number of messages to peers that were dropped because the send buffer was full.", "To");
         ReceivedFailures = registry.Counters("etcd_network_peer_received_failures_total", "The total number of messages from peers that were refused.", "From");
         RoundTrip = registry.Histograms("etcd_network_peer_round_trip_time_seconds", "Round-Trip-Time histogram between peers.", 0.0001, 2, 16, "To");
         Unreachable = registry.Gauge("kvactors_unreachable_systems", "Actor systems of the Akka cluster that this one cannot reach.");

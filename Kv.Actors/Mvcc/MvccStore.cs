@@ -130,7 +130,7 @@ public sealed partial class MvccStore
         ArgumentNullException.ThrowIfNull(record);
         if (!IsRestoring)
         {
-            throw new InvalidOperationException($"record {record.Revision} of a checkpoint, and none is being restored");
+            throw new InvalidOperationException($"checkpoint record {record.Revision} arrived while no checkpoint is being restored");
         }
 
         Take(record);

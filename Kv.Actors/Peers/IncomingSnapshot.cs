@@ -225,7 +225,7 @@ internal sealed class IncomingSnapshot : IDisposable
     {
         if (Stage != stage)
         {
-            throw new InvalidOperationException($"A snapshot that is {Stage} was taken for one that is {stage}.");
+            throw new InvalidOperationException($"The snapshot is in stage {Stage}, expected {stage}.");
         }
     }
 }

@@ -254,7 +254,7 @@ public static class PeerWire
                 };
                 break;
             default:
-                throw new ArgumentException($"{message.GetType().Name} is not sent.", nameof(message));
+                throw new ArgumentException($"{message.GetType().Name} cannot be sent.", nameof(message));
         }
 
         return envelope;
@@ -268,7 +268,7 @@ public static class PeerWire
 
     private static SnapshotMeta MetaOf(Proto.SnapshotOffer offer)
     {
-        var meta = offer.Install?.Meta ?? throw new ArgumentException("a snapshot without its meta");
+        var meta = offer.Install?.Meta ?? throw new ArgumentException("the snapshot has no metadata");
         var conf = meta.ConfState ?? new Proto.ConfState();
         return new SnapshotMeta(
             meta.Index, meta.Term, new ConfState(conf.Voters, conf.Learners, conf.VotersOutgoing, conf.LearnersNext, conf.AutoLeave))

@@ -146,7 +146,7 @@ internal sealed partial class PeersActor
             return;
         }
 
-        _log.Error("this member was removed from the cluster, another member says: {0}", there.Self.Label);
+        _log.Error("this member was removed from the cluster, according to member {0}", there.Self.Label);
         Context.Parent.Tell(NodeSupervisorCommand.SelfRemoved.Instance);
     }
 

@@ -269,7 +269,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         switch (message)
         {
             case PeerMessage.Consensus { Message: RaftMessage.InstallSnapshot }:
-                Refuse(message, "a snapshot without its bytes");
+                Refuse(message, "the snapshot message has no data");
                 break;
             case PeerMessage.Consensus consensus:
                 if (consensus.Message is RaftMessage.Append)
@@ -303,7 +303,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
                 _receiver.Tell(message);
                 break;
             case PeerMessage.Removed:
-                _log.Error("this member was removed from the cluster, another member says: {0}", Label(message.From));
+                _log.Error("this member was removed from the cluster, according to member {0}", Label(message.From));
                 Context.Parent.Tell(NodeSupervisorCommand.SelfRemoved.Instance);
                 break;
             default:
@@ -406,7 +406,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (!_hasRefused || now.Since(_loggedRefusal) > QuietAfterLog)
         {
             (_hasRefused, _loggedRefusal) = (true, now);
-            _log.Warning("a message from {0} was refused, and others maybe that are not logged: {1}", Label(message.From), why);
+            _log.Warning("a message from {0} was refused (further refusals may not be logged): {1}", Label(message.From), why);
         }
     }
 
@@ -415,7 +415,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (_peers.ContainsKey(refusal.By.Value) && _refused.Refused(refusal.By, refusal.Instead, Now))
         {
             _log.Warning(
-                "this member already runs at {0}, says member {1}: this process takes no part, and ends in {2} s if that one does not end before", refusal.Instead.At, Label(refusal.By),
+                "this member already runs at {0}, according to member {1}: this process stays out of the cluster, and exits in {2} s unless the other process exits first", refusal.Instead.At, Label(refusal.By),
                 (int)RefusedProcess.Patience.TotalSeconds);
         }
     }
@@ -431,7 +431,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         foreach (var silent in _setup.Member.Connected.Silent(Now, _setup.Limits.UnreachableAfter))
         {
             _freshness.Silent(silent);
-            Lost(silent, "it was not heard for a while");
+            Lost(silent, "no message was received from it for a while");
             _raft.Tell(new RaftCommand.Unreachable(silent.Value));
             if (_peers.TryGetValue(silent.Value, out var peer))
             {
@@ -445,7 +445,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     {
         if (_setup.Member.Connected.Disconnected(member))
         {
-            Lost(member, "its connections have ended");
+            Lost(member, "its connections were closed");
             _raft.Tell(new RaftCommand.Ended(member.Value));
         }
     }

@@ -102,10 +102,10 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
             return;
         }
 
-        _log.Warning("a snapshot that came from {0} is not what was sent: snapshot-index {1}", from, index);
+        _log.Warning("the snapshot from {0} was corrupted in transit: snapshot-index {1}", from, index);
         if (snapshot.Stage == IncomingStage.Closed)
         {
-            throw new IOException("what arrives is not what is sent");
+            throw new IOException("the received snapshot does not match the one that was sent");
         }
 
         AskForMore(snapshot);
@@ -120,7 +120,7 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
         }
         catch (IOException failure)
         {
-            _log.Error(failure, "a snapshot could not be taken in: {0}", failure.Message);
+            _log.Error(failure, "failed to receive a snapshot: {0}", failure.Message);
             End(static snapshot => snapshot.Delete());
             _setup.Shared.Metrics.Peers.SnapshotReceiveFailures.With(from.ToString()).Add();
             Answer(from, id, 0, SnapshotState.Refused, failure.Message);

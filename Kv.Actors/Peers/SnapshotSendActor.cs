@@ -90,7 +90,7 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
 
     private void GiveUp(SourceFailed failed)
     {
-        _log.Error(failed.Cause, "a snapshot to send could not be written, it is tried again in a while: {0}", failed.Cause.Message);
+        _log.Error(failed.Cause, "failed to write an outgoing snapshot, retrying later: {0}", failed.Cause.Message);
         CarryOut(_snapshots.GiveUp(failed.Source, failed.Cause.Message, Now));
         OpenSource();
     }

@@ -93,7 +93,7 @@ public static class ConfChanger
         {
             if (!conf.VotersOutgoing.Contains(id))
             {
-                throw new RaftBugException($"{id} is to become a learner but is no outgoing voter: {conf}");
+                throw new RaftBugException($"{id} is to become a learner but is not an outgoing voter: {conf}");
             }
 
             if (conf.Voters.Contains(id))
@@ -112,7 +112,7 @@ public static class ConfChanger
 
         if (!conf.IsJoint && (conf.AutoLeave || !conf.LearnersNext.IsEmpty))
         {
-            throw new RaftBugException($"not joint, but with marks of a joint configuration: {conf}");
+            throw new RaftBugException($"the configuration is not joint, but has fields of a joint configuration set: {conf}");
         }
 
         return conf;

@@ -39,7 +39,7 @@ internal ref struct ProtoReader(ReadOnlyMemory<byte> source)
     {
         if (_wireType != 0)
         {
-            throw Bad($"wire type {_wireType} where a number belongs");
+            throw Bad($"expected a number, found wire type {_wireType}");
         }
 
         return Varint();
@@ -52,7 +52,7 @@ internal ref struct ProtoReader(ReadOnlyMemory<byte> source)
     {
         if (_wireType != 2)
         {
-            throw Bad($"wire type {_wireType} where bytes belong");
+            throw Bad($"expected bytes, found wire type {_wireType}");
         }
 
         var length = Varint();

@@ -106,7 +106,7 @@ public sealed partial class RaftCore
     /// <param name="join">The changes that add such a node before the others are removed, and complete its record afterwards.</param>
     internal IReadOnlyList<ulong> ForceAlone((ConfChange Add, ConfChange Update)? join)
     {
-        Assert(!_started && _log.LastIndex > 0 && Term > 0, $"node {_id} has no log to go on with alone");
+        Assert(!_started && _log.LastIndex > 0 && Term > 0, $"node {_id} has no log to force a new cluster from");
         var others = new SortedSet<ulong>(_peers.Conf.Members);
         var mayBeLearner = !_peers.Conf.IsVoter(_id);
         for (var index = _log.FirstIndex; index <= _log.LastIndex; index++)

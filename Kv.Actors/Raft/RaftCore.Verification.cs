@@ -139,10 +139,10 @@ public sealed partial class RaftCore
             RaftMessage.AppendAccepted accepted when message.Term == Term && Role == Role.Leader && accepted.Index > _log.LastIndex =>
                 $"{message.From} acknowledges entry {accepted.Index}, the log of the leader ends at {_log.LastIndex}",
             RaftMessage.Heartbeat heartbeat when heartbeat.Commit > _log.LastIndex =>
-                $"leader {message.From} counts on entry {heartbeat.Commit} here, the log ends at {_log.LastIndex}",
+                $"leader {message.From} expects entry {heartbeat.Commit} here, but the log ends at {_log.LastIndex}",
             RaftMessage.Append append => WhyImpossible(append),
             RaftMessage.InstallSnapshot install when install.Meta.Index <= _log.Committed && !_log.Terms.AgreesWith(install.Meta.Terms, install.Meta.Index) =>
-                $"the snapshot of leader {message.From} at entry {install.Meta.Index} is of another history than the entries committed here",
+                $"the snapshot of leader {message.From} at entry {install.Meta.Index} contradicts the entries committed here",
             RaftMessage.Propose propose => WhyImpossible(propose),
             _ => null,
         };
@@ -153,7 +153,7 @@ public sealed partial class RaftCore
         if (append.PrevIndex > 0 && append.PrevIndex <= _log.Committed && append.PrevElection != 0
             && _log.Terms.ElectionAt(append.PrevIndex) is var own && own != 0 && own != append.PrevElection)
         {
-            return $"entry {append.PrevIndex}, committed here, is another one on leader {append.From}";
+            return $"entry {append.PrevIndex}, committed here, differs on leader {append.From}";
         }
 
         var (index, term) = (append.PrevIndex, append.PrevTerm);
@@ -167,7 +167,7 @@ public sealed partial class RaftCore
             term = entry.Term;
             if (index <= _log.Committed && index > _log.BaseIndex && !_log.Has(entry))
             {
-                return $"entry {index}, committed here, is another one on leader {append.From}";
+                return $"entry {index}, committed here, differs on leader {append.From}";
             }
         }
 
@@ -187,7 +187,7 @@ public sealed partial class RaftCore
             {
                 if (entry.Type == EntryType.TermStart || (entry.IsConfChange && RaftWire.DecodeConfChange(entry) is null))
                 {
-                    return $"{propose.From} proposes an entry that only leaders make";
+                    return $"{propose.From} proposes an entry that only a leader may create";
                 }
             }
             catch (RaftWireException unreadable)

@@ -146,7 +146,7 @@ public sealed partial class RaftCore
     /// <remarks>Cost: one array for each kind of output that there is, none for each entry beyond its place in a slice.</remarks>
     public Ready TakeReady()
     {
-        Assert(_started && _inFlight is null, $"node {_id} was asked for a batch while one is out or before its start");
+        Assert(_started && _inFlight is null, $"node {_id} was asked for a batch while one is in flight or before it was started");
         Flush();
         if (Role == Role.Leader && _log.FirstCommittedConfChange(_written.Commit) > 0)
         {
@@ -198,7 +198,7 @@ public sealed partial class RaftCore
     /// <param name="done">The batch that is out.</param>
     public void Advance(Ready done)
     {
-        Assert(ReferenceEquals(done, _inFlight), $"node {_id}: the batch acknowledged is not the one that is out");
+        Assert(ReferenceEquals(done, _inFlight), $"node {_id}: the acknowledged batch is not the one in flight");
         _inFlight = null;
         if (done.Snapshot is not null)
         {

@@ -121,7 +121,7 @@ public static partial class RaftWire
             20 => new RaftMessage.TimeoutNow { From = from, To = to, Term = term },
             21 => new RaftMessage.ReadIndex(n.One) { From = from, To = to, Term = term },
             22 => new RaftMessage.ReadIndexReply(n.One, n.Two) { From = from, To = to, Term = term },
-            _ => throw reader.Bad("a message of no known kind"),
+            _ => throw reader.Bad("unknown message kind"),
         };
     }
 
@@ -275,6 +275,6 @@ public static partial class RaftWire
             }
         }
 
-        return meta ?? throw reader.Bad("a snapshot message without its meta");
+        return meta ?? throw reader.Bad("a snapshot message without metadata");
     }
 }

@@ -136,7 +136,7 @@ public static partial class RaftWire
     {
         EntryType.ConfChange => DecodeConfChange(entry.Data).AsV2(),
         EntryType.ConfChangeV2 => DecodeConfChangeV2(entry.Data),
-        _ => throw new RaftWireException($"entry {entry} is no membership change"),
+        _ => throw new RaftWireException($"entry {entry} is not a membership change"),
     };
 
     /// <summary>Decodes a change to one member.</summary>

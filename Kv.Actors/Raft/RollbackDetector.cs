@@ -193,8 +193,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var common = Math.Min(core.Log.Committed, message.Commit);
         if (peer.Conflict is null && !core.Log.Terms.AgreesWith(message.Terms, common))
         {
-            peer.Conflict = $"its history is another one: entry {common}, committed on both, stems from {Text(message.Terms, common)} there and from {Text(core.Log.Terms, common)} here; "
-                + $"entries {core.Log.Terms.FirstDifference(message.Terms, common)} to {message.Commit} there are not here";
+            peer.Conflict = $"its history has diverged: entry {common}, committed on both, comes from {Text(message.Terms, common)} there and from {Text(core.Log.Terms, common)} here; "
+                + $"entries {core.Log.Terms.FirstDifference(message.Terms, common)} to {message.Commit} of that member are missing here";
             return peer.Conflict;
         }
 

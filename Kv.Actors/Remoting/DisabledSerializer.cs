@@ -33,7 +33,7 @@ internal sealed class DisabledSerializer : SerializerWithStringManifest
     public override byte[] ToBinary(object obj) => throw Refused(obj);
 
     /// <inheritdoc/>
-    public override object FromBinary(byte[] bytes, string manifest) => new PeerMessage.Unreadable($"'{manifest}' of serializer {Identifier} is not taken");
+    public override object FromBinary(byte[] bytes, string manifest) => new PeerMessage.Unreadable($"'{manifest}' of serializer {Identifier} is not accepted");
 
-    private static SerializationException Refused(object? o) => new($"{o?.GetType()} is neither stored nor sent.");
+    private static SerializationException Refused(object? o) => new($"{o?.GetType()} cannot be stored or sent.");
 }

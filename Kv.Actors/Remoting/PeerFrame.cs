@@ -29,5 +29,5 @@ internal static class PeerFrame
     /// <exception cref="InvalidDataException">No message is that long.</exception>
     public static int ReadHead(ReadOnlySpan<byte> source, int maxBytes) => BinaryPrimitives.ReadInt32LittleEndian(source) is >= 0 and var length && length <= maxBytes
         ? length
-        : throw new InvalidDataException($"a message of {BinaryPrimitives.ReadUInt32LittleEndian(source)} bytes, where {maxBytes} are the most");
+        : throw new InvalidDataException($"a message of {BinaryPrimitives.ReadUInt32LittleEndian(source)} bytes exceeds the limit of {maxBytes}");
 }

@@ -123,7 +123,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         var (cluster, self, _) = Identity;
         if (head.Kind == PeerStreamKind.Akka && Volatile.Read(ref _akka) is null)
         {
-            return "this member has no Akka.Remote on its peer URLs: akka.actor.provider, akka.remote.enabled-transports";
+            return "this member does not run Akka.Remote on its peer URLs: check akka.actor.provider and akka.remote.enabled-transports";
         }
 
         if (head.Kind == PeerStreamKind.Akka && AkkaGuard?.Invoke(head) is { } distrusted)
@@ -142,7 +142,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
 
         return self.Value != 0 && head.To.Value != 0 && head.To != self
-            ? $"{OtherMember}: member {head.To} was called, and {self} runs here; this passes by itself if the one has just replaced the other"
+            ? $"{OtherMember}: member {head.To} was called, but {self} runs here; this is temporary if one has just replaced the other"
             : Instead(head)?.ToString();
     }
 
@@ -171,11 +171,11 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
         catch (InvalidDataException wrong)
         {
-            _log.Warning("a stream between members is ended: remote-addr {0} remote-peer-id {1}: {2}", remote, head.From, wrong.Message);
+            _log.Warning("closing a peer stream: remote-addr {0} remote-peer-id {1}: {2}", remote, head.From, wrong.Message);
         }
         catch (Exception broken) when (broken is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            _log.Debug("a stream between members ended: remote-addr {0} remote-peer-id {1}: {2}", remote, head.From, broken.Message);
+            _log.Debug("a peer stream ended: remote-addr {0} remote-peer-id {1}: {2}", remote, head.From, broken.Message);
         }
         finally
         {
@@ -258,7 +258,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
                 [("remote-peer-id", member), ("remote-peer-urls", urls), ("local-member-cluster-id", Identity.Cluster), ("error", "cluster ID mismatch")]);
         }
 
-        _log.Debug("member {0} is not reached at {1}: {2}", member, urls, reason.Message);
+        _log.Debug("member {0} is unreachable at {1}: {2}", member, urls, reason.Message);
         TellIfGone(member);
     }
 
@@ -322,7 +322,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
                 }
                 catch (TimeoutException)
                 {
-                    throw new IOException($"this member did not work on it within {EndpointTimeout.TotalSeconds:0} s");
+                    throw new IOException($"this member did not process the stream's messages within {EndpointTimeout.TotalSeconds:0} s");
                 }
 
                 unread = 0;

@@ -18,6 +18,6 @@ internal sealed class TrustedSenders(IReadOnlyList<IPNetwork> nodes, Func<IPAddr
         var address = remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote;
         return nodes.Any(network => network.Contains(address)) || isMember(address) || isMember(remote)
             ? null
-            : $"{address} has shown no certificate, has no member, and is not in kv.akka.nodes";
+            : $"{address} presented no certificate, is not the address of a member, and is not in kv.akka.nodes";
     }
 }

@@ -87,7 +87,7 @@ internal sealed partial class RaftActor
         if (_wasCatchingUpForVote && !_core.IsCatchingUpForVote)
         {
             _wasCatchingUpForVote = false;
-            _log.Info("this member has caught up with what it had forgotten, and votes again: index {0}", _core.Log.LastIndex);
+            _log.Info("this member has recovered the entries that it had lost, and votes again: index {0}", _core.Log.LastIndex);
         }
 
         Mark();
@@ -151,16 +151,16 @@ internal sealed partial class RaftActor
         if (isLossy)
         {
             _log.Error(
-                "a majority of the members has forgotten what it acknowledged, for their data are old copies: they go on with what those within reach have, and writes that were "
+                "a majority of the members has lost acknowledged writes, because their data directories are old copies. The cluster continues with the data of the reachable members, and writes "
                 + "acknowledged since the copies were made may be gone: last entry {0}", _core.Log.LastIndex);
             return;
         }
 
         _log.Warning(
-            "this member goes on with a data directory that may be an old copy: {0}",
-            _wasCatchingUpForVote ? "it has no vote until it has caught up"
-                : IsSoleVoter ? "there is no other member that could say whether something is missing"
-                : "the others have nothing that is missing here");
+            "this member continues with a data directory that may be an old copy: {0}",
+            _wasCatchingUpForVote ? "it does not vote until it has caught up"
+                : IsSoleVoter ? "there is no other member to compare it with"
+                : "it lacks nothing that the other members have");
     }
 
     /// <summary>Drops messages of members that contradict the state of this one; no such message ends the process.</summary>
@@ -170,7 +170,7 @@ internal sealed partial class RaftActor
         {
             if (_rollbackDetector.LeaveOut(contradiction.From, contradiction.Reason))
             {
-                _log.Error("member {0} is left out until it is started again: {1}", Label(contradiction.From), contradiction.Reason);
+                _log.Error("member {0} is left out until it is restarted: {1}", Label(contradiction.From), contradiction.Reason);
                 ShowLeftOut();
             }
         }
@@ -209,7 +209,7 @@ internal sealed partial class RaftActor
         if (!_rollbackDetector.IsInDoubt)
         {
             _log.Warning(
-                "this member has no vote until a leader has sent it what it once had, up to entry {0} of term {1}; its log ends at {2}, and there is no leader", _core.LeastLogForVote.Index,
+                "this member does not vote until a leader has resent the entries that it lost, up to entry {0} of term {1}; its log ends at {2}, and there is no leader", _core.LeastLogForVote.Index,
                 _core.LeastLogForVote.Term, _core.Log.LastIndex);
             return;
         }
@@ -263,7 +263,7 @@ internal sealed partial class RaftActor
 
         if (saved.Failure is not null && saved.Failure != _saveFailure)
         {
-            _log.Warning("the record of runs could not be written, it is tried again: {0}", saved.Failure);
+            _log.Warning("failed to write the record of this member's runs, retrying: {0}", saved.Failure);
         }
 
         _saveFailure = saved.Failure;

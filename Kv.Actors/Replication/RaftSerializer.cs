@@ -38,5 +38,5 @@ internal sealed class RaftSerializer : SerializerWithStringManifest, IFrameSeria
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => manifest == EventManifest
         ? RaftWire.DecodeEvent(bytes)
-        : throw new ArgumentException($"'{manifest}' is no manifest of a Raft event.", nameof(manifest));
+        : throw new ArgumentException($"'{manifest}' is not the manifest of a Raft event.", nameof(manifest));
 }

@@ -88,7 +88,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
                 Install(install);
                 break;
             default:
-                throw new InvalidOperationException($"{command.GetType().Name} is no command of the store.");
+                throw new InvalidOperationException($"{command.GetType().Name} is not a store command.");
         }
     }
 

@@ -56,7 +56,7 @@ public sealed record KvSettings
     /// <exception cref="InvalidDataException">It has none with a host and a port.</exception>
     public Uri AkkaAddress => ListenPeerUrls.Count > 0 && Uri.TryCreate(AdvertisePeerUrls[0], UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", Host.Length: > 0 }
         ? url
-        : throw new InvalidDataException("A setting cannot be used: kv.akka.cluster is on, which needs a peer URL with a host and a port in kv.peer.listen-urls, and first in kv.peer.advertise-urls");
+        : throw new InvalidDataException("A setting cannot be used: kv.akka.cluster is on, which needs a peer URL with a host and a port in kv.peer.listen-urls and as the first entry of kv.peer.advertise-urls");
 
     /// <summary>Bounds of the traffic between members.</summary>
     public required PeerLimits Peers { get; init; }
@@ -430,7 +430,7 @@ public sealed record KvSettings
         var text = config.GetString("kv.raft.snapshot-count");
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count))
         {
-            throw new ConfigurationException($"kv.raft.snapshot-count is {text}: it must be a whole number from 0");
+            throw new ConfigurationException($"kv.raft.snapshot-count is {text}: it must be a whole number, 0 or greater");
         }
 
         return count is 0 or DefaultSnapshotCount ? most : (long)Math.Min(count, (ulong)most);

@@ -18,5 +18,5 @@ internal static class RuntimeBuild
     /// <param name="setting">Its key.</param>
     /// <param name="asked">What it asks for.</param>
     public static InvalidDataException Refuse(string setting, string asked) => new(
-        $"A setting cannot be used: {setting} asks for {asked}, which the native program does not have: run the build for the .NET runtime, which `dotnet publish -c Release Kv.Gateway` makes");
+        $"A setting cannot be used: {setting} asks for {asked}, which the native program does not support: use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)");
 }

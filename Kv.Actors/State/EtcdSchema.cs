@@ -396,5 +396,5 @@ public static class EtcdSchema
         : throw new InvalidDataException($"bucket {bucket} has a name that is not UTF-8, remove it there: {Convert.ToHexString(record.Key)}");
 
     private static InvalidDataException Bad(string bucket, ReadOnlySpan<byte> bytes, Exception? cause = null) =>
-        new($"bucket {bucket} has a record that is not its own: {Convert.ToHexString(bytes[..Math.Min(bytes.Length, 64)])}", cause);
+        new($"bucket {bucket} has a malformed record: {Convert.ToHexString(bytes[..Math.Min(bytes.Length, 64)])}", cause);
 }

@@ -42,7 +42,7 @@ public sealed record TakeoverState(TakeoverPhase Phase, ulong Source, ulong Copy
 
     /// <summary>Reads what <see cref="ToJson"/> wrote; empty is <see cref="None"/>.</summary>
     /// <exception cref="JsonException">It is something else.</exception>
-    public static TakeoverState FromJson(string json) => json.Length == 0 ? None : JsonSerializer.Deserialize(json, TakeoverJson.Default.TakeoverState) ?? throw new JsonException("null is no state of a take-over");
+    public static TakeoverState FromJson(string json) => json.Length == 0 ? None : JsonSerializer.Deserialize(json, TakeoverJson.Default.TakeoverState) ?? throw new JsonException("null is not a valid takeover state");
 
     /// <summary>Writes the state for a checkpoint; empty for <see cref="None"/>.</summary>
     public string ToJson() => Phase == TakeoverPhase.None ? "" : JsonSerializer.Serialize(this, TakeoverJson.Default.TakeoverState);

@@ -110,7 +110,7 @@ public sealed class BoltCursor
                 var lower = Load(depth + 1, _levels[depth].Child(_reader));
                 if (lower.IsLeaf)
                 {
-                    throw _reader.Damaged(lower.PageId, "a leaf stands where a branch is expected");
+                    throw _reader.Damaged(lower.PageId, "expected a branch page, found a leaf");
                 }
 
                 lower.Index = 0;
@@ -160,7 +160,7 @@ public sealed class BoltCursor
     {
         if (depth >= MaxDepth)
         {
-            throw _reader.Damaged(page, $"the tree is deeper than {MaxDepth} pages, so it goes in circles");
+            throw _reader.Damaged(page, $"the tree is deeper than {MaxDepth} pages, so it has a cycle");
         }
 
         if (_levels.Count == depth)
@@ -299,6 +299,6 @@ public sealed class BoltCursor
             return start + bytes <= _length ? _buffer.AsSpan((int)start, (int)bytes) : throw TooLong(reader);
         }
 
-        private DamagedFileException TooLong(BoltReader reader) => reader.Damaged(PageId, $"element {Index} of page {PageId} reaches over the end of the page");
+        private DamagedFileException TooLong(BoltReader reader) => reader.Damaged(PageId, $"element {Index} of page {PageId} extends past the end of the page");
     }
 }

@@ -117,6 +117,6 @@ public sealed class BoltLeafStream(int pageSize = BoltWriter.DefaultPageSize)
         var bytes = (header.Overflow + 1L) * pageSize;
         return header.Id == _next && bytes <= MaxPageBytes
             ? bytes
-            : throw new InvalidDataException($"page {_next} says it is page {header.Id} with {header.Overflow} more");
+            : throw new InvalidDataException($"the header of page {_next} has page id {header.Id} and {header.Overflow} overflow pages");
     }
 }

@@ -184,7 +184,7 @@ public readonly record struct BoltMeta(int PageSize, ulong Root, ulong RootSeque
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic)
         {
-            return "no bbolt database";
+            return "not a bbolt database";
         }
 
         var version = BinaryPrimitives.ReadUInt32LittleEndian(source[4..]);

@@ -184,7 +184,7 @@ public sealed class BoltReader : IDisposable
         var pageSize = Meta.PageSize;
         if (id < 2 || id >= Meta.HighWater)
         {
-            throw Damaged(id, $"page {id} is referred to, the database has {Meta.HighWater}");
+            throw Damaged(id, $"page {id} is referenced, but the database has only {Meta.HighWater} pages");
         }
 
         if (buffer.Length < pageSize)

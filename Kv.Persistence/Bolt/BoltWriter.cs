@@ -45,7 +45,7 @@ public sealed class BoltWriter
         ArgumentNullException.ThrowIfNull(stream);
         if (!stream.CanSeek)
         {
-            throw new ArgumentException("the meta pages are written last, so the stream must seek", nameof(stream));
+            throw new ArgumentException("the meta pages are written last, so the stream must be seekable", nameof(stream));
         }
 
         if (pageSize is < 1024 or > 65536 || (pageSize & (pageSize - 1)) != 0)
@@ -75,7 +75,7 @@ public sealed class BoltWriter
     {
         if (_bucket is not null || _finished)
         {
-            throw new InvalidOperationException("the bucket before has not ended, or the database is finished");
+            throw new InvalidOperationException("the previous bucket has not ended, or the database is finished");
         }
 
         if (name.Length is 0 or > BoltElement.MaxKeyBytes)

@@ -292,13 +292,13 @@ public static class CheckpointFile
         var length = file.Length - TrailerBytes;
         if (length < 4096 || length % 512 != 0)
         {
-            throw new DamagedFileException(file.Path, Math.Max(file.Length, 0), $"{file.Length} bytes are no whole pages and a checksum");
+            throw new DamagedFileException(file.Path, Math.Max(file.Length, 0), $"its length of {file.Length} bytes is not a whole number of pages plus a checksum");
         }
 
         var trailer = new byte[TrailerBytes];
         if (file.Read(trailer, length) < TrailerBytes || !Hash(file, length).AsSpan().SequenceEqual(trailer))
         {
-            throw new DamagedFileException(file.Path, length, "the SHA-256 at its end does not fit its content");
+            throw new DamagedFileException(file.Path, length, "the SHA-256 at its end does not match its content");
         }
     }
 
@@ -352,7 +352,7 @@ public static class CheckpointFile
 
     private static CheckpointInfo ReadOwn(BoltReader reader)
     {
-        var bucket = reader.Bucket(Encoding.UTF8.GetBytes(Bucket)) ?? throw new DamagedFileException(reader.Name, 0, $"it has no bucket {Bucket}: a database, but no checkpoint");
+        var bucket = reader.Bucket(Encoding.UTF8.GetBytes(Bucket)) ?? throw new DamagedFileException(reader.Name, 0, $"it has no bucket {Bucket}: it is a database, but not a checkpoint");
         var format = Encoding.UTF8.GetString(Own("format", 1));
         if (format != "1")
         {

@@ -160,7 +160,7 @@ internal static class CompressedCheckpoint
                 }
 
                 file.DropCache();
-                return isWhole ? true : throw new DamagedFileException(path, 0, "the SHA-256 at its end does not fit its content");
+                return isWhole ? true : throw new DamagedFileException(path, 0, "the SHA-256 at its end does not match its content");
             }
 
             if (!goOn())

@@ -67,7 +67,7 @@ public sealed class OutgoingSnapshotFile
             var head = tail.AsSpan(0, SnapshotFile.HeadBytes);
             if (_file.Read(head, 0) < head.Length)
             {
-                throw new DamagedFileException(Path, 0, "what was written is not there");
+                throw new DamagedFileException(Path, 0, "it does not hold the data that was written");
             }
 
             var checksum = tail.AsSpan(SnapshotFile.HeadBytes);

@@ -98,7 +98,7 @@ public static class SnapshotFile
         var body = file.Length - TailBytes;
         if (body < 0 || body % PageBytes != 0)
         {
-            throw new DamagedFileException(file.Path, Math.Max(file.Length, 0), $"{file.Length} bytes are no whole pages and a checksum");
+            throw new DamagedFileException(file.Path, Math.Max(file.Length, 0), $"its length of {file.Length} bytes is not a whole number of pages plus a checksum");
         }
 
         var crc = Checksum(file, 0, HeadBytes, body);
@@ -106,7 +106,7 @@ public static class SnapshotFile
         Span<byte> checksum = stackalloc byte[ChecksumBytes];
         if (file.Read(checksum, HeadBytes + body) < checksum.Length || BinaryPrimitives.ReadUInt32LittleEndian(checksum) != crc)
         {
-            throw new DamagedFileException(file.Path, HeadBytes + body, "the CRC-32C at its end does not fit its content");
+            throw new DamagedFileException(file.Path, HeadBytes + body, "the CRC-32C at its end does not match its content");
         }
     }
 

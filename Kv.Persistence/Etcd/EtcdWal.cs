@@ -84,7 +84,7 @@ public sealed class EtcdWal
             }
         }
 
-        return wal._hasMetadata ? wal : throw new DamagedFileException(directory, 0, "it holds no log that says whose it is");
+        return wal._hasMetadata ? wal : throw new DamagedFileException(directory, 0, "it holds no log with a metadata record that identifies the member");
     }
 
     private void Read(string path, ReadOnlySpan<byte> bytes)
@@ -106,7 +106,7 @@ public sealed class EtcdWal
 
             if (!Take(bytes.Slice(at + 8, (int)length)))
             {
-                throw new DamagedFileException(path, at, "a record's checksum does not fit: was etcd stopped cleanly?");
+                throw new DamagedFileException(path, at, "a record's checksum does not match: was etcd stopped cleanly?");
             }
 
             at += 8 + (int)length + padding;

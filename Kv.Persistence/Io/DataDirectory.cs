@@ -136,7 +136,7 @@ public sealed class DataDirectory : IDisposable
 
         if (disk.FileExists($"{path}/member/snap/db"))
         {
-            throw new ForeignDirectoryException(path, "etcd made it (it has member/snap/db)");
+            throw new ForeignDirectoryException(path, "it was created by etcd (it has member/snap/db)");
         }
 
         if (!disk.DirectoryExists(wal))
@@ -148,7 +148,7 @@ public sealed class DataDirectory : IDisposable
         {
             if (Etcd.EtcdWal.IsSegment(name))
             {
-                throw new ForeignDirectoryException(path, $"etcd made it ({wal} holds {name})");
+                throw new ForeignDirectoryException(path, $"it was created by etcd ({wal} holds {name})");
             }
 
             if (!isForced && name.EndsWith(".kvwal", StringComparison.Ordinal))

@@ -130,7 +130,7 @@ public sealed partial class PhysicalDisk : IDisk
     {
         if (!System.IO.File.Exists(path))
         {
-            throw new FileNotFoundException($"{path} is not there to be removed", path);
+            throw new FileNotFoundException($"{path} cannot be removed: it does not exist", path);
         }
 
         RemovedFiles.Delete(path);
@@ -209,7 +209,7 @@ public sealed partial class PhysicalDisk : IDisk
     /// <inheritdoc/>
     public long CreatedAt(string path) => System.IO.File.Exists(path)
         ? System.IO.File.GetCreationTimeUtc(path).Ticks   // on Linux the older of mtime and ctime
-        : throw new FileNotFoundException($"{path} is not there", path);
+        : throw new FileNotFoundException($"{path} does not exist", path);
 
     /// <inheritdoc/>
     public FileIdentity IdentityOf(string path)

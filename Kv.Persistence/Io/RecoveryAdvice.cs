@@ -27,7 +27,7 @@ public static partial class RecoveryAdvice
     /// <param name="name">Its name.</param>
     /// <param name="peerUrls">Its peer URLs.</param>
     public static string Join(string name = "NAME", IEnumerable<string>? peerUrls = null) =>
-        $"etcdctl member add {Quote(name)} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; and start it with the flags that this prints, --initial-cluster-state=existing among them";
+        $"etcdctl member add {Quote(name)} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; and start it with the flags that this prints, including --initial-cluster-state=existing";
 
     /// <summary>The command that makes a data directory an empty one and keeps its content.</summary>
     /// <param name="dataDir">The data directory.</param>

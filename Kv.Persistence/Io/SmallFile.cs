@@ -13,7 +13,7 @@ public static class SmallFile
         using var file = disk.Open(path, DiskOpen.Read);
         if (file.Length > MaxBytes)
         {
-            throw new DamagedFileException(path, MaxBytes, $"{file.Length} bytes where {MaxBytes} are the most");
+            throw new DamagedFileException(path, MaxBytes, $"its length of {file.Length} bytes exceeds the limit of {MaxBytes}");
         }
 
         var bytes = new byte[file.Length];

@@ -49,13 +49,13 @@ public sealed class DamagedFileException(string file, long offset, string reason
 
 /// <summary>Thrown by a log after a failed write or sync, as it accepts no more writes. <see cref="Exception.InnerException"/> is that failure.</summary>
 public sealed class LogFailedException(string directory, Exception cause)
-    : StorageException($"the log in {directory} has failed and takes no more records: {cause?.Message}", cause)
+    : StorageException($"the log in {directory} has failed and accepts no more records: {cause?.Message}", cause)
 {
 }
 
 /// <summary>Thrown when a directory that should hold a log has none: it was lost, or its file system is not mounted.</summary>
 public sealed class MissingLogException(string directory, Guid log)
-    : StorageException($"{directory} does not hold this member's log ({log}): it is empty, or was made just now")
+    : StorageException($"{directory} does not hold this member's log ({log}): it is empty, or was just created")
 {
     /// <summary>Path of the directory.</summary>
     public string Directory { get; } = directory;
@@ -68,9 +68,9 @@ public sealed class MissingLogException(string directory, Guid log)
 /// <param name="inner">How it was found.</param>
 public sealed class LostStateException(string what, string dataDir, string? walDir = null, Exception? inner = null)
     : StorageException(
-        $"{what}. This member's data are incomplete, and it would forget what it acknowledged: mount or bring back what is missing. If that is lost, save what is left, which may be the only copy: "
-        + $"{RecoveryAdvice.Save(dataDir, walDir)}. Then, one of a cluster whose other members serve is replaced: {RecoveryAdvice.Replace(dataDir, walDir)}. A lone member is started once with "
-        + "--force-new-cluster: it goes on from its newest checkpoint, without what was written after it", inner)
+        $"{what}. This member's data is incomplete, so it would lose acknowledged writes: mount or restore the missing part. If that part is lost, save the remaining data, which may be the only copy: "
+        + $"{RecoveryAdvice.Save(dataDir, walDir)}. Then, if the other members of the cluster are serving, replace this member: {RecoveryAdvice.Replace(dataDir, walDir)}. If it is the only member, start it once with "
+        + "--force-new-cluster: it continues from its newest checkpoint and loses all later writes", inner)
 {
     /// <summary>The missing part, without advice on what to do about it.</summary>
     public string What { get; } = what;

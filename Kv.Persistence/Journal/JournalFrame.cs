@@ -82,7 +82,7 @@ public readonly record struct JournalFrame(
     {
         if (rest.Length != 16)
         {
-            throw new InvalidDataException($"a deletion record with {rest.Length} bytes behind its id; 16 are expected");
+            throw new InvalidDataException($"a deletion record with {rest.Length} bytes after its id; 16 are expected");
         }
 
         return (BinaryPrimitives.ReadInt64LittleEndian(rest), BinaryPrimitives.ReadInt64LittleEndian(rest[8..]));

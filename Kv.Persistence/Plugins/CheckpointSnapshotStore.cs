@@ -91,12 +91,12 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             {
                 lock (_files)
                 {
-                    _log.Warning("checkpoint {0} is passed over for the next older one and kept as {1}: {2}", entry.Path, CheckpointFile.SetAside(_disk, _directory, persistenceId, entry), e.Message);
+                    _log.Warning("skipping checkpoint {0} in favor of the next older one, and keeping it as {1}: {2}", entry.Path, CheckpointFile.SetAside(_disk, _directory, persistenceId, entry), e.Message);
                 }
             }
             catch (FileNotFoundException e)
             {
-                _log.Warning("checkpoint {0} is passed over for the next older one: {1}", entry.Path, e.Message);
+                _log.Warning("skipping checkpoint {0} in favor of the next older one: {1}", entry.Path, e.Message);
             }
         }
 
@@ -157,12 +157,12 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             return;
         }
 
-        _log.Warning("checkpoint {0} is not compressed: {1}", path, failure.Message);
+        _log.Warning("checkpoint {0} could not be compressed: {1}", path, failure.Message);
     }
 
     private CheckpointFile.Entry Unpack(in CheckpointFile.Entry entry)
     {
-        _log.Info("checkpoint {0} is needed, and unpacked", entry.Path);
+        _log.Info("decompressing checkpoint {0} in order to read it", entry.Path);
         lock (_files)
         {
             return CompressedCheckpoint.Unpack(_disk, _directory, entry);

@@ -86,7 +86,7 @@ public class WalJournal : PromptJournal
         if (found.CutFile is not null)
         {
             Logging.GetLogger(system, nameof(WalJournal)).Warning(
-                "{0}: cut {1} bytes off at offset {2}, left of a write that a crash interrupted ({3})", found.CutFile, found.CutBytes, found.CutOffset, found.CutReason);
+                "{0}: cut {1} bytes off at offset {2}, the remains of a write that a crash interrupted ({3})", found.CutFile, found.CutBytes, found.CutOffset, found.CutReason);
         }
 
         return journal;
@@ -287,7 +287,7 @@ public class WalJournal : PromptJournal
 
         public void Rolled(long sequence, long sizeBytes)
         {
-            _log.Debug("the log goes on in segment {0}, {1} bytes", sequence, sizeBytes);
+            _log.Debug("the log continues in segment {0}, {1} bytes", sequence, sizeBytes);
             host?.Rolled(sequence, sizeBytes);
         }
 
@@ -305,7 +305,7 @@ public class WalJournal : PromptJournal
 
         public void Failed(Exception error)
         {
-            _log.Error(error is DiskFullException ? null : error, "the log takes no more records: {0}", error.Message);   // where a full disk was noticed helps nobody
+            _log.Error(error is DiskFullException ? null : error, "the log accepts no more records: {0}", error.Message);   // where a full disk was noticed helps nobody
             system.EventStream.Publish(new StorageFailed(error));
             host?.Failed(error);
         }

@@ -54,5 +54,5 @@ public class BackgroundExecutor
     /// <param name="name">What it is, in a word, for whoever watches.</param>
     /// <param name="step">One at a time for each name and log.</param>
     public virtual void Step(string name, Action step) =>
-        throw new NotSupportedException($"{name}: who has threads needs no steps");
+        throw new NotSupportedException($"{name}: an executor with its own threads does not run work in steps");
 }

@@ -61,7 +61,7 @@ public readonly record struct SegmentHeader(long Sequence, long FirstIndex, long
 
         if (!source[..8].SequenceEqual(Magic))
         {
-            return "it does not begin as a segment does";
+            return "it does not begin with a segment header";
         }
 
         var crc = BinaryPrimitives.ReadUInt32LittleEndian(source[60..]);

@@ -51,17 +51,17 @@ internal static class TornWriteDetector
 
         if (laterWrite >= 0)
         {
-            throw Damaged(segment, $"{segment.Problem ?? "zeros"}, but a record written later stands at offset {laterWrite}");
+            throw Damaged(segment, $"{segment.Problem ?? "zeros"}, but a later record follows at offset {laterWrite}");
         }
 
         if (read == WalRead.BadHeader && used > WalRecord.HeaderBytes)
         {
-            throw Damaged(segment, $"{segment.Problem}, with {used} bytes behind it that no crash explains");
+            throw Damaged(segment, $"{segment.Problem}, followed by {used} bytes that a crash cannot explain");
         }
 
         if (read == WalRead.BadPayload && !HasHole(segment, place, header))
         {
-            throw Damaged(segment, $"{segment.Problem}, and none of it is missing as after a crash");
+            throw Damaged(segment, $"{segment.Problem}, and it has no unwritten part that would indicate a crash");
         }
 
         return used;

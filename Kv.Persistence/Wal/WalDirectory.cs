@@ -54,7 +54,7 @@ public static class WalDirectory
         {
             if (found[i] != found[i - 1] + 1)
             {
-                throw new DamagedFileException(SegmentPath(directory, found[i - 1] + 1), 0, "the file is missing, though later ones are there");
+                throw new DamagedFileException(SegmentPath(directory, found[i - 1] + 1), 0, "the file is missing, though later segments exist");
             }
         }
 

@@ -51,7 +51,7 @@ internal sealed class WalLoader
         if (_first > _neededFrom)
         {
             throw new DamagedFileException(
-                WalDirectory.SegmentPath(_directory, _neededFrom), 0, $"the file is missing: the oldest segment there is {_first}");
+                WalDirectory.SegmentPath(_directory, _neededFrom), 0, $"the file is missing: the oldest existing segment is {_first}");
         }
 
         var file = _disk.Open(WalDirectory.SegmentPath(_directory, segments[^1]), DiskOpen.Write);
@@ -91,7 +91,7 @@ internal sealed class WalLoader
             if (_sealed)
             {
                 throw new DamagedFileException(
-                    WalDirectory.SegmentPath(_directory, segments[i] + 1), 0, $"the file is missing: segment {segments[i]} ends with the mark that this one follows");
+                    WalDirectory.SegmentPath(_directory, segments[i] + 1), 0, $"the file is missing: segment {segments[i]} ends with a seal, so this segment must follow it");
             }
 
             var torn = TornWriteDetector.Inspect(segment, end, header);
@@ -136,7 +136,7 @@ internal sealed class WalLoader
         throw new DamagedFileException(
             WalDirectory.SegmentPath(_directory, _next.Sequence),
             _next.Offset,
-            $"its records end at number {_next.Index}, but segment {header.Sequence} goes on from number {header.FirstIndex}");
+            $"its records end at number {_next.Index}, but segment {header.Sequence} starts at number {header.FirstIndex}");
     }
 
     private WalRead Replay(WalSegment segment, out WalHeader header)

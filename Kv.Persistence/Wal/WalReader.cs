@@ -52,7 +52,7 @@ public sealed class WalReader : IDisposable
             // Opening the log has verified that the next segment continues exactly here, sealed or not.
             if (_next.Sequence == _end.Sequence)
             {
-                throw new DamagedFileException(_segment.Path, _next.Offset, _segment.Problem ?? "records that were there are gone");
+                throw new DamagedFileException(_segment.Path, _next.Offset, _segment.Problem ?? "previously written records are missing");
             }
 
             _segment.Dispose();
@@ -60,7 +60,7 @@ public sealed class WalReader : IDisposable
             var expected = header.Type == WalRecord.SealType && read == WalRead.Record ? _next.PreviousCrc : WalRecord.SealCrc(_next);
             if (_segment.Header.PreviousCrc != expected)
             {
-                throw new DamagedFileException(WalDirectory.SegmentPath(_directory, _next.Sequence), _next.Offset, _segment.Problem ?? "records that were there are gone");
+                throw new DamagedFileException(WalDirectory.SegmentPath(_directory, _next.Sequence), _next.Offset, _segment.Problem ?? "previously written records are missing");
             }
 
             _next = _segment.Next;

@@ -84,7 +84,7 @@ internal sealed class WalSegment : IDisposable
         var result = WalRecord.ReadHeader(Peek(Next.Offset, WalRecord.HeaderBytes), Header.Sequence, Next.Offset, out header);
         if (result == WalRead.BadHeader)
         {
-            Problem = "no record header of this log";
+            Problem = "no valid record header";
         }
 
         if (result != WalRead.Record)
@@ -102,7 +102,7 @@ internal sealed class WalSegment : IDisposable
         var record = Peek(Next.Offset, size);
         if (record.Length < size || !WalRecord.Verify(record, header, Next.PreviousCrc))
         {
-            Problem = $"record {Next.Index} does not fit its checksum {header.Crc:x8}";
+            Problem = $"record {Next.Index} does not match its checksum {header.Crc:x8}";
             return WalRead.BadPayload;
         }
 

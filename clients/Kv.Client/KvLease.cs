@@ -133,7 +133,7 @@ public sealed class KvLease : IAsyncDisposable
             {
                 if (await RenewOnceAsync(connection, end.Token).ConfigureAwait(false) <= 0)
                 {
-                    reason = "the server has ended it";
+                    reason = "it expired or was revoked on the server";
                     await _lost.CancelAsync().ConfigureAwait(false);
                     break;
                 }

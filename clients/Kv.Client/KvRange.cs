@@ -74,7 +74,7 @@ public readonly struct KvRange : IEquatable<KvRange>
     {
         if (end.Length == 0)
         {
-            throw new ArgumentException("A range needs an end; KvRange.From has none.", nameof(end));
+            throw new ArgumentException("A range needs an end; use KvRange.From for an open-ended range.", nameof(end));
         }
 
         return new(start.Length == 0 ? _zero : start, end);

@@ -53,7 +53,7 @@ public sealed record KvReadOptions
                 KvOrder.Version => Target.Version,
                 KvOrder.CreateRevision => Target.Create,
                 KvOrder.ModRevision => Target.Mod,
-                _ => throw new InvalidOperationException($"{nameof(OrderBy)} is {OrderBy}, which is no order."),
+                _ => throw new InvalidOperationException($"{nameof(OrderBy)} is {OrderBy}, which is not a valid sort order."),
             };
         }
 

@@ -4,5 +4,5 @@ namespace Kv.Client;
 internal static class StandIn
 {
     /// <summary>The exception of a member that such a class does not override.</summary>
-    public static NotSupportedException Exception(string type) => new($"This {type} stands in for one in a test, and does not override the member that was called.");
+    public static NotSupportedException Exception(string type) => new($"This {type} is a test double that does not override the member that was called.");
 }

@@ -58,7 +58,7 @@ public sealed class ChangeCounter : ReceiveActor
         }
 
         var done = await _kv.CommitAsync(txn);
-        _positionChanged = done.Succeeded ? done.Revision : throw new InvalidOperationException("another member counts too");
+        _positionChanged = done.Succeeded ? done.Revision : throw new InvalidOperationException("another member is also counting");
     }
 
     /// <summary>The shard of a key, the same on every member: <see cref="KvBytes.GetHashCode"/> differs between processes.</summary>

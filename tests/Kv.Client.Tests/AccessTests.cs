@@ -44,7 +44,7 @@ public sealed class AccessTests
         }
 
         var denied = await Assert.ThrowsAsync<KvAccessDeniedException>(() => alice.GetAsync("others"));
-        Assert.StartsWith("etcdserver: permission denied. The user \"alice\" lacks a right to: read \"others\". ", denied.Message, StringComparison.Ordinal);
+        Assert.StartsWith("etcdserver: permission denied. The user \"alice\" lacks permission to: read \"others\". ", denied.Message, StringComparison.Ordinal);
         await using var forbidden = alice.WatchAsync("others").GetAsyncEnumerator();
         Assert.Equal(denied.Message, (await Assert.ThrowsAsync<KvAccessDeniedException>(async () => await forbidden.MoveNextAsync())).Message);
         var once = await Assert.ThrowsAsync<KvAccessDeniedException>(() => alice.Transaction().Then(KvOperation.Put("own/1", "2")).CommitOnceAsync());
@@ -135,8 +135,8 @@ public sealed class AccessTests
         foreach (var (options, text) in ((KvClientOptions, string)[])
         [
             (new() { CertificateAuthorityFile = others.AuthorityFile }, "x509: certificate signed by unknown authority"),
-            (new() { CertificateAuthorityFile = root.AuthorityFile }, "Does it ask for a certificate, and take that of CertificateFile?"),
-            (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = myKey }, "Does it ask for a certificate, and take that of CertificateFile?"),
+            (new() { CertificateAuthorityFile = root.AuthorityFile }, "Does it require a client certificate, and does it trust the one in CertificateFile?"),
+            (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = myKey }, "Does it require a client certificate, and does it trust the one in CertificateFile?"),
             (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = key }, "the private key does not match"),
         ])
         {

@@ -36,7 +36,7 @@ public sealed class KvClientTests(SharedServers servers)
     public void A_text_with_half_a_character_is_no_key()
     {
         var cut = Assert.Throws<ArgumentException>(static () => (KvBytes)"smile \ud83d");
-        Assert.StartsWith("The text has half a character (U+D83D) at index 6: was it cut in the middle of an emoji?", cut.Message, StringComparison.Ordinal);
+        Assert.StartsWith("The text has an unpaired surrogate (U+D83D) at index 6: was it cut in the middle of an emoji?", cut.Message, StringComparison.Ordinal);
         Assert.Throws<ArgumentException>(static () => (KvRange)"\ude00");
     }
 
@@ -142,11 +142,11 @@ public sealed class KvClientTests(SharedServers servers)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var empty = await Assert.ThrowsAsync<KvException>(() => kv.PutAsync("", "v"));
-        Assert.Equal(("etcdserver: key is not provided", "etcdserver: key is not provided. A key has at least one byte."), (empty.ServerMessage, empty.Message));
+        Assert.Equal(("etcdserver: key is not provided", "etcdserver: key is not provided. A key must have at least one byte."), (empty.ServerMessage, empty.Message));
         foreach (var bytes in new[] { 1_600_000, 4_000_000 })    // above the limit of a request, and above that of a message
         {
             var large = await Assert.ThrowsAsync<KvException>(() => kv.PutAsync("k", new byte[bytes]));
-            Assert.Matches("The request has [0-9]+ bytes; the server takes 1572864 bytes.*raise the server's --max-request-bytes", large.Message);
+            Assert.Matches("The request has [0-9]+ bytes; the server accepts 1572864 bytes.*raise the server's --max-request-bytes", large.Message);
         }
 
         var future = await Assert.ThrowsAsync<KvException>(() => kv.GetAsync("k", new KvReadOptions { Revision = long.MaxValue }));

@@ -19,7 +19,7 @@ public sealed class HarmTests
         await using var server = await KvServer.StartUnderAsync(["env", "DOTNET_GCHeapHardLimit=20000000"], "--hocon", hocon);
         using var client = new HttpClient { BaseAddress = new Uri(server.Url) };
         await PutAsync();                                      // Echo begins with it
-        await server.LogHasAsync("extension Hoarder failed, and starts again in 1 s: the process runs short of memory");
+        await server.LogHasAsync("extension Hoarder failed, and starts again in 1 s: the process is low on memory");
         await server.LogHasAsync("extension AsyncVoid failed, and starts again in 1 s: nobody awaits this");
         await server.LogHasAsync("extension Threaded failed, and starts again in 1 s: nobody joins this");
         await server.LogHasAsync("extension Endless has blocked its thread for 1");
@@ -28,7 +28,7 @@ public sealed class HarmTests
         var writes = metrics.Split('\n').Single(static line => line.StartsWith("kvactors_extension_writes_total{extension=\"Echo\"}", StringComparison.Ordinal));
         Assert.True(long.Parse(writes.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture) > 100, writes);
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
-        Assert.Contains("extension Endless does not stop, and is left behind", server.Log, StringComparison.Ordinal);
+        Assert.Contains("extension Endless does not stop and is abandoned", server.Log, StringComparison.Ordinal);
         Directory.Delete(Path.GetDirectoryName(hocon)!, recursive: true);
 
         async Task PutAsync()

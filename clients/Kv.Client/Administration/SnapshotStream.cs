@@ -47,7 +47,7 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
             }
             else if (part.Blob.Length > 0)
             {
-                _isWhole = part.Blob.Span.SequenceEqual(_hash.GetHashAndReset()) ? true : throw new IOException("The snapshot was changed on its way: its checksum is wrong. Take another one.");
+                _isWhole = part.Blob.Span.SequenceEqual(_hash.GetHashAndReset()) ? true : throw new IOException("The snapshot was corrupted in transit: its checksum is wrong. Take another one.");
             }
         }
     }
@@ -95,11 +95,11 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
     {
         try
         {
-            return await source.ReadAsync().ConfigureAwait(false) ?? (_isWhole ? null : throw new IOException("The snapshot ended before it was whole. Take another one."));
+            return await source.ReadAsync().ConfigureAwait(false) ?? (_isWhole ? null : throw new IOException("The snapshot ended before it was complete. Take another one."));
         }
         catch (RpcException failure)
         {
-            throw new KvUnavailableException($"The snapshot broke off: {failure.Status.Detail}. Take another one.", mayBeApplied: false, failure);
+            throw new KvUnavailableException($"The snapshot stream was interrupted: {failure.Status.Detail}. Take another one.", mayBeApplied: false, failure);
         }
     }
 }

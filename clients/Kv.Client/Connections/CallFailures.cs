@@ -63,10 +63,10 @@ internal static class CallFailures
         var reason = cause.Status.DebugException?.GetBaseException().Message ?? cause.Status.Detail;
         if (cause.Status.DebugException is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError })
         {
-            reason = $"{reason.TrimEnd('.')}. Does the server speak TLS, and is its authority in {nameof(KvClientOptions.CertificateAuthorityFile)}?";
+            reason = $"{reason.TrimEnd('.')}. Does the server use TLS, and is its CA certificate in {nameof(KvClientOptions.CertificateAuthorityFile)}?";
         }
 
-        var outcome = mayBeApplied ? " The change may have been made all the same: read before you write again." : "";
+        var outcome = mayBeApplied ? " The change may still have been applied: read before you write again." : "";
         return new($"{method} had no answer within {timeout.TotalSeconds:0.###} s from {string.Join(", ", endpoints)}: {reason}{(reason.EndsWith('?') || reason.EndsWith('.') ? "" : ".")}{outcome}", mayBeApplied, cause);
     }
 

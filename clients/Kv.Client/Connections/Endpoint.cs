@@ -32,7 +32,7 @@ internal sealed class Endpoint : IDisposable
     public bool HasAnswered { get; set; }
 
     /// <summary>The address for messages, with a word on a port that was not chosen.</summary>
-    public string Name => Address.IsDefaultPort ? $"{Address.Host}:{Address.Port} (the usual port of {Address.Scheme}; that of etcd is {DefaultPort})" : Address.Authority;
+    public string Name => Address.IsDefaultPort ? $"{Address.Host}:{Address.Port} (the default port of {Address.Scheme}; etcd's is {DefaultPort})" : Address.Authority;
 
     /// <summary>Prepares the connections to one address, with the certificates of the options.</summary>
     /// <exception cref="ArgumentException">It is no address.</exception>
@@ -45,7 +45,7 @@ internal sealed class Endpoint : IDisposable
         var given = options.Endpoints.Count > 0 ? options.Endpoints : ["localhost:2379"];
         Endpoint[] endpoints = [.. given.SelectMany(static entry => entry.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             .Select(text => One(text, options))];
-        return endpoints.Length > 0 ? endpoints : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Endpoints)} has only empty texts. Write http://HOST:PORT.", nameof(options));
+        return endpoints.Length > 0 ? endpoints : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Endpoints)} contains only empty strings. Write http://HOST:PORT.", nameof(options));
     }
 
     /// <summary>Reads <c>http://host:port</c>, <c>host:port</c>, and <c>host</c>, whose port is etcd's.</summary>
@@ -60,7 +60,7 @@ internal sealed class Endpoint : IDisposable
 
         return Uri.TryCreate(full, UriKind.Absolute, out var address) && address.Scheme is "http" or "https"
             ? address
-            : throw new ArgumentException($"'{text}' is no endpoint. Write http://HOST:PORT, or https:// for TLS.", nameof(text));
+            : throw new ArgumentException($"'{text}' is not a valid endpoint. Write http://HOST:PORT, or https:// for TLS.", nameof(text));
     }
 
     /// <summary>Makes a call with one response.</summary>

@@ -29,7 +29,7 @@ internal sealed class GrpcResponse : IDisposable
         }
 
         response.Dispose();
-        throw new RpcException(new Status(StatusCode.Unavailable, $"HTTP status {(int)response.StatusCode}: is this a server of etcd's protocol?"));
+        throw new RpcException(new Status(StatusCode.Unavailable, $"HTTP status {(int)response.StatusCode}: is this an etcd-compatible server?"));
     }
 
     /// <summary>Reads the next message; null at the end of a call that went well.</summary>

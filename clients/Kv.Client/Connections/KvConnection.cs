@@ -285,7 +285,7 @@ internal sealed class KvConnection : IDisposable
     private static TimeSpan TimeOf(TimeSpan timeout) =>
         timeout == System.Threading.Timeout.InfiniteTimeSpan || timeout > _noEnd ? _noEnd
         : timeout > TimeSpan.Zero ? timeout
-        : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Timeout)} is {timeout}, which leaves a call no time.", nameof(timeout));
+        : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Timeout)} is {timeout}, but must be positive.", nameof(timeout));
 
     private void Answered(int endpoint, long since)
     {

@@ -23,23 +23,23 @@ internal static partial class Refusals
         ("required revision has been compacted", Compacted, static (_, _) => "Read the present state, or ask for a later revision."),
         ("requested lease not found", static (text, cause) => new KvLeaseNotFoundException(text, cause), static (call, _) => $"{LeaseOf(call.Request)} expired or was revoked: grant a new one and write its keys again."),
         ("database space exceeded", static (text, cause) => new KvNoSpaceException(text, cause), static (_, _) => "Delete and compact, or raise the server's --quota-backend-bytes; then: etcdctl alarm disarm."),
-        ("have used up their quota", static (text, cause) => new KvNoSpaceException(text, cause), static (_, _) => "Delete events and compact, or raise that."),
+        ("have used up their quota", static (text, cause) => new KvNoSpaceException(text, cause), static (_, _) => "Delete events and compact, or raise the quota."),
         ("permission denied", Denied, static (call, _) => Needed(call)),
         ("user name is empty", Denied, static (_, _) => $"The server has authentication on: set {nameof(KvClientOptions)}.{nameof(KvClientOptions.User)} and {nameof(KvClientOptions.Password)}."),
         ("authentication failed", Denied, static (_, _) => $"Check {nameof(KvClientOptions)}.{nameof(KvClientOptions.User)} and {nameof(KvClientOptions.Password)}."),
         ("invalid auth token", Denied, static (_, _) => ""),
-        ("key is not provided", Other, static (_, _) => "A key has at least one byte."),
+        ("key is not provided", Other, static (_, _) => "A key must have at least one byte."),
         ("request is too large", Other, static (call, text) => TooLarge(call, text)),
         ("received message larger than max", Other, static (call, text) => TooLarge(call, text)),
         ("too many operations in txn request", Other, static (call, _) => TooMany(call)),
-        ("duplicate key given in txn request", Other, static (_, _) => "A transaction changes each key once at most."),
-        ("too large lease TTL", Other, static (_, _) => "Keys that stay need no lease."),
-        ("member URLs are invalid", Other, static (_, _) => "Write http://HOST:PORT, with the port for the other members: 2380, usually."),
+        ("duplicate key given in txn request", Other, static (_, _) => "A transaction may change each key only once."),
+        ("too large lease TTL", Other, static (_, _) => "Permanent keys need no lease."),
+        ("member URLs are invalid", Other, static (_, _) => "Write http://HOST:PORT, with the peer port, usually 2380."),
         ("member not found", Other, static (call, _) => MemberOf(call.Request)),
-        ("root user does not", Other, static (_, _) => "First add a user root, and grant him the role root."),
-        ("unhealthy cluster", Other, static (_, _) => "Members that were started a moment ago, or are down, keep the members from being changed: try again when all have been there for 5 s."),
-        ("in sync with leader", Other, static (_, _) => "The learner is still getting the data: try again later."),
-        ("required revision is a future revision", Other, static (_, _) => "The store has not come so far: was it restored from a backup?"),
+        ("root user does not", Other, static (_, _) => "First add a user root, and grant it the role root."),
+        ("unhealthy cluster", Other, static (_, _) => "The membership cannot change while a member is down or has just started: try again when all members have been up for 5 s."),
+        ("in sync with leader", Other, static (_, _) => "The learner is still catching up: try again later."),
+        ("required revision is a future revision", Other, static (_, _) => "The store has not reached that revision: was it restored from a backup?"),
     ];
 
     /// <summary>The exception of a refusal.</summary>
@@ -67,7 +67,7 @@ internal static partial class Refusals
         var access = KeyAccess.Of(call.Request, call.MarkerPrefix);
         return access.Length == 0
             ? $"{user} needs the role root for this."
-            : $"{user} lacks a right to: {access}. Give it to one of the user's roles: etcdctl role grant-permission.";
+            : $"{user} lacks permission to: {access}. Grant it to one of the user's roles: etcdctl role grant-permission.";
     }
 
     private static string LeaseOf(IMessage? request)
@@ -98,7 +98,7 @@ internal static partial class Refusals
         var limit = LimitPattern().Match(text) is { Success: true } told
             ? $"{long.Parse(told.Groups[1].ValueSpan, CultureInfo.InvariantCulture) - MessageRoomBytes} bytes"
             : "1572864 bytes (1.5 MiB), unless its --max-request-bytes says otherwise";
-        return $"The request has {call.Request?.CalculateSize() ?? 0} bytes; the server takes {limit}. Store less in one request, or raise the server's --max-request-bytes.";
+        return $"The request has {call.Request?.CalculateSize() ?? 0} bytes; the server accepts {limit}. Store less in one request, or raise the server's --max-request-bytes.";
     }
 
     private static string TooMany(RefusedCall call)
@@ -109,7 +109,7 @@ internal static partial class Refusals
         }
 
         var isMarked = transaction.Compare.Count == 1 && call.MarkerPrefix.Length > 0 && KvRange.Prefix(call.MarkerPrefix).Contains(transaction.Compare[0].Key.Memory);
-        return $"The transaction has {Count(transaction)}{(isMarked ? $", with one that {nameof(KvTransaction.CommitOnceAsync)} adds" : "")}; the server takes 128 of each, unless its --max-txn-ops says otherwise. Split the transaction, or raise that.";
+        return $"The transaction has {Count(transaction)}{(isMarked ? $", with one that {nameof(KvTransaction.CommitOnceAsync)} adds" : "")}; the server accepts 128 of each, unless its --max-txn-ops says otherwise. Split the transaction, or raise that limit.";
     }
 
     /// <summary>The conditions and the operations of the longer branch, with those of transactions inside.</summary>

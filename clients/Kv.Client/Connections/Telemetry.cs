@@ -18,16 +18,16 @@ internal static class Telemetry
         advice: new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] });
 
     /// <summary>Counts changes to another endpoint.</summary>
-    public static readonly Counter<long> Failovers = _meter.CreateCounter<long>("kv.client.failovers", description: "Times the client went on to another endpoint.");
+    public static readonly Counter<long> Failovers = _meter.CreateCounter<long>("kv.client.failovers", description: "Times the client failed over to another endpoint.");
 
     /// <summary>Counts streams of watches that broke and were taken up again.</summary>
-    public static readonly Counter<long> WatchResumes = _meter.CreateCounter<long>("kv.client.watch.resumes", description: "Times a watch was taken up again after its stream broke.");
+    public static readonly Counter<long> WatchResumes = _meter.CreateCounter<long>("kv.client.watch.resumes", description: "Times a watch was resumed after its stream broke.");
 
     /// <summary>Counts readings anew.</summary>
-    public static readonly Counter<long> WatchResets = _meter.CreateCounter<long>("kv.client.watch.resets", description: "Times a watch had to read its range anew, as history was compacted or replaced.");
+    public static readonly Counter<long> WatchResets = _meter.CreateCounter<long>("kv.client.watch.resets", description: "Times a watch had to read its range again because history was compacted or replaced.");
 
     /// <summary>Counts leases that were lost.</summary>
-    public static readonly Counter<long> LostLeases = _meter.CreateCounter<long>("kv.client.leases.lost", description: "Leases that ended although they were to be kept alive.");
+    public static readonly Counter<long> LostLeases = _meter.CreateCounter<long>("kv.client.leases.lost", description: "Leases that were lost although the client was keeping them alive.");
 
     /// <summary>Whether somebody listens.</summary>
     public static bool IsOn => _source.HasListeners() || _duration.Enabled;

@@ -95,7 +95,7 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
 
         private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
-            owner._whyLeft = $"the server closed the connection after the TLS handshake. Does it ask for a certificate, and take that of {nameof(KvClientOptions.CertificateFile)}?";
+            owner._whyLeft = $"the server closed the connection after the TLS handshake. Does it require a client certificate, and does it trust the one in {nameof(KvClientOptions.CertificateFile)}?";
             var length = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             if (length > 0)
             {

@@ -8,7 +8,7 @@ internal static partial class HostingLog
     [LoggerMessage(40, LogLevel.Information, "This process is registered as an instance of {Service}: {Address}")]
     public static partial void Registered(this ILogger log, string service, string address);
 
-    [LoggerMessage(42, LogLevel.Warning, "This process is still listed as an instance of {Service}, as no server has answered in time; that ends by itself after {Ttl}")]
+    [LoggerMessage(42, LogLevel.Warning, "This process is still listed as an instance of {Service}, because no server answered in time; the registration expires after {Ttl}")]
     public static partial void StillRegistered(this ILogger log, string service, TimeSpan ttl);
 
     [LoggerMessage(43, LogLevel.Debug, "This process could not be registered as an instance of {Service} again; trying again in {Pause}: {Reason}")]
@@ -23,6 +23,6 @@ internal static partial class HostingLog
     [LoggerMessage(46, LogLevel.Information, "The settings of the client {Client} have changed and are in use")]
     public static partial void OptionsTaken(this ILogger log, string client);
 
-    [LoggerMessage(47, LogLevel.Error, "The changed settings of the client {Client} cannot be used, and those from before stay: {Reason}")]
+    [LoggerMessage(47, LogLevel.Error, "The changed settings of the client {Client} cannot be used, so the previous settings stay in use: {Reason}")]
     public static partial void OptionsRefused(this ILogger log, string client, string reason);
 }

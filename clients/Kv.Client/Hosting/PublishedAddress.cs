@@ -31,7 +31,7 @@ internal static partial class PublishedAddress
         if (parts.Groups["port"].Value == ":0")
         {
             throw new InvalidOperationException(
-                $"{listened} is no address that others can call: for port 0 the system chooses one when the server begins to listen. Name the real one in {nameof(KvRegistrationOptions)}.{nameof(KvRegistrationOptions.FindAddress)}.");
+                $"{listened} is not an address that others can call: for port 0, the system chooses a port when the server starts listening. Return the actual address from {nameof(KvRegistrationOptions)}.{nameof(KvRegistrationOptions.FindAddress)}.");
         }
 
         var host = parts.Groups["host"].Value;

@@ -29,7 +29,7 @@ public sealed class KvSemaphore : IDistributedSemaphore
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="TimeoutException">The timeout has expired.</exception>
     public async ValueTask<KvLockHandle> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        await EnterAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false) ?? throw new TimeoutException($"A place of {Name} was not free within {timeout}.");
+        await EnterAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false) ?? throw new TimeoutException($"No slot of the semaphore {Name} became free within {timeout}.");
 
     /// <summary>Tries to acquire a slot within a timeout, by default without waiting. Returns null if it fails.</summary>
     public async ValueTask<KvLockHandle?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>

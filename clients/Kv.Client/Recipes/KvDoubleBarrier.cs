@@ -115,7 +115,7 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
     {
         if (batch.IsReset)
         {
-            throw new KvCompactedException($"The history of the barrier {name} was compacted while this client was cut off: nobody knows whether all were there.");
+            throw new KvCompactedException($"The history of the barrier {name} was compacted while this client was disconnected, so it is unknown whether all participants had entered.");
         }
 
         foreach (var change in batch)

@@ -25,7 +25,7 @@ public class DataVersionTests
     {
         var newer = DataVersion.Latest + 1;
         Assert.Throws<NewerDataException>(() => DataVersion.Next(1, Members(newer, newer)));
-        Assert.Equal($"the cluster's data have version {newer}, and this program knows up to {DataVersion.Latest}",
+        Assert.Equal($"the cluster's data has version {newer}, but this program supports only versions up to {DataVersion.Latest}",
             Assert.Throws<NewerDataException>(() => DataVersion.Check(newer)).Message);
     }
 

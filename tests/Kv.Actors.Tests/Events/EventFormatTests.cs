@@ -32,9 +32,9 @@ public sealed class EventFormatTests
     }
 
     [Theory]
-    [InlineData("hello", "The key k has an event of version 104, and this program reads version 1: it was written by a later release, or is no event.")]
-    [InlineData("", "The key k has no event: Unable to read beyond the end of the stream.")]
-    [InlineData("\u0001\u0001", "The key k has no event: Unable to read beyond the end of the stream.")]
+    [InlineData("hello", "The key k has an event of version 104, and this program reads version 1: it was written by a later release, or is not an event.")]
+    [InlineData("", "The key k does not hold a valid event: Unable to read beyond the end of the stream.")]
+    [InlineData("\u0001\u0001", "The key k does not hold a valid event: Unable to read beyond the end of the stream.")]
     public void What_is_no_event_is_named(string value, string message) =>
         Assert.Equal(message, Assert.Throws<InvalidDataException>(() => EventRecord.Decode(Encoding.UTF8.GetBytes(value), "k"u8)).Message);
 

@@ -41,7 +41,7 @@ public abstract class PersistenceSpec
             Assert.Equal("1: apple", await ContentOf(replacement));
             old.Tell(new Watch(failures));
             old.Tell(new Add("pear"));
-            Assert.StartsWith($"Event 2 of {id} is not stored: another actor with the same persistence id has recovered since, and writes now. It is ", await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
+            Assert.StartsWith($"Event 2 of {id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is ", await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
             Assert.Equal("plum", await replacement.Ask<string>(new Add("plum"), Patience));
             Assert.Equal("2: apple plum", await ContentOf(Start(other, id)));
         }
@@ -87,7 +87,7 @@ public abstract class PersistenceSpec
         var cart = Start(one, "cart");
         Assert.StartsWith("rejected 1: ", await cart.Ask<string>(new AddAny(new Unserializable()), Patience), StringComparison.Ordinal);
         Assert.Matches("^rejected 2: .* 20[0-9]{5} bytes.* 1572864 .*max-request-bytes", await cart.Ask<string>(new Add(new string('x', 2_000_000)), Patience));
-        Assert.Matches("^rejected 3: 5000 events of cart are to be stored at once, and 4000 can be", await cart.Ask<string>(new Add([.. Enumerable.Repeat("x", 5000)]), Patience));
+        Assert.Matches("^rejected 3: An atomic write of cart has 5000 events, but the limit is 4000", await cart.Ask<string>(new Add([.. Enumerable.Repeat("x", 5000)]), Patience));
         Assert.Equal("apple", await cart.Ask<string>(new Add("apple"), Patience));
         Assert.Equal("5003: apple", await ContentOf(Start(other, "cart")));
     }

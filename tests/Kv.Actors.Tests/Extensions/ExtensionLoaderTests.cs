@@ -19,7 +19,7 @@ public class ExtensionLoaderTests
     /// <summary>An operator reads one line, and knows what to do.</summary>
     [Theory]
     [InlineData("Copier", "it must be \"Namespace.Class, Assembly\"")]
-    [InlineData("A.B, Not.There", "there is no Not.There.dll. Put it with all it needs (dotnet publish) into /srv/extensions")]
+    [InlineData("A.B, Not.There", "there is no Not.There.dll. Put it and its dependencies (dotnet publish) into /srv/extensions")]
     [InlineData($"{Here}.Copyer, Kv.Actors.Tests", $"{Here}.Copier")]
     [InlineData($"{Here}.NoActor, Kv.Actors.Tests", "derive it from ReceiveActor")]
     [InlineData($"{Here}.Demanding, Kv.Actors.Tests", "a public constructor whose only parameter is a KvContext")]
@@ -38,7 +38,7 @@ public class ExtensionLoaderTests
         {
             EmptyAssembly.Write(Path.Combine(folder.FullName, "Newer.dll"), "Newer", needs: new AssemblyName("Kv.Actors") { Version = new Version(99, 0, 0, 0) });
             var refused = Assert.Throws<InvalidDataException>(() => ExtensionLoader.Load(["Newer.Actor, Newer"], folder.FullName));
-            Assert.Contains("Newer.dll was built against Kv.Actors 99.0.0.0, and this service has ", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("Newer.dll was built against Kv.Actors 99.0.0.0, but this service has ", refused.Message, StringComparison.Ordinal);
         }
         finally
         {
@@ -47,7 +47,7 @@ public class ExtensionLoaderTests
     }
 
     [Theory]
-    [InlineData("Copier", "it is there twice")]
+    [InlineData("Copier", "it is listed twice")]
     [InlineData("ExtensionLoaderTests+Copier", "another extension is called Copier too")]
     public void Two_of_one_name_are_refused(string second, string why) => Assert.Contains(
         why,

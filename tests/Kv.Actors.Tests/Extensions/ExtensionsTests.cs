@@ -99,7 +99,7 @@ public sealed class ExtensionsTests : IDisposable
             var log = new LogLines(node.System);
             await KvNodeTests.PutAsync(node, "from/x", "1");
             await node.DisposeAsync().AsTask().WaitAsync(PatientTestKit.Patience);
-            await log.HasAsync("extension Blocker does not stop, and is left behind");
+            await log.HasAsync("extension Blocker does not stop and is abandoned");
             await using var next = await KvNodeTests.StartAsync(_dir);
             Assert.Equal("1", Get(next, "from/x"));
         }
@@ -120,7 +120,7 @@ public sealed class ExtensionsTests : IDisposable
             await KvNodeTests.PutAsync(node, "flood", "1");
         }
 
-        await log.HasAsync("extension Flooder has 10 writes under way, which is the limit");
+        await log.HasAsync("extension Flooder has reached the limit of 10 writes in flight");
         await KvNodeTests.PutAsync(node, "other", "1");
     }
 
@@ -139,7 +139,7 @@ public sealed class ExtensionsTests : IDisposable
 
         await node.ProposeAsync<CompactionResponse>(Compact(last));
         SlowReader.Release.SetResult();
-        await log.HasAsync("/user/extensions/SlowReader reads changes so slowly that those from revision");
+        await log.HasAsync("/user/extensions/SlowReader reads changes too slowly: the changes from revision");
         await UntilAsync(() => Get(node, "gap")?.EndsWith(" 10", StringComparison.Ordinal) == true);
     }
 

@@ -234,7 +234,7 @@ public sealed class KvNodeTests : IDisposable
     [Fact]
     public async Task A_release_that_does_not_know_the_clusters_version_of_data_stops_and_says_which_to_start()
     {
-        var reason = $"the cluster's data have version {DataVersion.Latest + 1}, and this program knows up to {DataVersion.Latest}: start the release that this member ran before, or a later one";
+        var reason = $"the cluster's data has version {DataVersion.Latest + 1}, but this program supports only versions up to {DataVersion.Latest}: start the release that this member ran before, or a later one";
         await using (var node = await StartAsync(_dir))
         {
             var later = new MemberAttributes { MemberId = node.Status.Self.Value, Name = node.Settings.Name, DataVersion = DataVersion.Latest + 1 };

@@ -133,7 +133,7 @@ public sealed class MembershipServiceTests
         cluster.LoseData(lost);
         Assert.Equal(KvError.None, (await cluster[leader].Membership.RemoveAsync(id)).Error);
         var removed = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], publish: false));
-        Assert.Contains($"etcdctl member add {lost} --peer-urls={cluster.Url(lost)}; and start it with the flags that this prints, --initial-cluster-state=existing", removed.Message, StringComparison.Ordinal);
+        Assert.Contains($"etcdctl member add {lost} --peer-urls={cluster.Url(lost)}; and start it with the flags that this prints, including --initial-cluster-state=existing", removed.Message, StringComparison.Ordinal);
 
         var added = (await cluster[leader].Membership.AddAsync([cluster.Url(lost)], isLearner: true)).Added;
         var again = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], publish: false));

@@ -119,7 +119,7 @@ public sealed class PeerTransportTests : PatientTestKit
         await using var one = await StartAsync(_one, _oneUrl);
         Assert.Equal("cluster ID mismatch", one.WhyNot(new PeerStreamHead(PeerStreamKind.Prompt, new ClusterId(8), _two, _one)));
         Assert.Equal(
-            $"to field mismatch: member 5 was called, and {_one} runs here; this passes by itself if the one has just replaced the other",
+            $"to field mismatch: member 5 was called, but {_one} runs here; this is temporary if one has just replaced the other",
             one.WhyNot(new PeerStreamHead(PeerStreamKind.Bulk, _cluster, _two, new NodeId(5))));
         Assert.Null(one.WhyNot(new PeerStreamHead(PeerStreamKind.Bulk, _cluster, _two, _one)));
         Assert.Null(one.WhyNot(new PeerStreamHead(PeerStreamKind.Prompt, default, default, default)));       // one that joins

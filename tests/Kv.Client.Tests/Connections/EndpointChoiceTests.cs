@@ -68,20 +68,20 @@ public sealed class EndpointChoiceTests
             KvClientOptions.Section, "kv");
         var log = new LogOfATest();
         using var kv = new KvClient(options, log);
-        Assert.Equal("Warning: No endpoint is configured; trying http://localhost:2379/. Kv:Client:Endpoints, or the connection string kv, names others", log.Lines.First());
+        Assert.Equal("Warning: No endpoint is configured; trying http://localhost:2379/. Set Kv:Client:Endpoints, or the connection string kv, to use other endpoints", log.Lines.First());
         Assert.Equal(4, log.Lines.Count);
-        Assert.Contains("Warning: A call may take 5.00:00:00. In settings a number alone counts days: 00:00:05 is 5 s", log.Lines);
-        Assert.All(log.Lines.Skip(2), static line => Assert.Matches("^Warning: Kv:Client:(Endpoint|Urls) is no setting of the client. There are Endpoints, User,", line));
+        Assert.Contains("Warning: The call timeout is 5.00:00:00. In configuration, a plain number means days: write 00:00:05 for 5 s", log.Lines);
+        Assert.All(log.Lines.Skip(2), static line => Assert.Matches("^Warning: Kv:Client:(Endpoint|Urls) is not a client setting. The settings are Endpoints, User,", line));
     }
 
     [Fact]
-    public void A_call_needs_time() => Assert.Contains("leaves a call no time", Assert.Throws<ArgumentException>(static () => new KvClient(new KvClientOptions { Timeout = TimeSpan.Zero })).Message, StringComparison.Ordinal);
+    public void A_call_needs_time() => Assert.Contains("but must be positive", Assert.Throws<ArgumentException>(static () => new KvClient(new KvClientOptions { Timeout = TimeSpan.Zero })).Message, StringComparison.Ordinal);
 
     [Fact]
     public void What_is_no_endpoint_is_refused_at_once()
     {
         var refused = Assert.Throws<ArgumentException>(static () => new KvClient("ftp://kv"));
-        Assert.StartsWith("'ftp://kv' is no endpoint. Write http://HOST:PORT", refused.Message, StringComparison.Ordinal);
-        Assert.Contains("has only empty texts", Assert.Throws<ArgumentException>(static () => new KvClient("")).Message, StringComparison.Ordinal);
+        Assert.StartsWith("'ftp://kv' is not a valid endpoint. Write http://HOST:PORT", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("contains only empty strings", Assert.Throws<ArgumentException>(static () => new KvClient("")).Message, StringComparison.Ordinal);
     }
 }

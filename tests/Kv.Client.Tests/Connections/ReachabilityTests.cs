@@ -25,7 +25,7 @@ public sealed class ReachabilityTests
         Assert.Equal((false, true), (members.IsLost, members.Recovered.IsCompleted));
         Assert.Collection(
             _log.Lines,
-            static line => Assert.Equal("Warning: The cluster is lost: none of a:1, b:1 answers (refused); trying until one does", line),
+            static line => Assert.Equal("Warning: The cluster is unreachable: none of a:1, b:1 answers (refused); retrying until one does", line),
             static line => Assert.Equal("Information: The cluster is back: http://b:1/ answers after 99.0 s", line));
     }
 
@@ -37,7 +37,7 @@ public sealed class ReachabilityTests
         Assert.Empty(_log.Lines);
         members.Answered(1, Now());
         members.Answered(1, Now());
-        Assert.Equal("Warning: http://a:1/ did not answer (refused); going on with http://b:1/", Assert.Single(_log.Lines));
+        Assert.Equal("Warning: http://a:1/ did not answer (refused); switching to http://b:1/", Assert.Single(_log.Lines));
     }
 
     [Fact]

@@ -69,7 +69,7 @@ public sealed class WriteSessionTests(SharedServers servers)
         }
 
         Assert.Contains("1 conditions and 129 operations", (await Assert.ThrowsAsync<KvException>(() => Of(129).CommitAsync())).Message, StringComparison.Ordinal);
-        Assert.Contains(", with one that CommitOnceAsync adds; the server takes 128", (await Assert.ThrowsAsync<KvException>(() => Of(1000).CommitOnceAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(", with one that CommitOnceAsync adds; the server accepts 128", (await Assert.ThrowsAsync<KvException>(() => Of(1000).CommitOnceAsync())).Message, StringComparison.Ordinal);
     }
 
     [Theory, EachServer]

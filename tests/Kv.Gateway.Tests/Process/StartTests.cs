@@ -272,7 +272,7 @@ public sealed class StartTests : IDisposable
         await File.WriteAllBytesAsync(Path.Combine(data, "member", "snap", "db"), new byte[64]);
         await File.WriteAllBytesAsync(Path.Combine(data, "member", "wal", "0000000000000000-0000000000000000.wal"), new byte[64]);
         var before = Directory.GetFileSystemEntries(data, "*", SearchOption.AllDirectories).Order().ToArray();
-        Assert.Contains("etcd made it", await RefusedAsync("--data-dir", data), StringComparison.Ordinal);
+        Assert.Contains("it was created by etcd", await RefusedAsync("--data-dir", data), StringComparison.Ordinal);
         Assert.Equal(before, Directory.GetFileSystemEntries(data, "*", SearchOption.AllDirectories).Order());
     }
 
@@ -284,7 +284,7 @@ public sealed class StartTests : IDisposable
         await File.WriteAllTextAsync(hocon, "kv.extensions = [\"No.Such, Thing\"]");
         var refusal = await RefusedAsync("--hocon", hocon);
         Assert.Contains("A setting cannot be used: kv.extensions ", refusal, StringComparison.Ordinal);
-        Assert.Contains(KvServer.Host == "dotnet" ? "there is no Thing.dll" : "run the build for the .NET runtime, which `dotnet publish -c Release Kv.Gateway` makes", refusal, StringComparison.Ordinal);
+        Assert.Contains(KvServer.Host == "dotnet" ? "there is no Thing.dll" : "use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)", refusal, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -26,7 +26,7 @@ public sealed class DataDirectoryTests
         var etcd = new SimDisk(1);
         etcd.CreateDirectory("/data/member/snap");
         etcd.Overwrite("/data/member/snap/db", [1]);
-        Assert.Contains("etcd made it", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(etcd, "/data")).Message, StringComparison.Ordinal);
+        Assert.Contains("it was created by etcd", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(etcd, "/data")).Message, StringComparison.Ordinal);
 
         var newer = new SimDisk(1);
         DataDirectory.Open(newer, "/data").Dispose();

@@ -6,7 +6,7 @@ internal static class Refusal
     /// <summary>Whether an error in a member's log tells an operator that acknowledged writes may be gone, or that members have different histories.</summary>
     /// <param name="error">The line.</param>
     public static bool TellsOfLoss(string error) =>
-        error.Contains("may be gone", StringComparison.Ordinal) || error.Contains("history is another one", StringComparison.Ordinal)
+        error.Contains("may be gone", StringComparison.Ordinal) || error.Contains("history has diverged", StringComparison.Ordinal)
         || error.Contains("acknowledged writes that are missing here", StringComparison.Ordinal);
 
     /// <summary>Whether a message is one line that names the problem with the member's data and the way out, command by command.</summary>

@@ -15,8 +15,8 @@ public class RefusalTests
     public void A_refusal_names_the_way_out_in_one_line(string message, bool clear) => Assert.Equal(clear, Refusal.IsClear(message));
 
     [Theory]
-    [InlineData("they go on with what those within reach have, and writes that were acknowledged since the copies were made may be gone: last entry 7", true)]
-    [InlineData("member 8e9e05c52164694d is left out: its history is another one: entry 7, committed on both, stems from another election", true)]
+    [InlineData("The cluster continues with the data of the reachable members, and writes that were acknowledged since the copies were made may be gone: last entry 7", true)]
+    [InlineData("member 8e9e05c52164694d is left out: its history has diverged: entry 7, committed on both, comes from another election", true)]
     [InlineData("the log could not be written, this node stops: event 317", false)]
     public void A_loss_is_told_as_one(string error, bool tells) => Assert.Equal(tells, Refusal.TellsOfLoss(error));
 }
