@@ -1,13 +1,13 @@
 namespace Kv.Gateway.Config;
 
-/// <summary>The log of what clients change: <c>--audit-log-path</c> and the flags beside it, which have the names that Kubernetes' API server gives them.</summary>
+/// <summary>Settings of the audit log: <c>--audit-log-path</c> and related flags, named as in the Kubernetes API server.</summary>
 /// <param name="Path">A file, <c>stdout</c> or <c>stderr</c>.</param>
-/// <param name="Rotation">When the file is set aside; null for never.</param>
+/// <param name="Rotation">When the file is rotated; null for never.</param>
 public sealed record AuditOptions(string Path, LogRotation? Rotation)
 {
     /// <summary>Reads the flags.</summary>
     /// <param name="flags">All flags.</param>
-    /// <returns>Null when nothing is recorded.</returns>
+    /// <returns>Null when the audit log is off.</returns>
     internal static AuditOptions? Read(FlagValues flags)
     {
         var path = flags.Text("audit-log-path");

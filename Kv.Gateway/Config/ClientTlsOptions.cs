@@ -2,13 +2,13 @@ using Kv.Actors.Settings;
 
 namespace Kv.Gateway.Config;
 
-/// <summary>Reads the flags of TLS for clients, and reports what is missing for the listeners that use it.</summary>
+/// <summary>Reads the client TLS flags and reports settings that a TLS listener needs but lacks.</summary>
 internal static class ClientTlsOptions
 {
-    /// <summary>Reads them.</summary>
+    /// <summary>Reads the flags.</summary>
     /// <param name="flags">All flags.</param>
     /// <param name="settings">The result.</param>
-    /// <returns>Null, or what is wrong in etcd's words.</returns>
+    /// <returns>Null on success; otherwise etcd's error text.</returns>
     public static string? Read(FlagValues flags, out TlsSettings? settings)
     {
         settings = null;

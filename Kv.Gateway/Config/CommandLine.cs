@@ -2,13 +2,13 @@ namespace Kv.Gateway.Config;
 
 /// <summary>
 /// Parses a command line as Go's flag package does: <c>-flag=value</c>, <c>--flag=value</c>, <c>--flag value</c>; a boolean
-/// stands alone or takes <c>=value</c>; the last of several wins.
+/// stands alone or takes <c>=value</c>; if a flag is repeated, the last value wins.
 /// </summary>
-/// <remarks>By hand, because System.CommandLine knows neither the single dash before a long name nor Go's rule for booleans.</remarks>
+/// <remarks>Custom code, because System.CommandLine supports neither a single dash before a long name nor Go's rule for booleans.</remarks>
 public static class CommandLine
 {
-    /// <summary>Reads <paramref name="arguments"/> into flag and text.</summary>
-    /// <returns>Null; or what is wrong, with the exit code that Go gives it (2 for syntax, 1 for a word that is no flag).</returns>
+    /// <summary>Parses <paramref name="arguments"/> and adds each flag with its value to <paramref name="flags"/>.</summary>
+    /// <returns>Null on success; otherwise the error with Go's exit code (2 for bad syntax, 1 for an argument that is not a flag).</returns>
     public static ConfigResult.Refused? TryRead(IReadOnlyList<string> arguments, Dictionary<EtcdFlag, string> flags)
     {
         for (var i = 0; i < arguments.Count; i++)
@@ -31,7 +31,7 @@ public static class CommandLine
             if (EtcdFlags.Find(name) is not { } flag)
             {
                 var near = EtcdFlags.Nearest(name);
-                return Syntax($"flag provided but not defined: -{name}" + (near is null ? "" : $"\nThe nearest flag there is: --{near}"));
+                return Syntax($"flag provided but not defined: -{name}" + (near is null ? "" : $"\nDid you mean --{near}?"));
             }
 
             string value;
@@ -52,7 +52,7 @@ public static class CommandLine
                 return Syntax($"flag needs an argument: -{name}");
             }
 
-            // etcd checks these only after all flags are read; the others already while it reads them.
+            // etcd validates these flags after parsing, and all others during parsing.
             var late = flag.Name is "auto-compaction-mode" or "logger" or "log-format" or "metrics";
             if (!late && FlagText.Problem(flag, value) is { } problem)
             {
@@ -67,11 +67,11 @@ public static class CommandLine
         return null;
     }
 
-    /// <summary>Replaces the passwords in a command line, for logs and pages.</summary>
+    /// <summary>Masks the passwords in a command line, for logs and HTTP responses.</summary>
     public static IEnumerable<string> Conceal(IEnumerable<string> arguments)
     {
         ArgumentNullException.ThrowIfNull(arguments);
-        var isValue = false;                                   // of the secret flag before it
+        var isValue = false;                                   // true when this argument is the value of a secret flag
         foreach (var argument in arguments)
         {
             var equals = argument.IndexOf('=', StringComparison.Ordinal);

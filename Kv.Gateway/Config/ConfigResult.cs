@@ -6,15 +6,15 @@ public abstract record ConfigResult
     private ConfigResult() { }
 
     /// <summary>Run with these options.</summary>
-    /// <param name="Options">Checked.</param>
-    /// <param name="Warnings">To be logged as warnings once there is a log.</param>
+    /// <param name="Options">The validated options.</param>
+    /// <param name="Warnings">Logged as soon as the log is open.</param>
     public sealed record Run(KvServerOptions Options, IReadOnlyList<ConfigWarning> Warnings) : ConfigResult;
 
     /// <summary>Start these members as processes and supervise them.</summary>
     public sealed record TryCluster(LocalClusterPlan Plan) : ConfigResult;
 
-    /// <summary>Save what the data directory holds, and exit.</summary>
-    /// <param name="Options">Name the directory.</param>
+    /// <summary>Save the contents of the data directory as a snapshot, and exit.</summary>
+    /// <param name="Options">The options that name the directory.</param>
     /// <param name="File">The snapshot to write.</param>
     public sealed record SaveSnapshot(KvServerOptions Options, string File) : ConfigResult;
 
@@ -22,14 +22,14 @@ public abstract record ConfigResult
     public sealed record Print(string Text) : ConfigResult;
 
     /// <summary>Print the text on standard error and exit.</summary>
-    /// <param name="ExitCode">2 for what Go's flag package refuses (unknown flag, value that cannot be read), else 1; as etcd.</param>
-    /// <param name="Text">The mistake; may have several lines.</param>
+    /// <param name="ExitCode">As in etcd: 2 for errors of Go's flag package (unknown flag, unparsable value), otherwise 1.</param>
+    /// <param name="Text">The error message; may have several lines.</param>
     public sealed record Refused(int ExitCode, string Text) : ConfigResult
     {
-        /// <summary>The mistake alone, for a log line; null where Go's flag package would report it.</summary>
+        /// <summary>The bare error, for a log line; null for errors that Go's flag package would report.</summary>
         public string? Mistake { get; private init; }
 
-        /// <summary>Creates the refusal of flags that can be parsed but are contradictory or out of bounds.</summary>
+        /// <summary>Creates the result for flags that parse but are contradictory or out of range.</summary>
         public static Refused Flags(string mistake) => new(1, $"error verifying flags, {mistake}. See 'kvactors --help'.") { Mistake = mistake };
     }
 }

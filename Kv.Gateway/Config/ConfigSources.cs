@@ -83,7 +83,7 @@ public static class ConfigSources
 
         warnings.AddRange(WithoutEffect(chosen));
         var named = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (flag, text) in chosen.OrderBy(p => p.Key.AliasOf is null))     // a flag's own name beats its old one
+        foreach (var (flag, text) in chosen.OrderBy(p => p.Key.AliasOf is null))     // a flag's current name overrides its old name
         {
             named[flag.AliasOf ?? flag.Name] = FlagText.Canonical(flag, text);
         }
@@ -115,7 +115,7 @@ public static class ConfigSources
             }
         }
 
-        // As in etcd: in a YAML file the default stands beside any other URL.
+        // As in etcd, a YAML file may set the listen URLs and keep the default advertised URL.
         if (yamlPath is null && named.ContainsKey("listen-client-urls") && !named.ContainsKey("advertise-client-urls"))
         {
             return Refuse("--advertise-client-urls is required when --listen-client-urls is set explicitly");
@@ -134,7 +134,7 @@ public static class ConfigSources
         warnings.AddRange(OptionsBuilder.TlsWarnings(named, options!));
         return new ConfigResult.Run(options!, warnings);
 
-        // The two files are named by flag or variable even when a YAML file silences the rest.
+        // The two files can be named by flag or variable even when a YAML file overrides all other flags.
         string? Own(string name)
         {
             var flag = EtcdFlags.Find(name)!;
@@ -144,10 +144,10 @@ public static class ConfigSources
     }
 
     /// <summary>
-    /// Applies the section of one node in a HOCON file that configures several: values under <c>kv-nodes.NAME</c> override the others where
-    /// the variable <c>KV_NODE</c> is NAME. For keys that are flags.
+    /// Applies one node's section of a HOCON file that configures several nodes. When <c>KV_NODE</c> is NAME, values under <c>kv-nodes.NAME</c> override the
+    /// others. This works only for keys that have a flag.
     /// </summary>
-    /// <exception cref="FormatException">The file has nothing for that node.</exception>
+    /// <exception cref="FormatException">The file has no section for that node.</exception>
     private static Func<EtcdFlag, string?> OfNode(Func<EtcdFlag, string?> lookup, string? node, string file)
     {
         if (string.IsNullOrEmpty(node))
@@ -209,7 +209,7 @@ public static class ConfigSources
 
             if (text.Length == 0)
             {
-                continue;                                        // an empty variable is an unset one, as in etcd
+                continue;                                        // an empty variable counts as unset, as in etcd
             }
 
             if (FlagText.Problem(flag, text) is { } wrong)
@@ -240,13 +240,13 @@ public static class ConfigSources
         return null;
     }
 
-    /// <summary>Finds a flag that has two values, one under its old name: one of them would be left out in silence.</summary>
+    /// <summary>Finds a flag that has different values under its old and current names; one value would be ignored silently.</summary>
     private static string? Contradiction(Dictionary<EtcdFlag, string> chosen) => chosen.Keys
         .Where(old => old.AliasOf is not null and not "help" && chosen.TryGetValue(EtcdFlags.Find(old.AliasOf)!, out var text) && !FlagText.Same(old, text, chosen[old]))
         .Select(static old => $"cannot set --{old.Name} and --{old.AliasOf} at the same time, please use --{old.AliasOf} only")
         .FirstOrDefault();
 
-    /// <summary>Creates one warning for all flags that only tune missing parts; none if they have their defaults.</summary>
+    /// <summary>Creates one warning for all flags that have no effect here and differ from their defaults.</summary>
     private static IEnumerable<ConfigWarning> WithoutEffect(Dictionary<EtcdFlag, string> chosen)
     {
         var idle = chosen
@@ -255,14 +255,14 @@ public static class ConfigSources
             .Concat(FeatureGates.WithoutEffect(chosen.GetValueOrDefault(EtcdFlags.Find("feature-gates")!, "")).Select(static gate => $"--feature-gates={gate}"))
             .Order(StringComparer.Ordinal)
             .ToList();
-        return idle.Count == 0 ? [] : [new ConfigWarning("flags that tune parts of etcd which this service does not have; ignored", "flags", string.Join(' ', idle))];
+        return idle.Count == 0 ? [] : [new ConfigWarning("ignoring flags for parts of etcd that this service does not have", "flags", string.Join(' ', idle))];
     }
 
     private static ConfigResult PlanTrial(Dictionary<EtcdFlag, string> given, int members)
     {
         if (given.Keys.FirstOrDefault(static flag => LocalClusterPlan.Chosen.Contains(flag.Name)) is { } chosen)
         {
-            return Refuse($"--{chosen.Name} cannot be given with --{EtcdFlags.TryClusterFlag}, which chooses it for each member");
+            return Refuse($"--{chosen.Name} cannot be used with --{EtcdFlags.TryClusterFlag}, which sets it for each member");
         }
 
         var own = (string[])[EtcdFlags.TryClusterFlag, EtcdFlags.TryClusterPortFlag, "data-dir"];

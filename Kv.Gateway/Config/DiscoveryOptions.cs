@@ -2,19 +2,19 @@ namespace Kv.Gateway.Config;
 
 /// <summary>The discovery service through which the members of a new cluster find each other.</summary>
 /// <param name="Url">The cluster's directory in etcd's v2 keys API; null when <paramref name="Endpoints"/> are given.</param>
-/// <param name="Proxy">HTTP proxy on the way to <paramref name="Url"/>; null for none.</param>
+/// <param name="Proxy">HTTP proxy for <paramref name="Url"/>; null for none.</param>
 /// <param name="Endpoints">Members of an etcd cluster that keeps the registry in its v3 keys.</param>
-/// <param name="Token">Name of the new cluster there.</param>
+/// <param name="Token">Name of the new cluster in that registry.</param>
 /// <param name="Client">Credentials for <paramref name="Endpoints"/>.</param>
 public sealed record DiscoveryOptions(Uri? Url, Uri? Proxy, IReadOnlyList<Uri> Endpoints, string Token, EtcdClientOptions Client)
 {
-    /// <summary>Mixed into the ids of members, in the place of <c>--initial-cluster-token</c>.</summary>
+    /// <summary>Used instead of <c>--initial-cluster-token</c> to compute member ids.</summary>
     public string ClusterToken => Url?.OriginalString ?? Token;
 
     /// <summary>Reads the flags.</summary>
     /// <param name="flags">All flags.</param>
-    /// <param name="options">The result; null when no service is to be asked.</param>
-    /// <returns>Null, or what is wrong.</returns>
+    /// <param name="options">The result; null when discovery is off.</param>
+    /// <returns>Null on success; otherwise the error.</returns>
     internal static string? Read(FlagValues flags, out DiscoveryOptions? options)
     {
         options = null;
@@ -40,7 +40,7 @@ public sealed record DiscoveryOptions(Uri? Url, Uri? Proxy, IReadOnlyList<Uri> E
 
         if (flags.Text("discovery-cert").Length > 0 != flags.Text("discovery-key").Length > 0)
         {
-            return "--discovery-cert and --discovery-key go together";
+            return "--discovery-cert and --discovery-key must be set together";
         }
 
         if (url.Length + listed.Count == 0)
@@ -48,7 +48,7 @@ public sealed record DiscoveryOptions(Uri? Url, Uri? Proxy, IReadOnlyList<Uri> E
             return null;
         }
 
-        var user = flags.Text("discovery-user").Split(':', 2);             // etcdctl's NAME:PASSWORD will do
+        var user = flags.Text("discovery-user").Split(':', 2);             // also accepts etcdctl's NAME:PASSWORD
         options = new DiscoveryOptions(Http(url, ""), Http(proxy, "http"), [.. endpoints.OfType<Uri>()], token, new EtcdClientOptions
         {
             CaFile = flags.Text("discovery-cacert"),
@@ -65,9 +65,9 @@ public sealed record DiscoveryOptions(Uri? Url, Uri? Proxy, IReadOnlyList<Uri> E
         return null;
     }
 
-    /// <summary>Reads a URL; null when it is none of http or https.</summary>
+    /// <summary>Parses a URL; null unless it is http or https.</summary>
     /// <param name="text">The URL.</param>
-    /// <param name="scheme">For one without a scheme; empty when it needs one.</param>
+    /// <param name="scheme">The default scheme; empty when the URL must have its own.</param>
     private static Uri? Http(string text, string scheme) =>
         Uri.TryCreate(scheme.Length == 0 || text.Contains("://", StringComparison.Ordinal) ? text : $"{scheme}://{text}", UriKind.Absolute, out var url)
             && url.Scheme is "http" or "https" && url.Host.Length > 0 ? url : null;

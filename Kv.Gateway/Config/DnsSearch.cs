@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Kv.Gateway.Config;
 
-/// <summary>Completes short host names as the system's resolver does (resolv.conf(5)), which DnsClient leaves out. In a pod <c>etcd.default</c> is such a name.</summary>
-/// <param name="Domains">Tried in this order behind a short name.</param>
-/// <param name="MinDots">A name with as many dots is first tried as it stands.</param>
+/// <summary>Expands short host names, such as <c>etcd.default</c> in a pod, as the system resolver does (resolv.conf(5)). DnsClient does not.</summary>
+/// <param name="Domains">The search domains, appended to a short name in this order.</param>
+/// <param name="MinDots">A name with at least this many dots is first tried unchanged.</param>
 internal sealed record DnsSearch(IReadOnlyList<string> Domains, int MinDots)
 {
     private const string SystemFile = "/etc/resolv.conf";
 
-    /// <summary>The system's settings; none where there is no such file.</summary>
+    /// <summary>Reads the system's settings; empty if resolv.conf cannot be read.</summary>
     public static DnsSearch OfSystem()
     {
         try
@@ -22,7 +22,7 @@ internal sealed record DnsSearch(IReadOnlyList<string> Domains, int MinDots)
         }
     }
 
-    /// <summary>Reads the lines <c>search</c> (or <c>domain</c>), of which the last counts, and <c>options ndots:N</c>.</summary>
+    /// <summary>Parses the last <c>search</c> (or <c>domain</c>) line and <c>options ndots:N</c>.</summary>
     public static DnsSearch Parse(string resolvConf)
     {
         var search = new DnsSearch([], 1);
@@ -44,7 +44,7 @@ internal sealed record DnsSearch(IReadOnlyList<string> Domains, int MinDots)
         return search;
     }
 
-    /// <summary>The full names that a name may stand for, in the order in which they are asked for. One that ends with a dot stands for itself.</summary>
+    /// <summary>Returns the fully qualified names to try, in order. A name that ends with a dot is not expanded.</summary>
     public IEnumerable<string> NamesFor(string name)
     {
         var completed = name.EndsWith('.') ? [] : Domains.Select(domain => $"{name}.{domain}.");

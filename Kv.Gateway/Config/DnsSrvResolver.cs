@@ -6,8 +6,8 @@ using DnsClient.Protocol;
 namespace Kv.Gateway.Config;
 
 /// <summary>Resolves SRV records with the DnsClient library, as .NET itself only resolves addresses.</summary>
-/// <param name="server">The resolver; null is the system's.</param>
-/// <param name="search">What short names are completed with; null is what the system has.</param>
+/// <param name="server">The DNS server; null for the system's.</param>
+/// <param name="search">How short names are expanded; null for the system's settings.</param>
 internal sealed class DnsSrvResolver(IPEndPoint? server, DnsSearch? search = null) : IDnsSrvResolver
 {
     private readonly DnsSearch _search = search ?? DnsSearch.OfSystem();
@@ -44,7 +44,7 @@ internal sealed class DnsSrvResolver(IPEndPoint? server, DnsSearch? search = nul
         return [.. four.Concat(six).OfType<AddressRecord>().Select(static record => record.Address)];
     }
 
-    /// <summary>Asks for each name that a short one may stand for, until one has records.</summary>
+    /// <summary>Queries each expansion of a short name until one has records.</summary>
     private async Task<IReadOnlyList<DnsResourceRecord>> SearchAsync(string name, QueryType type)
     {
         IOException? unanswered = null;

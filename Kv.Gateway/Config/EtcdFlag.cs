@@ -1,18 +1,18 @@
 namespace Kv.Gateway.Config;
 
-/// <summary>Formats of flags' values.</summary>
+/// <summary>Formats of flag values.</summary>
 public enum FlagKind
 {
     /// <summary>Any text.</summary>
     Text,
 
-    /// <summary>A boolean as Go reads it: 1, t, T, true, TRUE, True and their opposites. The only kind that may stand without a value.</summary>
+    /// <summary>A boolean as Go parses it: 1, t, T, true, TRUE, True and their opposites. Only this kind of flag may omit its value.</summary>
     Bool,
 
-    /// <summary>A whole number that may be negative, 64 bits.</summary>
+    /// <summary>A signed 64-bit integer.</summary>
     Number,
 
-    /// <summary>A whole number from 0, as many bits as <see cref="EtcdFlag.Max"/> allows.</summary>
+    /// <summary>An integer from 0 to <see cref="EtcdFlag.Max"/>.</summary>
     Count,
 
     /// <summary>A whole number of milliseconds; a duration in HOCON.</summary>
@@ -27,7 +27,7 @@ public enum FlagKind
     /// <summary>One of <see cref="EtcdFlag.Choices"/>.</summary>
     Choice,
 
-    /// <summary>Comma-separated texts.</summary>
+    /// <summary>Comma-separated strings.</summary>
     List,
 }
 
@@ -44,7 +44,7 @@ public enum FlagSupport
     Never,
 }
 
-/// <summary>A command-line flag of etcd's or this service's.</summary>
+/// <summary>A command-line flag, either etcd's or specific to this service.</summary>
 /// <param name="Name">Without dashes.</param>
 /// <param name="Kind">Format of the value.</param>
 /// <param name="Default">The value when none is given.</param>
@@ -52,7 +52,7 @@ public enum FlagSupport
 /// <param name="Help">One line for <c>--help</c>; for an unsupported flag, what it would do.</param>
 public sealed record EtcdFlag(string Name, FlagKind Kind, string Default, string Group, string Help)
 {
-    /// <summary>Text that logs and pages show in the place of a password.</summary>
+    /// <summary>Text that replaces a password in logs and HTTP responses.</summary>
     public const string Concealed = "***";
 
     /// <summary>The level of support.</summary>
@@ -67,15 +67,15 @@ public sealed record EtcdFlag(string Name, FlagKind Kind, string Default, string
     /// <summary>Largest value of <see cref="FlagKind.Count"/>.</summary>
     public ulong Max { get; init; } = uint.MaxValue;
 
-    /// <summary>Whether the value has a password.</summary>
+    /// <summary>Whether the value may contain a password.</summary>
     public bool IsSecret { get; init; }
 
     /// <summary>The current name of the flag if this is an old one; else null.</summary>
     public string? AliasOf { get; init; }
 
     /// <summary>
-    /// Name of the environment variable: <c>ETCD_</c>, then the name in capitals with underscores. Null for <c>--version</c> and
-    /// <c>--help</c>, as images of etcd set <c>ETCD_VERSION</c> to their content.
+    /// Name of the environment variable: <c>ETCD_</c>, then the name in capitals with underscores. Null for <c>--version</c> and <c>--help</c>, because etcd
+    /// images set <c>ETCD_VERSION</c> to the version they contain.
     /// </summary>
     public string? EnvironmentName => Name is "version" or "help" or "h" or EtcdFlags.TryClusterFlag or EtcdFlags.TryClusterPortFlag or EtcdFlags.SaveSnapshotFlag
         ? null

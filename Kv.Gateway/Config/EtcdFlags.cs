@@ -3,10 +3,10 @@ using static Kv.Gateway.Config.FlagKind;
 namespace Kv.Gateway.Config;
 
 /// <summary>
-/// The table of all flags of etcd 3.4 to 3.6, with their support here. No flag is ignored silently: one that only tunes missing
-/// parts causes a warning, and one that this release does not support is accepted with its default only.
+/// All flags of etcd 3.4 to 3.6 and their level of support. No flag is ignored silently: a flag that has no effect here causes a warning, and an unsupported
+/// flag is accepted only with its default value.
 /// </summary>
-/// <remarks>The default of a flag that has a key in <c>hocon/reference.conf</c> stands there; keys of the YAML file are in <see cref="YamlConfigReader"/>.</remarks>
+/// <remarks>A flag with a HOCON key takes its default from <c>hocon/reference.conf</c>. The YAML keys are in <see cref="YamlConfigReader"/>.</remarks>
 public static class EtcdFlags
 {
     /// <summary>Flag of this service: a HOCON file with settings beyond etcd's flags. <c>KV_HOCON</c> in the environment.</summary>
@@ -18,11 +18,11 @@ public static class EtcdFlags
     /// <summary>Flag of this service: first port of that cluster.</summary>
     public const string TryClusterPortFlag = "try-cluster-port";
 
-    /// <summary>Flag of this service: saves the data of a member that does not run.</summary>
+    /// <summary>Flag of this service: saves the data of a stopped member.</summary>
     public const string SaveSnapshotFlag = "save-snapshot";
 
     private const string Member = "Member", Clustering = "Clustering", Security = "Security", Auth = "Auth",
-        Compaction = "Compaction", Monitoring = "Monitoring", Logging = "Logging", Tuning = "Tuning", TakingOver = "Taking over from an etcd that runs (docs/operating/moving.md)", Backups = "Backups and repair (docs/operating/recovery.md)", Safety = "Unsafe", General = "General";
+        Compaction = "Compaction", Monitoring = "Monitoring", Logging = "Logging", Tuning = "Tuning", TakingOver = "Taking over from a running etcd (docs/operating/moving.md)", Backups = "Backups and repair (docs/operating/recovery.md)", Safety = "Unsafe", General = "General";
 
     /// <summary>All flags, in the order of <c>--help</c>.</summary>
     public static IReadOnlyList<EtcdFlag> All { get; } = Build();
@@ -103,32 +103,32 @@ public static class EtcdFlags
             Yes("max-concurrent-streams", Count, Member, "kv.client.max-concurrent-streams", "Largest number of open calls per connection. At least 1."),
             Yes("grpc-keepalive-min-time", Duration, Member, "kv.client.keepalive-min-time", "Shortest time allowed between a client's pings. A client that pings more often is disconnected. 0 means 5 minutes."),
             Yes("grpc-keepalive-interval", Duration, Member, "kv.client.keepalive-interval", "The server pings a client that has sent nothing for this long. 0 means never."),
-            Yes("grpc-keepalive-timeout", Duration, Member, "kv.client.keepalive-timeout", "How long the server waits for the answer to that ping before it closes the connection. 0 means no limit."),
+            Yes("grpc-keepalive-timeout", Duration, Member, "kv.client.keepalive-timeout", "How long the server waits for the reply to that ping before it closes the connection. 0 means no limit."),
             Yes("socket-reuse-port", Bool, Member, "kv.sockets.reuse-port", "Lets other processes with this flag listen on the same ports."),
             Yes("socket-reuse-address", Bool, Member, "kv.sockets.reuse-address", "Binds addresses that still have connections in TIME_WAIT."),
             Yes("grpc-server", Choice, Member, "kv.client.grpc-server", "The gRPC server: built-in, or aspnetcore (the package Grpc.AspNetCore on Kestrel).") with { Choices = ["built-in", "aspnetcore"] },
             Yes("enable-grpc-gateway", Bool, Member, "kv.client.enable-grpc-gateway", "Also serves the API as JSON over HTTP, under /v3/."),
-            Never("raft-read-timeout", Duration, "5s", Member, "Read time-out between etcd's members. Here members ping each other, and kv.peer.unreachable-after sets when one counts as unreachable."),
-            Never("raft-write-timeout", Duration, "5s", Member, "Write time-out between etcd's members. Here kv.peer.unreachable-after applies to this too."),
+            Never("raft-read-timeout", Duration, "5s", Member, "Read timeout between etcd's members. Here members ping each other, and kv.peer.unreachable-after sets when a member counts as unreachable."),
+            Never("raft-write-timeout", Duration, "5s", Member, "Write timeout between etcd's members. Here kv.peer.unreachable-after applies to this too."),
             mlock,
             Yes("feature-gates", List, Member, "kv.feature-gates", "Feature gates as Name=true or Name=false: InitialCorruptCheck, CompactHashCheck, LeaseCheckpoint, SetMemberLocalAddr. Others have no effect here."),
 
             Yes("initial-advertise-peer-urls", Urls, Clustering, "kv.peer.advertise-urls", "Peer URLs that the other members use for this one. The member's id is computed from them."),
             Yes("initial-cluster", List, Clustering, "kv.cluster.initial-members", "Members at the first start, as NAME=URL,… Empty means this member alone."),
             Yes("initial-cluster-state", Choice, Clustering, "kv.cluster.initial-state", "new starts a new cluster. existing joins a running cluster, to which the member must have been added before.") with { Choices = ["new", "existing"] },
-            Yes("initial-cluster-token", Text, Clustering, "kv.cluster.initial-token", "Part of what member ids are computed from, so that two clusters cannot be confused."),
-            Yes("advertise-client-urls", Urls, Clustering, "kv.client.advertise-urls", "Client URLs that clients are told to use for this member. Required with --listen-client-urls."),
+            Yes("initial-cluster-token", Text, Clustering, "kv.cluster.initial-token", "Token from which member ids are computed, so that two clusters cannot be confused."),
+            Yes("advertise-client-urls", Urls, Clustering, "kv.client.advertise-urls", "Client URLs of this member that are advertised to clients. Required with --listen-client-urls."),
             Yes("strict-reconfig-check", Bool, Clustering, "kv.cluster.strict-reconfig-check", "Refuses membership changes that would endanger the quorum."),
             Yes("pre-vote", Bool, Clustering, "kv.raft.pre-vote", "A member asks the others whether it could win an election before it starts one, so that it does not disturb the leader."),
             Yes("max-learners", Count, Clustering, "kv.cluster.max-learners", "Largest number of learners in the cluster.") with { Max = int.MaxValue },
-            Yes("akka-cluster", Bool, Clustering, "kv.akka.cluster", "Makes the members' actor systems one Akka cluster, with sharding, singletons and publish/subscribe (docs/guides/akka-cluster.md). The same on every member."),
+            Yes("akka-cluster", Bool, Clustering, "kv.akka.cluster", "Joins the members' actor systems into one Akka cluster, with sharding, singletons and publish/subscribe (docs/guides/akka-cluster.md). Must be the same on every member."),
             Yes("discovery", Text, Clustering, "kv.discovery.url", "URL of the cluster's directory at a discovery service, through which the members of a new cluster find each other: https://discovery.etcd.io/TOKEN, or http://HOST:2379/v2/keys/TOKEN."),
             Yes("discovery-endpoints", List, Clustering, "kv.discovery.endpoints", "Endpoints of a running etcd that serves as the discovery service through its v3 keys."),
             Yes("discovery-token", Text, Clustering, "kv.discovery.token", "Name of the new cluster in that etcd. The key /_etcd/registry/TOKEN/_config/size holds the number of members."),
-            Yes("discovery-dial-timeout", Duration, Clustering, "kv.discovery.dial-timeout", "Discovery: time-out for connecting."),
-            Yes("discovery-request-timeout", Duration, Clustering, "kv.discovery.request-timeout", "Discovery: time-out for a call."),
-            Yes("discovery-keepalive-time", Duration, Clustering, "kv.discovery.keepalive-time", "Discovery: the service is pinged when nothing has come from it for this long. Less than 10s counts as 10s."),
-            Yes("discovery-keepalive-timeout", Duration, Clustering, "kv.discovery.keepalive-timeout", "Discovery: time-out for the answer to that ping."),
+            Yes("discovery-dial-timeout", Duration, Clustering, "kv.discovery.dial-timeout", "Discovery: timeout for connecting."),
+            Yes("discovery-request-timeout", Duration, Clustering, "kv.discovery.request-timeout", "Discovery: timeout for a call."),
+            Yes("discovery-keepalive-time", Duration, Clustering, "kv.discovery.keepalive-time", "Discovery: idle time after which the service is pinged. Less than 10s counts as 10s."),
+            Yes("discovery-keepalive-timeout", Duration, Clustering, "kv.discovery.keepalive-timeout", "Discovery: timeout for the reply to that ping."),
             Yes("discovery-insecure-transport", Bool, Clustering, "kv.discovery.insecure-transport", "Discovery: uses http for endpoints without a scheme, unless a certificate is given."),
             Yes("discovery-insecure-skip-tls-verify", Bool, Clustering, "kv.discovery.insecure-skip-tls-verify", "Discovery: accepts any certificate."),
             Yes("discovery-cert", Text, Clustering, "kv.discovery.cert-file", "Discovery: client certificate, PEM."),
@@ -143,7 +143,7 @@ public static class EtcdFlags
             Yes("enable-v2", Bool, Clustering, "kv.client.enable-v2", "Serves etcd 3.5's v2 keys API under /v2/keys. That API has no users here, so it refuses every call while auth is on."),
             Yes("enable-consul", Bool, Clustering, "kv.consul.enabled", "Serves Consul's HTTP API on --listen-consul-urls (docs/guides/consul.md)."),
             Yes("listen-consul-urls", Urls, Clustering, "kv.consul.listen-urls", "URLs to listen on for Consul's HTTP API."),
-            Yes("listen-consul-dns", Text, Clustering, "kv.consul.dns-address", "IP:PORT at which Consul's DNS answers; empty for none."),
+            Yes("listen-consul-dns", Text, Clustering, "kv.consul.dns-address", "IP:PORT to listen on for Consul DNS queries. Empty turns DNS off."),
             Later("experimental-enable-v2v3", Text, "", Clustering, "Serves the v2 keys API from the v3 store, under a prefix. --enable-v2 does the same without a prefix."),
             Later("proxy", Choice, "off", Clustering, "Runs a proxy for the v2 API instead of a member. Any HTTP proxy can do this.") with { Choices = ["off", "readonly", "on"] },
             Never("proxy-failure-wait", Count, "5000", Clustering, "Tunes the v2 proxy."),
@@ -191,7 +191,7 @@ public static class EtcdFlags
             Yes("auth-token-ttl", Count, Auth, "kv.auth.token-ttl-seconds", "Seconds after its last use at which a simple token expires."),
 
             Never("enable-pprof", Bool, "false", Monitoring, "Serves Go's profiles. Use dotnet-trace, dotnet-counters and dotnet-gcdump instead."),
-            Yes("enable-ui", Bool, Monitoring, "kv.ui.enabled", "Serves a page about the cluster and its keys, at /ui/ on the client URLs."),
+            Yes("enable-ui", Bool, Monitoring, "kv.ui.enabled", "Serves the web UI at /ui/ on the client URLs."),
             Yes("metrics", Choice, Monitoring, "kv.metrics.level", "basic, or extensive, which adds histograms of call durations.") with { Choices = ["basic", "extensive"] },
             Yes("listen-metrics-urls", Urls, Monitoring, "kv.metrics.listen-urls", "Additional URLs that serve only metrics and health, over HTTP/1.1."),
             tracing,
@@ -208,7 +208,7 @@ public static class EtcdFlags
             Yes("log-rotation-config-json", Text, Logging, "kv.log.rotation-json", "Settings of log rotation: size in MiB, days and number of old files to keep (0 keeps all), local time in their names, gzip."),
             warnApply,
             warnUnary,
-            Yes("audit-log-path", Text, Logging, "kv.audit.path", "File to which each change by a client is written, one JSON object a line: who, from where, which keys, never values. - or stdout, stderr. Empty means none."),
+            Yes("audit-log-path", Text, Logging, "kv.audit.path", "File that records each change by a client as one JSON line: user, address and keys, never values. Also accepts stdout (or -) and stderr. Empty means none."),
             Yes("audit-log-maxsize", Count, Logging, "kv.audit.max-megabytes", "Size in MiB at which that file is rotated. 0 means never.") with { Max = int.MaxValue },
             Yes("audit-log-maxbackup", Count, Logging, "kv.audit.max-backups", "Number of rotated audit logs to keep. 0 keeps all.") with { Max = int.MaxValue },
             Yes("audit-log-maxage", Count, Logging, "kv.audit.max-days", "Days to keep rotated audit logs. 0 means no limit.") with { Max = int.MaxValue },
@@ -227,13 +227,13 @@ public static class EtcdFlags
             Yes("take-over-password-file", Text, TakingOver, "kv.takeover.password-file", "File whose first line is that user's password."),
 
             Yes("manage-members", Bool, Backups, "kv.cluster.manage", "Repairs members that have lost their data, whose files are damaged, or whose data differ from the others'. Set it on every member."),
-            Yes("cluster-size", Text, Backups, "kv.cluster.size", "Number of members that the cluster shall have, or statefulset/NAME in Kubernetes: members join and leave by themselves to fit it. Needs --manage-members. 0 leaves it to operators."),
-            Yes("backup-dir", Text, Backups, "kv.backup.directory", "Directory that gets scheduled backups of all data, in the format of 'etcdctl snapshot save'. Members may share one. Empty means none."),
+            Yes("cluster-size", Text, Backups, "kv.cluster.size", "Desired number of members, or statefulset/NAME in Kubernetes. Members are added and removed automatically to match it. Needs --manage-members. 0 turns this off."),
+            Yes("backup-dir", Text, Backups, "kv.backup.directory", "Directory for scheduled backups of all data, in the format of 'etcdctl snapshot save'. Members may share it. Empty means none."),
             Yes("backup-interval", Duration, Backups, "kv.backup.interval", "Time between two backups. At least 1s."),
             Yes("backup-keep", Count, Backups, "kv.backup.keep", "Number of backups to keep. 0 keeps all.") with { Max = int.MaxValue },
-            Yes("backup-keep-for", Duration, Backups, "kv.backup.keep-for", "Age at which backups are deleted. 0 means no limit. As many stay as are written in that time."),
-            Yes("restore-from", Text, Backups, "kv.cluster.restore-from", "Backup that a new cluster begins with: a file, or a directory whose newest one is used. Only used by a member without data."),
-            Yes("restore-members", FlagKind.List, Backups, "kv.cluster.restore-members", "Members of the restored cluster, as name=peer URL. Empty means those in the backup, or --initial-cluster on other machines."),
+            Yes("backup-keep-for", Duration, Backups, "kv.backup.keep-for", "Age at which backups are deleted. 0 means no limit. At least as many backups are kept as are scheduled in that time."),
+            Yes("restore-from", Text, Backups, "kv.cluster.restore-from", "Backup to restore a new cluster from: a file, or a directory whose newest backup is used. Used only by a member without data."),
+            Yes("restore-members", FlagKind.List, Backups, "kv.cluster.restore-members", "Members of the restored cluster, as name=peer URL. Empty means the members in the backup, or --initial-cluster if the backup is from other machines."),
             Yes("restore-bump-revision", Bool, Backups, "kv.cluster.restore-bump-revision", "A restore raises the revision and compacts the history, so that watchers reload."),
 
             Yes("unsafe-no-fsync", Bool, Safety, "kv.wal.unsafe-no-fsync", "Acknowledges writes before they are on disk. A crash of the machine then loses them."),
@@ -241,7 +241,7 @@ public static class EtcdFlags
 
             new EtcdFlag("config-file", Text, "", General, "YAML file with the flags' names as keys. All other flags and ETCD_ variables are then ignored."),
             new EtcdFlag(HoconFlag, Text, "", General, "HOCON file with settings beyond etcd's flags: see hocon/reference.conf. Also read with --config-file."),
-            new EtcdFlag(TryClusterFlag, Count, "0", General, "Starts this many members on this machine, each in its own process, and restarts those that end. For trials.") { Max = LocalClusterPlan.MaxMembers },
+            new EtcdFlag(TryClusterFlag, Count, "0", General, "Starts this many members on this machine, each in its own process, and restarts any that exit. For trials.") { Max = LocalClusterPlan.MaxMembers },
             new EtcdFlag(TryClusterPortFlag, Count, "2379", General, "Client port of the first of these members. Its peer port is one higher, and each further member's ports are ten higher.") { Max = 65_000 },
             new EtcdFlag(SaveSnapshotFlag, Text, "", General, "Saves the contents of the data directory to this file, like 'etcdctl snapshot save', and exits. For a member that is stopped or refuses to start."),
             new EtcdFlag("version", Bool, "false", General, "Prints the version and exits."),
@@ -261,7 +261,7 @@ public static class EtcdFlags
             Old("experimental-downgrade-check-time", downgrade),
             Old("experimental-enable-distributed-tracing", tracing),
             Yes("experimental-enable-lease-checkpoint", Bool, Tuning, "kv.lease.checkpoint", "Old form of the feature gate LeaseCheckpoint: under a new leader, leases continue with their remaining time."),
-            Never("experimental-enable-lease-checkpoint-persist", Bool, "false", Tuning, "Keeps the remaining times of leases on disk. Here they always are, once they are replicated."),
+            Never("experimental-enable-lease-checkpoint-persist", Bool, "false", Tuning, "Persists the remaining TTLs of leases. Here replicated TTLs are always persisted."),
             Yes("experimental-initial-corrupt-check", Bool, Tuning, "kv.corruption.initial-check", "Old form of the feature gate InitialCorruptCheck."),
             Old("experimental-memory-mlock", mlock),
             Old("experimental-peer-skip-client-san-verification", skipSan),
@@ -269,7 +269,7 @@ public static class EtcdFlags
             Never("experimental-stop-grpc-service-on-defrag", Bool, "false", Tuning, "Stops gRPC during a defragmentation. Here a defragmentation blocks nothing."),
             Never("experimental-backend-bbolt-freelist-type", Text, "array", Tuning, "Tunes bbolt's free list (etcd 3.4)."),
             Never("experimental-txn-mode-write-with-shared-buffer", Bool, "true", Tuning, "Tunes etcd's backend."),
-            Yes("experimental-wait-cluster-ready-timeout", Duration, Tuning, "kv.cluster.ready-timeout", "How long a start waits for a leader before it serves clients without one."),
+            Yes("experimental-wait-cluster-ready-timeout", Duration, Tuning, "kv.cluster.ready-timeout", "How long a starting member waits for a leader before it serves clients without one."),
             Old("experimental-warning-apply-duration", warnApply),
             Old("experimental-warning-unary-request-duration", warnUnary),
             Old("experimental-watch-progress-notify-interval", progress),

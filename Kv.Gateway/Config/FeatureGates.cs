@@ -3,18 +3,18 @@ namespace Kv.Gateway.Config;
 /// <summary>The feature gates of etcd 3.6 and 3.7: <c>--feature-gates=Name=true,…</c>.</summary>
 public static class FeatureGates
 {
-    /// <summary>Name, default and stage of every gate, and whether this service has what it switches.</summary>
+    /// <summary>Name, default and stage of every gate, and whether the gate has an effect here.</summary>
     private static readonly Dictionary<string, (bool Default, bool IsAlpha, bool HasEffect)> _gates = new(StringComparer.Ordinal)
     {
-        ["StopGRPCServiceOnDefrag"] = (false, true, false),            // a defragmentation stops nothing here
+        ["StopGRPCServiceOnDefrag"] = (false, true, false),            // defragmentation blocks nothing here
         ["InitialCorruptCheck"] = (false, true, true),
         ["CompactHashCheck"] = (false, true, true),
-        ["TxnModeWriteWithSharedBuffer"] = (true, false, false),       // of etcd's backend
+        ["TxnModeWriteWithSharedBuffer"] = (true, false, false),       // tunes etcd's backend
         ["LeaseCheckpoint"] = (false, true, true),
-        ["LeaseCheckpointPersist"] = (false, true, false),             // what is replicated is on disk here in any case
+        ["LeaseCheckpointPersist"] = (false, true, false),             // replicated TTLs are always persisted here
         ["SetMemberLocalAddr"] = (false, true, true),
         ["FastLeaseKeepAlive"] = (true, false, false),                 // tunes etcd's apply loop
-        ["PriorityRequest"] = (false, true, false),                    // the same
+        ["PriorityRequest"] = (false, true, false),                    // tunes etcd's apply loop
     };
 
     /// <summary>Returns the error in a list such as <c>Name=true,…</c>, in etcd's words; null if it is valid.</summary>
@@ -43,8 +43,8 @@ public static class FeatureGates
         return null;
     }
 
-    /// <summary>Whether a gate is open: by its own name, by its stage's, or by default.</summary>
-    /// <param name="text">Has no <see cref="Problem"/>.</param>
+    /// <summary>Whether a gate is enabled: by name, by its stage (<c>AllAlpha</c>, <c>AllBeta</c>), or by default.</summary>
+    /// <param name="text">A list that <see cref="Problem"/> accepts.</param>
     /// <param name="name">One of the gates.</param>
     public static bool IsOpen(string text, string name)
     {
@@ -52,7 +52,7 @@ public static class FeatureGates
         return Given(text, name) ?? Given(text, gate.IsAlpha ? "AllAlpha" : "AllBeta") ?? gate.Default;
     }
 
-    /// <summary>Gates that are given another state than their default, though this service has nothing that they would switch.</summary>
+    /// <summary>Returns the gates that differ from their default but have no effect here.</summary>
     public static IEnumerable<string> WithoutEffect(string text) =>
         _gates.Where(gate => !gate.Value.HasEffect && Given(text, gate.Key) is { } given && given != gate.Value.Default).Select(static gate => gate.Key);
 

@@ -5,13 +5,13 @@ using Kv.Actors.Settings;
 
 namespace Kv.Gateway.Config;
 
-/// <summary>The rules for the values of flags and between flags, with etcd's error texts where it has any.</summary>
+/// <summary>Validates flag values and combinations, with etcd's error texts where they exist.</summary>
 internal static class FlagRules
 {
     /// <summary>Size limit of a Unix socket's path in bytes, without its terminator.</summary>
     private const int MaxSocketPathBytes = 107;
 
-    /// <summary>All rules, in the order in which etcd checks them; each returns null or what is wrong.</summary>
+    /// <summary>All rules, in the order in which etcd checks them. Each returns null or an error.</summary>
     private static readonly Func<FlagValues, string?>[] _rules =
     [
         CheckChoices,
@@ -45,10 +45,10 @@ internal static class FlagRules
             flags, "compaction-sleep-interval", "warning-apply-duration", "warning-unary-request-duration", "grpc-keepalive-interval", "grpc-keepalive-timeout"),
     ];
 
-    /// <summary>Returns the first rule that is broken, in words for the operator; null when all are kept.</summary>
+    /// <summary>Returns the error of the first rule that fails; null when all pass.</summary>
     public static string? Check(FlagValues flags) => _rules.Select(rule => rule(flags)).FirstOrDefault(static problem => problem is not null);
 
-    /// <summary>Checks the choices that etcd looks at after all flags are read.</summary>
+    /// <summary>Checks the choices that etcd validates after parsing.</summary>
     private static string? CheckChoices(FlagValues flags)
     {
         foreach (var name in (string[])["auto-compaction-mode", "logger", "log-format"])
@@ -76,7 +76,7 @@ internal static class FlagRules
         : size.IsGiven && !flags.IsTrue("manage-members") ? $"--cluster-size={size} needs --manage-members"
         : null;
 
-    /// <summary>In etcd the default of <c>--v2-deprecation</c> forbids the v2 API from 3.6 on; here only a phase that is asked for does.</summary>
+    /// <summary>From etcd 3.6 on, the default of <c>--v2-deprecation</c> forbids the v2 API. Here only an explicit value does.</summary>
     private static string? CheckV2(FlagValues flags) =>
         flags.IsTrue("enable-v2") && flags.Given.GetValueOrDefault("v2-deprecation") is { Length: > 0 } phase && phase != "not-yet"
             ? $"--enable-v2 and --v2-deprecation={phase} are mutually exclusive"
@@ -95,7 +95,7 @@ internal static class FlagRules
         var urls = flags.Urls(name);
         if (urls.Count == 0 && needsOne)
         {
-            return $"--{name} names no URL";
+            return $"--{name} needs at least one URL";
         }
 
         foreach (var url in urls)
@@ -124,14 +124,14 @@ internal static class FlagRules
         var urls = flags.Urls(name);
         if (urls.Count == 0)
         {
-            return $"--{name} names no URL";
+            return $"--{name} needs at least one URL";
         }
 
         var empty = urls.FirstOrDefault(u => u.Host.Length == 0);
         return empty is null ? null : $"unexpected empty host ({empty})";
     }
 
-    /// <summary>Finds two URLs that cannot both be bound. Clients may have one port with TLS and without.</summary>
+    /// <summary>Finds two URLs that cannot both be bound. A client port may be listed both with and without TLS.</summary>
     private static string? CheckShared(FlagValues flags, params string[] names)
     {
         var all = names.SelectMany(name => flags.Urls(name).Select(url => (Name: name, Url: url))).ToList();
@@ -139,7 +139,7 @@ internal static class FlagRules
         {
             if (all.Take(i).FirstOrDefault(earlier => earlier.Url.Overlaps(all[i].Url) && !MayShare(earlier, all[i])) is { Url: not null } taken)
             {
-                return $"{all[i].Url} is listened on already (as {taken.Url} in --{taken.Name}) and cannot be in --{all[i].Name} as well";
+                return $"{all[i].Url} in --{all[i].Name} conflicts with {taken.Url} in --{taken.Name}: both use the same address";
             }
         }
 
@@ -149,7 +149,7 @@ internal static class FlagRules
     private static bool MayShare((string Name, KvUrl Url) one, (string Name, KvUrl Url) other) =>
         one.Name == other.Name && one.Name.StartsWith("listen-client", StringComparison.Ordinal) && one.Url.SharesSocket(other.Url);
 
-    /// <summary>Origins are URLs with a port, as etcd has them: a browser's Origin without one is another.</summary>
+    /// <summary>As in etcd, an origin must have a port. It does not match an Origin header without a port.</summary>
     private static string? CheckOrigins(FlagValues flags) =>
         flags.List("cors").Where(static origin => origin != "*").Select(static origin => KvUrl.TryParse(origin, out _) is { } problem ? $"invalid value \"{origin}\" for --cors: {problem}" : null)
             .FirstOrDefault(static problem => problem is not null);
@@ -176,8 +176,8 @@ internal static class FlagRules
     }
 
     /// <summary>
-    /// Parses <c>NAME=URL,NAME=URL,…</c>; empty is this member with its advertised URLs. The node checks at its first start whether
-    /// the list fits this member; a restart does not need it.
+    /// Parses <c>NAME=URL,NAME=URL,…</c>; empty means this member with its advertised URLs. The node checks that the list matches this member at its first
+    /// start only; a restart does not use the list.
     /// </summary>
     public static string? ReadCluster(FlagValues flags, out IReadOnlyList<InitialMember> cluster)
     {
@@ -230,7 +230,7 @@ internal static class FlagRules
         if (flags.Text("auto-compaction-mode") == "revision")
         {
             revisions = number;
-            return isNumber ? null : $"error parsing CompactionRetention: \"{text}\" is no number of revisions";
+            return isNumber ? null : $"error parsing CompactionRetention: \"{text}\" is not a number of revisions";
         }
 
         const long maxHours = 24 * 366 * 100;
@@ -245,7 +245,7 @@ internal static class FlagRules
             : $"error parsing CompactionRetention: \"{text}\" is neither hours nor a duration";
     }
 
-    /// <summary>Reads when the log file is set aside; null for never.</summary>
+    /// <summary>Reads the log rotation settings; null when rotation is off.</summary>
     public static string? ReadRotation(FlagValues flags, out LogRotation? rotation)
     {
         rotation = null;

@@ -7,7 +7,7 @@ public static class FlagText
 {
     private static readonly TimeSpan _shortestProgressInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Returns the mistake in <paramref name="text"/> as a value of <paramref name="flag"/>; null if there is none.</summary>
+    /// <summary>Validates <paramref name="text"/> as a value of <paramref name="flag"/>; returns the error, or null.</summary>
     public static string? Problem(EtcdFlag flag, string text)
     {
         text = Canonical(flag, text);
@@ -34,7 +34,7 @@ public static class FlagText
         }
     }
 
-    /// <summary>Returns the usual text for a value that etcd takes to mean another: templates leave values empty, write levels in capitals, or say 0 for the default.</summary>
+    /// <summary>Normalizes the alternative spellings that etcd accepts: empty values from templates, upper-case log levels, and 0 for the default.</summary>
     public static string Canonical(EtcdFlag flag, string text) => (flag.AliasOf ?? flag.Name) switch
     {
         _ when text.Length == 0 && (flag.Kind == FlagKind.Urls || flag.Name is "log-level" or "auto-compaction-mode") => flag.Default,

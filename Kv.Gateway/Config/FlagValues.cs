@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace Kv.Gateway.Config;
 
-/// <summary>The value of every flag as its type: the one that was given, or else the default.</summary>
-/// <param name="given">Texts by flag name; each is valid for its flag's kind.</param>
+/// <summary>Typed access to each flag's value, or to its default when the flag is not set.</summary>
+/// <param name="given">Values by flag name; each is valid for its flag's kind.</param>
 internal sealed class FlagValues(IReadOnlyDictionary<string, string> given)
 {
-    /// <summary>The texts that were given.</summary>
+    /// <summary>The values that were set explicitly.</summary>
     public IReadOnlyDictionary<string, string> Given => given;
 
     /// <summary>This member's name, which is never empty.</summary>
@@ -27,6 +27,6 @@ internal sealed class FlagValues(IReadOnlyDictionary<string, string> given)
     /// <summary>The parts of a comma-separated list.</summary>
     public IReadOnlyList<string> List(string name) => FlagText.List(Text(name));
 
-    /// <summary>The URLs of a list of them.</summary>
+    /// <summary>The URLs in a comma-separated list.</summary>
     public IReadOnlyList<KvUrl> Urls(string name) => Text(name).Length > 0 && KvUrl.TryParseList(Text(name), out var urls) is null ? urls : [];
 }

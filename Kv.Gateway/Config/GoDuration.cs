@@ -15,7 +15,7 @@ public static class GoDuration
         ("ns", 1), ("us", 1e3), ("µs", 1e3), ("μs", 1e3), ("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3600e9),
     ];
 
-    /// <summary>Reads <paramref name="text"/>; a number without a unit is refused, except 0. Below 100 ns is rounded, but not to 0.</summary>
+    /// <summary>Parses <paramref name="text"/>. Every number but 0 needs a unit. Values are rounded to 100 ns, but never down to 0.</summary>
     public static bool TryParse(string text, out TimeSpan value)
     {
         value = TimeSpan.Zero;

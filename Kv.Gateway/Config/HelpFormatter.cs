@@ -40,22 +40,22 @@ public static class HelpFormatter
 
             Examples:
               kvactors
-                One member on http://localhost:2379, its data in default.etcd.
+                One member on http://localhost:2379, with its data in default.etcd.
               kvactors --name=a --data-dir=/var/lib/kv --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://10.0.0.1:2379
-                One member that other machines reach.
+                One member that other machines can reach.
               kvactors --try-cluster=3
                 Three members on this machine, to try things out.
               kvactors recover --data-dir=/var/lib/kv
-                After a disaster: has a stopped member continue alone, or from a backup (--restore-from). It first says what would be
-                lost, and asks (--yes answers in scripts).
+                After a disaster: makes a stopped member continue alone, or from a backup (--restore-from). It first shows what would be
+                lost, and asks for confirmation (use --yes in scripts).
               kvactors recover --put-back[=NUMBER] --data-dir=/var/lib/kv
-                Puts data back that a restore or a repair has set aside.
+                Restores the data that an earlier restore or repair moved aside.
               kvactors backups /var/backups/kvactors
-                Lists and verifies the backups in a directory, and marks the one that a restore would take.
+                Lists and verifies the backups in a directory, and marks the one that a restore would use.
 
-            Flags are etcd's: --flag=value, --flag value, with one dash or two. Each can be set by a variable too:
-            --listen-client-urls is ETCD_LISTEN_CLIENT_URLS. A flag beats a variable, a variable beats the HOCON file (--hocon),
-            and that beats the default. With --config-file FILE (etcd's YAML), other flags and ETCD_ variables are ignored.
+            Flags work as in etcd: --flag=value or --flag value, with one dash or two. Each also has an environment variable:
+            --listen-client-urls is ETCD_LISTEN_CLIENT_URLS. A flag overrides a variable, a variable overrides the HOCON file (--hocon),
+            and the file overrides the default. With --config-file FILE (etcd's YAML), other flags and ETCD_ variables are ignored.
 
             """);
         foreach (var group in EtcdFlags.All.Where(f => f.Support == FlagSupport.Yes && f.AliasOf is null).GroupBy(f => f.Group))
@@ -67,7 +67,7 @@ public static class HelpFormatter
             }
         }
 
-        foreach (var (title, support) in new[] { ("Refused, unless they have their defaults", FlagSupport.Later), ("Taken with a warning, but without effect", FlagSupport.Never) })
+        foreach (var (title, support) in new[] { ("Not supported (only the default is accepted)", FlagSupport.Later), ("Accepted with a warning, but ignored", FlagSupport.Never) })
         {
             text.Append('\n').Append(title).Append(":\n");
             foreach (var flag in EtcdFlags.All.Where(flag => flag.Support == support && flag.AliasOf is null))

@@ -26,8 +26,8 @@ public static class HoconFile
     });
 
     /// <summary>Reads <paramref name="text"/>.</summary>
-    /// <returns>Finds a flag's value in the file, as the text that the flag would take; null if the file has no such key.</returns>
-    /// <exception cref="FormatException">The text is no HOCON, it has a key that nobody reads, or a value is not of its key's kind.</exception>
+    /// <returns>A function that returns a flag's value from the file in command-line syntax, or null if the file does not set it.</returns>
+    /// <exception cref="FormatException">The text is not valid HOCON, has an unknown key, or has a value of the wrong type.</exception>
     public static Func<EtcdFlag, string?> Read(string text)
     {
         HoconStatements.Check(text);
@@ -39,19 +39,19 @@ public static class HoconFile
 
         if (Unknown(config) is { } key)
         {
-            var near = Nearest(key) is { } name ? $"; the nearest there is: {name}" : "";
-            throw new FormatException($"{key} is no setting{near}; all are in hocon/reference.conf, which the package Kv.Actors has too");
+            var near = Nearest(key) is { } name ? $" (did you mean {name}?)" : "";
+            throw new FormatException($"{key} is not a setting{near}; see hocon/reference.conf, which is also in the Kv.Actors package");
         }
 
         return flag => config.HasPath(flag.HoconKey!) ? Text(config, flag) : null;
     }
 
     /// <summary>Returns the text of a key that is not a flag; null when the file does not have it.</summary>
-    /// <exception cref="FormatException">The text is no HOCON.</exception>
+    /// <exception cref="FormatException">The text is not valid HOCON.</exception>
     public static string? ReadText(string text, string key) =>
         Read(text)(new EtcdFlag(key, FlagKind.Text, "", "", "") { HoconKey = key });
 
-    /// <summary>Returns the default of a key in <c>hocon/reference.conf</c> as the text that its flag takes: <c>1000</c> for 1000ms, <c>a,b</c> for a list.</summary>
+    /// <summary>Returns a key's default from <c>hocon/reference.conf</c> in command-line syntax: <c>1000</c> for 1000ms, <c>a,b</c> for a list.</summary>
     public static string DefaultOf(string key, FlagKind kind)
     {
         var defaults = ReferenceConfig.Load();
@@ -63,7 +63,7 @@ public static class HoconFile
         };
     }
 
-    /// <summary>Finds keys outside <c>kv</c> that look like its settings. They are only warned of, because an extension may read them.</summary>
+    /// <summary>Finds keys outside <c>kv</c> that look like its settings. They only cause a warning, because an extension may read them.</summary>
     /// <param name="text">A text that <see cref="Read"/> accepts.</param>
     internal static IEnumerable<ConfigWarning> Warnings(string text) =>
         from key in Keys(HoconText.Parse(text))
@@ -81,7 +81,7 @@ public static class HoconFile
         return ((string[])[Own + key, isProductName ? Own + rest : rest]).FirstOrDefault(_known.Value.Contains) ?? EtcdFlags.Find(key)?.HoconKey;
     }
 
-    /// <summary>Returns an error for a key that misses a section only by case, separators or quotes, such as <c>KV.ui.write</c>; else null.</summary>
+    /// <summary>Returns an error for a key that differs from a valid key only in case, separators or quotes, such as <c>KV.ui.write</c>; else null.</summary>
     private static string? Misspelt(string key)
     {
         var first = key.Split('.')[0];
@@ -92,12 +92,12 @@ public static class HoconFile
 
         if (_sections.FirstOrDefault(section => Letters(section) == Letters(first)) is { } meant)
         {
-            return $"{key} is no setting: write {meant}{key[first.Length..].Replace("\"", "", StringComparison.Ordinal)}";
+            return $"{key} is not a setting: write {meant}{key[first.Length..].Replace("\"", "", StringComparison.Ordinal)}";
         }
 
         return Letters(key) is var letters && letters.StartsWith("kv", StringComparison.Ordinal)
             && _known.Value.FirstOrDefault(known => Letters(known) == letters) is { } setting
-            ? $"{key} is no setting: write {setting}"
+            ? $"{key} is not a setting: write {setting}"
             : null;
 
         static string Letters(string name) => string.Concat(name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant));
@@ -108,7 +108,7 @@ public static class HoconFile
         key.StartsWith(Own, StringComparison.Ordinal) ? !IsKnown(key)
         : key.StartsWith(OfNodes, StringComparison.Ordinal) && key.IndexOf('.', OfNodes.Length) is > 0 and var dot && !IsOfFlag(Own + key[(dot + 1)..]));
 
-    /// <summary>Finds the key that was probably meant: of the flag with this name, one spelt alike, or the only one that ends alike.</summary>
+    /// <summary>Suggests a key: that of the flag with this name, a key with similar spelling, or the only key with the same last segment.</summary>
     private static string? Nearest(string key)
     {
         var name = key[(key.LastIndexOf('.') + 1)..];
@@ -154,7 +154,7 @@ public static class HoconFile
                 _ => config.GetString(key),
             };
         }
-        catch (ConfigurationException e)                       // names the key itself
+        catch (ConfigurationException e)                       // the message already names the key
         {
             throw new FormatException(e.Message, e);
         }

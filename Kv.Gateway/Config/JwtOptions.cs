@@ -2,7 +2,7 @@
 namespace Kv.Gateway.Config;
 
 /// <summary>The options of <c>--auth-token jwt,…</c>, validated without opening a file.</summary>
-/// <param name="Method">Signature's algorithm, such as <c>RS256</c>.</param>
+/// <param name="Method">The signature algorithm, such as <c>RS256</c>.</param>
 /// <param name="PublicKey">File with the public key; empty for none.</param>
 /// <param name="PrivateKey">File with the private key, or with the secret of an HMAC; empty for none.</param>
 /// <param name="Life">Time for which a token is valid.</param>
@@ -18,7 +18,7 @@ internal sealed record JwtOptions(string Method, string PublicKey, string Privat
 
     /// <summary>Reads the flag's text.</summary>
     /// <param name="token">Such as <c>jwt,sign-method=RS256,priv-key=FILE,ttl=10m</c>.</param>
-    /// <exception cref="InvalidDataException">It is not of that form, in etcd's words and what is wrong.</exception>
+    /// <exception cref="InvalidDataException">The text is malformed. The message is etcd's, followed by the reason.</exception>
     public static JwtOptions Parse(string token)
     {
         var given = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -27,26 +27,26 @@ internal sealed record JwtOptions(string Method, string PublicKey, string Privat
             var parts = option.Split('=');
             if (parts.Length != 2 || !given.TryAdd(parts[0], parts[1]))
             {
-                throw new InvalidDataException($"{Invalid}: \"{option}\" is no NAME=VALUE, or given twice");
+                throw new InvalidDataException($"{Invalid}: \"{option}\" is not NAME=VALUE, or is given twice");
             }
         }
 
         var method = given.GetValueOrDefault("sign-method") ?? throw new InvalidDataException($"{Invalid}: sign-method is missing");
         if (!_methods.Contains(method))
         {
-            throw new InvalidDataException($"{Invalid}: sign-method {method} is none of {string.Join(", ", _methods)}");
+            throw new InvalidDataException($"{Invalid}: sign-method {method} is not one of {string.Join(", ", _methods)}");
         }
 
         var life = TimeSpan.FromMinutes(5);
         if (given.TryGetValue("ttl", out var text) && (!GoDuration.TryParse(text, out life) || life <= TimeSpan.Zero))
         {
-            throw new InvalidDataException($"{Invalid}: ttl {text} is no duration above zero, such as 10m");
+            throw new InvalidDataException($"{Invalid}: ttl {text} is not a positive duration, such as 10m");
         }
 
         return new JwtOptions(method, given.GetValueOrDefault("pub-key", ""), given.GetValueOrDefault("priv-key", ""), life);
     }
 
-    /// <summary>Returns the mistake in the flag's value; null if there is none.</summary>
+    /// <summary>Validates the flag's value; returns the error, or null.</summary>
     public static string? Problem(string token)
     {
         if (token is "" or "simple" || token.StartsWith("simple,", StringComparison.Ordinal))

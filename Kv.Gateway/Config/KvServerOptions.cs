@@ -40,8 +40,8 @@ public enum AutoCompactionMode
 }
 
 /// <summary>
-/// The typed and validated settings of the process: etcd's flags in the units that code uses. Settings beyond them stay in HOCON,
-/// and <see cref="HoconOverlay"/> passes these values there for the actors.
+/// The typed and validated settings of the process: etcd's flags, converted to .NET types. All other settings stay in HOCON, and <see cref="HoconOverlay"/>
+/// adds these values to it for the actors.
 /// </summary>
 public sealed record KvServerOptions
 {
@@ -60,7 +60,7 @@ public sealed record KvServerOptions
     /// <summary>URLs on which clients are served HTTP only. If there are any, <see cref="ListenClientUrls"/> serve gRPC only.</summary>
     public required IReadOnlyList<KvUrl> ListenClientHttpUrls { get; init; }
 
-    /// <summary>Certificates and rules of those that are https, and of <see cref="ListenMetricsUrls"/>.</summary>
+    /// <summary>TLS settings of the https client URLs and of <see cref="ListenMetricsUrls"/>.</summary>
     public required TlsSettings ClientTls { get; init; }
 
     /// <summary>URLs advertised to clients.</summary>
@@ -78,16 +78,16 @@ public sealed record KvServerOptions
     /// <summary>The members at the first start: names and peer URLs.</summary>
     public required IReadOnlyList<InitialMember> InitialCluster { get; init; }
 
-    /// <summary>Whether the first start joins a cluster that runs, instead of founding one.</summary>
+    /// <summary>Whether the first start joins a running cluster instead of bootstrapping a new one.</summary>
     public bool JoinsExisting { get; init; }
 
-    /// <summary>DNS domain whose SRV records list the members instead; empty without.</summary>
+    /// <summary>DNS domain whose SRV records list the initial members; empty for none.</summary>
     public required string DiscoverySrv { get; init; }
 
-    /// <summary>Suffix of those records' service names; empty without.</summary>
+    /// <summary>Suffix of the service names in those records; empty for none.</summary>
     public required string DiscoverySrvName { get; init; }
 
-    /// <summary>Cluster token, which enters the ids.</summary>
+    /// <summary>Cluster token, from which the ids are computed.</summary>
     public required string InitialClusterToken { get; init; }
 
     /// <summary>The heartbeat interval, which is one Raft tick.</summary>
@@ -102,7 +102,7 @@ public sealed record KvServerOptions
     /// <summary>Whether a member asks if it could win an election before it starts one.</summary>
     public required bool PreVote { get; init; }
 
-    /// <summary>Number of applied entries after which a checkpoint is due, unless it is the default, which also replaces 0.</summary>
+    /// <summary>Number of applied entries after which a checkpoint is due. The default value has no effect, and 0 means the default.</summary>
     public required long SnapshotCount { get; init; }
 
     /// <summary>Size in bytes that raises NOSPACE; <see cref="long.MaxValue"/> without a quota.</summary>
@@ -141,7 +141,7 @@ public sealed record KvServerOptions
     /// <summary>Whether the API is also served as JSON under /v3/.</summary>
     public required bool EnableGrpcGateway { get; init; }
 
-    /// <summary>Whether the page under <c>/ui/</c> is served.</summary>
+    /// <summary>Whether the web UI is served under <c>/ui/</c>.</summary>
     public required bool EnableUi { get; init; }
 
     /// <summary>Whether the v2 keys API is served too.</summary>
@@ -150,16 +150,16 @@ public sealed record KvServerOptions
     /// <summary>Listeners of Consul's API; null when it is off.</summary>
     public ConsulOptions? Consul { get; init; }
 
-    /// <summary>Origins whose pages browsers may let call; <c>*</c> for all.</summary>
+    /// <summary>Origins that may call this server from a browser (CORS); <c>*</c> for all.</summary>
     public required IReadOnlyList<string> Cors { get; init; }
 
-    /// <summary>Names by which the server may be called over HTTP without TLS; <c>*</c> for all.</summary>
+    /// <summary>Host names allowed in HTTP requests without TLS; <c>*</c> for all.</summary>
     public required IReadOnlyList<string> HostWhitelist { get; init; }
 
     /// <summary>Duration from which a unary call is logged as slow; <see cref="TimeSpan.MaxValue"/> for never.</summary>
     public required TimeSpan WarningUnaryRequestDuration { get; init; }
 
-    /// <summary>Time that a start waits for a leader before it serves clients without one.</summary>
+    /// <summary>How long a starting member waits for a leader before it serves clients without one.</summary>
     public required TimeSpan ReadyTimeout { get; init; }
 
     /// <summary>Whether the histogram <c>grpc_server_handling_seconds</c> is recorded.</summary>
@@ -171,13 +171,13 @@ public sealed record KvServerOptions
     /// <summary>Whether the log has the console format instead of JSON lines.</summary>
     public required bool LogConsole { get; init; }
 
-    /// <summary>Whether any log setting was given by flag, variable or file, even the default.</summary>
+    /// <summary>Whether any log setting was set by flag, variable or file, even to its default.</summary>
     public bool LogIsAsked { get; init; }
 
     /// <summary><c>stderr</c>, <c>stdout</c> or paths of files; each once.</summary>
     public required IReadOnlyList<string> LogOutputs { get; init; }
 
-    /// <summary>When the file among them is set aside; null for never.</summary>
+    /// <summary>When the log file is rotated; null for never.</summary>
     public required LogRotation? LogRotation { get; init; }
 
     /// <summary>Whether the log is not synced to disk.</summary>
@@ -192,13 +192,13 @@ public sealed record KvServerOptions
     /// <summary>Collector that traces of calls are sent to; null without tracing.</summary>
     public TracingOptions? Tracing { get; init; }
 
-    /// <summary>The log of what clients change; null without one.</summary>
+    /// <summary>Settings of the audit log; null when it is off.</summary>
     public AuditOptions? Audit { get; init; }
 
     /// <summary>Whether other processes may listen on the same ports.</summary>
     public bool ReusePort { get; init; }
 
-    /// <summary>Whether addresses are bound that connections in TIME_WAIT still have.</summary>
+    /// <summary>Whether an address can be bound while it still has connections in TIME_WAIT.</summary>
     public bool ReuseAddress { get; init; }
 
     /// <summary>Content of the HOCON file, whose values override <c>hocon/reference.conf</c>; empty without one.</summary>
@@ -207,10 +207,10 @@ public sealed record KvServerOptions
     /// <summary>These options as HOCON (<c>kv.*</c> keys), which override the file.</summary>
     public required string HoconOverlay { get; init; }
 
-    /// <summary>The flags that differ from their default, with their values but for passwords, for the start-up log line.</summary>
+    /// <summary>The flags that differ from their defaults, with passwords masked, for the start-up log line.</summary>
     public required IReadOnlyList<KeyValuePair<string, string>> Given { get; init; }
 
-    /// <summary>URLs of all listeners that the web server has for clients, besides those for metrics.</summary>
+    /// <summary>URLs of all client listeners, except those for metrics.</summary>
     public IEnumerable<KvUrl> ClientListeners => ListenClientUrls.Concat(ListenClientHttpUrls).Concat(Consul?.ListenUrls ?? []);
 
     /// <summary>Finds the flag that a bound address comes from.</summary>

@@ -6,8 +6,8 @@ namespace Kv.Gateway.Config;
 /// <summary>A URL to listen on or to advertise, in etcd's format: <c>scheme://host:port</c>, or <c>unix://socket-file</c>.</summary>
 /// <param name="Scheme"><c>http</c>, <c>https</c>, <c>unix</c> or <c>unixs</c>.</param>
 /// <param name="Host">Name or address without brackets; may be empty (every address). For <c>unix</c> the path of the socket file.</param>
-/// <param name="Port">0 for <c>unix</c>, and where the system is to choose one.</param>
-/// <remarks>Not a <see cref="Uri"/>: etcd's <c>unix://localhost:m20</c> names a file and is no valid URI.</remarks>
+/// <param name="Port">0 for <c>unix</c>, or to let the system choose a port.</param>
+/// <remarks>Not a <see cref="Uri"/>, because etcd's <c>unix://localhost:m20</c> names a file and is not a valid URI.</remarks>
 public sealed record KvUrl(string Scheme, string Host, int Port)
 {
     /// <summary>Whether this is a socket file.</summary>
@@ -29,7 +29,7 @@ public sealed record KvUrl(string Scheme, string Host, int Port)
     public override string ToString() => $"{Scheme}://{HostPort}";
 
     /// <summary>Reads one URL.</summary>
-    /// <returns>Null, or etcd's text of what is wrong.</returns>
+    /// <returns>Null on success; otherwise etcd's error text.</returns>
     public static string? TryParse(string text, out KvUrl url)
     {
         url = new KvUrl("", "", 0);
@@ -69,7 +69,7 @@ public sealed record KvUrl(string Scheme, string Host, int Port)
         return null;
     }
 
-    /// <summary>Whether only one of the two URLs can be listened on: they have the same port, and the same address or one that includes the other.</summary>
+    /// <summary>Whether the two URLs conflict as listeners: they have the same port, and the same address or a wildcard that covers the other.</summary>
     public bool Overlaps(KvUrl other) => IsUnix || other.IsUnix
         ? IsUnix && other.IsUnix && Path.GetFullPath(Host) == Path.GetFullPath(other.Host)
         : Port == other.Port && Port != 0 && (Covers(other) || other.Covers(this));
@@ -78,7 +78,7 @@ public sealed record KvUrl(string Scheme, string Host, int Port)
     public bool SharesSocket(KvUrl other) => IsUnix == other.IsUnix && HostPort == other.HostPort;
 
     /// <summary>Parses a comma-separated list and sorts it as etcd does, without duplicates.</summary>
-    /// <returns>Null, or etcd's text of what is wrong.</returns>
+    /// <returns>Null on success; otherwise etcd's error text.</returns>
     public static string? TryParseList(string text, out IReadOnlyList<KvUrl> urls)
     {
         urls = [];
@@ -103,7 +103,7 @@ public sealed record KvUrl(string Scheme, string Host, int Port)
         || (Address is null && (IPAddress.Loopback.Equals(other.Address) || IPAddress.IPv6Loopback.Equals(other.Address)))
         || Equals(Address, other.Address);
 
-    /// <summary>Parses an address as Go does: four decimal numbers, or IPv6 with the zone behind <c>%25</c>. .NET would accept <c>127.1</c> too.</summary>
+    /// <summary>Parses an address as Go does: four decimal numbers, or IPv6 with the zone after <c>%25</c>. .NET would also accept <c>127.1</c>.</summary>
     private static IPAddress? ReadAddress(string host) =>
         IPAddress.TryParse(host.Replace("%25", "%", StringComparison.Ordinal), out var address)
         && (address.AddressFamily == AddressFamily.InterNetworkV6 || address.ToString() == host)

@@ -23,7 +23,7 @@ public sealed record LocalClusterPlan(IReadOnlyList<LocalClusterMember> Members,
     /// <summary>Largest number of members; etcd recommends no more than 7 in production.</summary>
     public const int MaxMembers = 9;
 
-    /// <summary>Whether the members serve the page under <c>/ui/</c>.</summary>
+    /// <summary>Whether the members serve the web UI under <c>/ui/</c>.</summary>
     public bool HasPage { get; init; } = true;
 
     /// <summary>Flags that the plan sets itself.</summary>
@@ -35,7 +35,7 @@ public sealed record LocalClusterPlan(IReadOnlyList<LocalClusterMember> Members,
 
     /// <summary>Plans a cluster.</summary>
     /// <param name="count">Members, 1 to <see cref="MaxMembers"/>.</param>
-    /// <param name="firstPort">Client port of the first; each takes two, ten apart.</param>
+    /// <param name="firstPort">Client port of the first member. Each member uses two adjacent ports, and each further member adds ten.</param>
     /// <param name="folder">Directory for data and logs.</param>
     /// <param name="others">Flags for every member, as they were given.</param>
     public static LocalClusterPlan For(int count, int firstPort, string folder, IReadOnlyList<string> others)

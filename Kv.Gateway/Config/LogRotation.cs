@@ -2,18 +2,18 @@ using System.Text.Json;
 
 namespace Kv.Gateway.Config;
 
-/// <summary>When a log file is set aside, and which of those set aside are kept: <c>--log-rotation-config-json</c>.</summary>
-/// <param name="MaxMegabytes">Size that a file may have, in MiB.</param>
-/// <param name="MaxDays">Age at which those set aside are removed; 0 is never.</param>
-/// <param name="MaxBackups">How many are kept; 0 is all.</param>
+/// <summary>When a log file is rotated, and which rotated files are kept: <c>--log-rotation-config-json</c>.</summary>
+/// <param name="MaxMegabytes">Maximum size of a file, in MiB.</param>
+/// <param name="MaxDays">Age at which rotated files are deleted; 0 means never.</param>
+/// <param name="MaxBackups">Number of rotated files to keep; 0 keeps all.</param>
 /// <param name="HasLocalTime">Whether the time in their names is local, not UTC.</param>
 /// <param name="Compresses">Whether they are compressed with gzip.</param>
 public sealed record LogRotation(int MaxMegabytes, int MaxDays, int MaxBackups, bool HasLocalTime, bool Compresses)
 {
     private const int DefaultMegabytes = 100;
 
-    /// <summary>Reads the flag's JSON; what it does not name has its default, and unknown keys are passed over, as in etcd.</summary>
-    /// <returns>Null, or etcd's text of what is wrong.</returns>
+    /// <summary>Parses the flag's JSON. As in etcd, missing keys get their defaults and unknown keys are ignored.</summary>
+    /// <returns>Null on success; otherwise etcd's error text.</returns>
     public static string? TryParse(string json, out LogRotation? rotation)
     {
         rotation = null;

@@ -8,7 +8,7 @@ namespace Kv.Gateway.Config;
 internal static class OptionsBuilder
 {
     /// <summary>Checks the flags by <see cref="FlagRules"/> and builds the options.</summary>
-    /// <returns>Null, or what is wrong.</returns>
+    /// <returns>Null on success; otherwise the error.</returns>
     public static string? Build(FlagValues flags, string hoconText, out KvServerOptions? options)
     {
         options = null;
@@ -104,7 +104,7 @@ internal static class OptionsBuilder
             "initial-cluster" => InitialCluster.Text(cluster),
             "snapshot-catchup-entries" => Math.Clamp(flags.Number("snapshot-catchup-entries"), 1, int.MaxValue).ToString(CultureInfo.InvariantCulture),
             "listen-peer-urls" or "initial-advertise-peer-urls" => string.Join(',', flags.Urls(flag.Name)),
-            // HOCON knows no 1h30m.
+            // HOCON cannot parse 1h30m.
             "auto-compaction-retention" => flags.Text("auto-compaction-mode") == "revision" ? $"{revisions}" : $"{(long)retention.TotalMilliseconds}ms",
             "experimental-initial-corrupt-check" => OfGate("InitialCorruptCheck", flag),
             "experimental-compact-hash-check-enabled" => OfGate("CompactHashCheck", flag),
@@ -115,7 +115,10 @@ internal static class OptionsBuilder
         string OfGate(string gate, EtcdFlag old) => flags.IsTrue(old.Name) || FeatureGates.IsOpen(flags.Text("feature-gates"), gate) ? "true" : "false";
     }
 
-    /// <summary>Certificates that are given for URLs which are not https, in etcd's words; and an authority whose certificates let users in among members.</summary>
+    /// <summary>
+    /// Warns about certificates set for URLs that are not https (in etcd's words), and about a CA shared by clients and members, which lets clients connect as
+    /// members.
+    /// </summary>
     public static IEnumerable<ConfigWarning> TlsWarnings(IReadOnlyDictionary<string, string> given, KvServerOptions options) =>
         TlsWarnings(given, options.ListenPeerUrls, "scheme is HTTP", "peer-url", "peer-")
             .Concat(TlsWarnings(given, options.ListenClientUrls.Concat(options.ListenClientHttpUrls), "scheme is http or unix", "client-url", ""))
@@ -128,7 +131,7 @@ internal static class OptionsBuilder
             && (given.GetValueOrDefault("peer-cert-allowed-cn") ?? "").Length + (given.GetValueOrDefault("peer-cert-allowed-hostname") ?? "").Length == 0)
         {
             yield return new ConfigWarning(
-                "clients' certificates come from the members' authority: their owners may get in at the peer URLs, where no permissions count; name the members with --peer-cert-allowed-cn",
+                "clients and members share a CA, so clients can connect to the peer URLs and bypass all permissions; list the members in --peer-cert-allowed-cn",
                 "peer-trusted-ca-file", authority);
         }
     }

@@ -4,14 +4,14 @@ using Kv.Actors.Membership;
 namespace Kv.Gateway.Config;
 
 /// <summary>The members at the first start, as found by DNS.</summary>
-/// <param name="Cluster">All of them; others have numbers for names until they say theirs.</param>
-/// <param name="Own">This member's peer URLs as the records name them: it must tell the others these, whatever way it spelled them itself.</param>
+/// <param name="Cluster">All members. The others are named by numbers until they publish their names.</param>
+/// <param name="Own">This member's peer URLs as the records spell them. It must advertise these, even if its own flags spell them differently.</param>
 public sealed record DiscoveredCluster(IReadOnlyList<InitialMember> Cluster, IReadOnlyList<string> Own);
 
 /// <summary>Finds the members of a cluster by DNS SRV records (<c>--discovery-srv</c>), as etcd does.</summary>
 /// <remarks>
-/// Source: docs/reference/semantics/membership.md §5. Records of <c>_etcd-server-ssl._tcp.DOMAIN</c> give https URLs, those of
-/// <c>_etcd-server._tcp.DOMAIN</c> http ones. The record whose address is this member's own gets its name.
+/// Source: docs/reference/semantics/membership.md §5. Records of <c>_etcd-server-ssl._tcp.DOMAIN</c> give https URLs, and records of
+/// <c>_etcd-server._tcp.DOMAIN</c> give http URLs. The record that resolves to this member's address gets this member's name.
 /// </remarks>
 public static class SrvDiscovery
 {
@@ -19,15 +19,15 @@ public static class SrvDiscovery
     public const string ServerKey = "kv.cluster.dns-server";
 
     /// <summary>Parses the address of the DNS server; null for the system's.</summary>
-    /// <exception cref="FormatException">The text is no ADDRESS or ADDRESS:PORT.</exception>
+    /// <exception cref="FormatException">The text is not ADDRESS or ADDRESS:PORT.</exception>
     public static IPEndPoint? ReadServer(string? text) => string.IsNullOrEmpty(text) ? null
         : !IPEndPoint.TryParse(text, out var server) ? throw new FormatException($"{ServerKey} is \"{text}\": it must be ADDRESS or ADDRESS:PORT")
         : server.Port == 0 ? new IPEndPoint(server.Address, 53) : server;
 
-    /// <summary>Asks for the members.</summary>
-    /// <param name="names">The domain name system.</param>
+    /// <summary>Looks up the members.</summary>
+    /// <param name="names">The DNS resolver.</param>
     /// <param name="domain">The domain.</param>
-    /// <param name="suffix">Of the services' names; empty for none.</param>
+    /// <param name="suffix">Suffix of the service names; empty for none.</param>
     /// <param name="name">This member's name.</param>
     /// <param name="advertised">This member's peer URLs.</param>
     /// <exception cref="IOException">No records were found, or none is this member's; the message says which.</exception>

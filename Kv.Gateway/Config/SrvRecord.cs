@@ -11,10 +11,10 @@ public sealed record SrvRecord(string Host, int Port);
 public interface IDnsSrvResolver
 {
     /// <summary>Finds the SRV records of a full name such as <c>_etcd-server._tcp.example.com</c>; none when it does not exist.</summary>
-    /// <exception cref="IOException">Nobody answered; the message says what was asked.</exception>
+    /// <exception cref="IOException">No server responded; the message names the query.</exception>
     Task<IReadOnlyList<SrvRecord>> ServicesAsync(string name);
 
     /// <summary>Finds the addresses of a host, which may be an address itself; none when it does not exist.</summary>
-    /// <exception cref="IOException">Nobody answered.</exception>
+    /// <exception cref="IOException">No server responded.</exception>
     Task<IReadOnlyList<IPAddress>> AddressesAsync(string host);
 }

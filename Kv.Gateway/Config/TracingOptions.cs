@@ -1,10 +1,10 @@
 namespace Kv.Gateway.Config;
 
-/// <summary>Traces of gRPC calls and the collector that they are sent to.</summary>
+/// <summary>Settings for tracing gRPC calls.</summary>
 /// <param name="Collector">URL of a collector that speaks OTLP over gRPC.</param>
 /// <param name="ServiceName">Name of this service in the traces.</param>
 /// <param name="InstanceId">Id of this process in the traces; empty for none.</param>
-/// <param name="RatePerMillion">Calls in a million that are traced although their client does not ask for it.</param>
+/// <param name="RatePerMillion">Calls per million that are sampled even though the client did not request a trace.</param>
 public sealed record TracingOptions(Uri Collector, string ServiceName, string InstanceId, long RatePerMillion)
 {
     private const long Million = 1_000_000;
@@ -12,7 +12,7 @@ public sealed record TracingOptions(Uri Collector, string ServiceName, string In
     /// <summary>Reads the flags.</summary>
     /// <param name="flags">All flags.</param>
     /// <param name="options">The result; null when nothing is traced.</param>
-    /// <returns>Null, or what is wrong.</returns>
+    /// <returns>Null on success; otherwise the error.</returns>
     internal static string? Read(FlagValues flags, out TracingOptions? options)
     {
         options = null;

@@ -4,9 +4,9 @@ namespace Kv.Gateway.Config;
 
 /// <summary>Reads etcd's YAML (or JSON) configuration file into flags.</summary>
 /// <remarks>
-/// The file has types: a number is no text and <c>"100"</c> is no number, as in etcd. A key without a value is a key that is not there.
-/// Letters' case does not matter in keys; of several that differ only in that, the last in the order of bytes stands, so the plain one beats
-/// the others. Beyond etcd a length of time may be a text (<c>1h</c>) as well as nanoseconds, and a list one text with commas.
+/// Values are typed, as in etcd: a number is not a string, and <c>"100"</c> is not a number. A key without a value counts as absent. Keys are case-insensitive.
+/// If several differ only in case, the last in byte order wins, which is the lower-case key. Unlike etcd, this reader also accepts a string (<c>1h</c>) instead
+/// of nanoseconds for a duration, and a comma-separated string for a list.
 /// </remarks>
 internal static class YamlConfigReader
 {
@@ -61,7 +61,7 @@ internal static class YamlConfigReader
         ["discovery-config.client.auth.password"] = "discovery-password",
     };
 
-    /// <summary>Keys that etcd spells otherwise than the flag, which may be the key as well.</summary>
+    /// <summary>Keys that etcd spells differently from their flags. The flag's name works as a key too.</summary>
     private static readonly Dictionary<string, string> _otherKeys = new() { ["experimental-snapshot-catch-up-entries"] = "experimental-snapshot-catchup-entries" };
 
     /// <summary>Flags that a file cannot set.</summary>
@@ -71,7 +71,7 @@ internal static class YamlConfigReader
     private static readonly HashSet<string> _sections = new(
         _keysInSections.Keys.SelectMany(static key => key.Select((letter, at) => letter == '.' ? key[..at] : "").Where(static section => section.Length > 0)), StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The flag that each key sets; a key in a section is <c>section.key</c>. Letters' case does not matter.</summary>
+    /// <summary>The flag that each key sets; a key in a section is <c>section.key</c>. Keys are case-insensitive.</summary>
     internal static IReadOnlyDictionary<string, EtcdFlag> Keys { get; } = EtcdFlags.All
         .Where(static flag => !_notInFiles.Contains(flag.Name) && !_keysInSections.ContainsValue(flag.Name))
         .Select(static flag => KeyValuePair.Create(flag.Name, flag))
@@ -79,7 +79,7 @@ internal static class YamlConfigReader
         .ToDictionary(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Reads <paramref name="text"/>. Keys are flags' names, or those of the sections that etcd has.</summary>
-    /// <returns>Null, or what is wrong. Unknown keys are only warned of, as a file written for another release of etcd may have them.</returns>
+    /// <returns>Null on success; otherwise the error. Unknown keys only cause a warning, because the file may be for another etcd release.</returns>
     public static string? TryRead(string path, string text, Dictionary<EtcdFlag, string> flags, List<ConfigWarning> warnings)
     {
         YamlNode? root;
@@ -137,7 +137,7 @@ internal static class YamlConfigReader
     }
 
     /// <summary>Adds a value to the flags, if it is valid.</summary>
-    /// <returns>Null, or why the flag cannot have it.</returns>
+    /// <returns>Null on success; otherwise why the value is invalid.</returns>
     private static string? ReadValue(EtcdFlag flag, YamlNode node, Dictionary<EtcdFlag, string> flags)
     {
         string value;
@@ -146,7 +146,7 @@ internal static class YamlConfigReader
             case (_, YamlNode.Null):
                 return null;
             case (FlagKind.Urls or FlagKind.List, YamlNode.Text { Value: "" }):
-                return null;                                     // these are lists only once they are read; an empty text leaves the default
+                return null;                                     // these are strings in etcd's file; an empty string keeps the default
             case (FlagKind.Bool, YamlNode.Bool truth):
                 value = truth.Value ? "true" : "false";
                 break;
@@ -179,9 +179,9 @@ internal static class YamlConfigReader
     {
         FlagKind.Bool => "true or false without quotes",
         FlagKind.Number or FlagKind.Count or FlagKind.Milliseconds => "a whole number without quotes",
-        FlagKind.Duration => "a number of nanoseconds or a text such as 1h30m",
-        FlagKind.List => "a list of texts",
-        _ => "a text in quotes",
+        FlagKind.Duration => "a number of nanoseconds or a string such as 1h30m",
+        FlagKind.List => "a list of strings",
+        _ => "a string in quotes",
     };
 
     private static string Describe(YamlNode node) => node switch

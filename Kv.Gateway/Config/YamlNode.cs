@@ -29,7 +29,7 @@ internal abstract partial record YamlNode(long Line)
 
     /// <summary>Parses the first document.</summary>
     /// <returns>The document's root; null when the text has none.</returns>
-    /// <exception cref="YamlException">The text is no YAML.</exception>
+    /// <exception cref="YamlException">The text is not valid YAML.</exception>
     public static YamlNode? Parse(string text)
     {
         var parser = new Parser(new StringReader(text));

@@ -11,11 +11,11 @@ namespace Kv.Gateway.Logging;
 /// 17:03:21  info   starting an etcd server  name=default data-dir=default.etcd …
 /// 17:03:22  warn   the disk is slow  took=1.2s
 /// </code>
-/// Fields that do not fit into <see cref="FieldsLimit"/> characters are left out below level warn: the JSON lines of files and services have them all.
-/// Control characters are shown as <c>\x1b</c>: names come from clients, and a terminal would obey them.</remarks>
+/// Below level warn, fields that do not fit into <see cref="FieldsLimit"/> characters are omitted; JSON logs have all fields. Control characters are escaped
+/// (<c>\x1b</c>), because names come from clients and a terminal would interpret them.</remarks>
 internal static class ConsoleLogLine
 {
-    /// <summary>Limit of the characters of all fields on a line of level info or debug.</summary>
+    /// <summary>Maximum total length of the fields on an info or debug line, in characters.</summary>
     public const int FieldsLimit = 80;
 
     private const string Reset = "\x1b[0m", Faint = "\x1b[2m";

@@ -18,7 +18,7 @@ internal static class JsonLogLine
     /// <summary>The level as etcd writes it.</summary>
     public static string NameOf(KvLogLevel level) => _levelNames[(int)level];
 
-    /// <summary>Writes JSON as log lines have it, with characters beyond ASCII as they are.</summary>
+    /// <summary>Creates a JSON writer for log lines. It does not escape non-ASCII characters.</summary>
     public static Utf8JsonWriter WriterTo(IBufferWriter<byte> line) => new(line, _writerOptions);
 
     /// <summary>Writes a line and its line break.</summary>

@@ -14,8 +14,10 @@ namespace Kv.Gateway.Logging;
 /// Akka's logger, which writes to the same <see cref="LogSink"/> as everything else. Akka creates it by the type name in
 /// <c>akka.loggers</c>, so it finds the sink by the actor system's name; see <see cref="Hocon"/> and <see cref="Use"/>.
 /// </summary>
-/// <remarks>A peer that is down is logged once as a warning, and once when it is back; what Akka.Remote says in between is for level
-/// debug (<see cref="UnreachablePeerLogFilter"/>).</remarks>
+/// <remarks>
+/// Logs one warning when a peer goes down and one line when it is back. Akka.Remote's messages in between are logged at debug level
+/// (<see cref="UnreachablePeerLogFilter"/>).
+/// </remarks>
 public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
     private static readonly ConcurrentDictionary<string, LogSink> _sinks = new(StringComparer.Ordinal);
@@ -27,7 +29,7 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
     {
         if (RuntimeFeature.IsDynamicCodeSupported && ((ExtendedActorSystem)Context.System).Provider is not LocalActorRefProvider)
         {
-            HearOfPeers();
+            SubscribeToAssociations();
         }
     }
 
@@ -65,7 +67,7 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
                 Write(logged);
                 break;
             default:
-                Back(message);
+                LogReconnection(message);
                 break;
         }
     }
@@ -77,13 +79,13 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
         base.PostStop();
     }
 
-    /// <summary>Subscribes to what Akka.Remote says. A method of its own, as it loads that library.</summary>
+    /// <summary>Subscribes to Akka.Remote's association events. This is a separate method because calling it loads that assembly.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void HearOfPeers() => Context.System.EventStream.Subscribe(Self, typeof(AssociatedEvent));
+    private void SubscribeToAssociations() => Context.System.EventStream.Subscribe(Self, typeof(AssociatedEvent));
 
-    private static LogSink Sink() => _sinks.GetValueOrDefault(Context.System.Name) ?? (_sinks.Values.ToList() is [var only] ? only : Fallback.Sink);      // an Akka cluster may have a name of its own
+    private static LogSink Sink() => _sinks.GetValueOrDefault(Context.System.Name) ?? (_sinks.Values.ToList() is [var only] ? only : Fallback.Sink);      // an Akka cluster may rename the system
 
-    private void Back(object message)
+    private void LogReconnection(object message)
     {
         if (!RuntimeFeature.IsDynamicCodeSupported || message is not AssociatedEvent associated)
         {
@@ -144,7 +146,9 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
         _ => KvLogLevel.Error,
     };
 
-    /// <summary>Returns the class that logs; where only a text is known, its first word: <c>remoting (akka://kv)</c> is <c>remoting</c>.</summary>
+    /// <summary>
+    /// Returns the name of the logging class. For a string source, returns its first word: <c>remoting (akka://kv)</c> gives <c>remoting</c>.
+    /// </summary>
     private static string Caller(LogEvent logged) => logged.LogClass is { } type && type != typeof(DummyClassForStringSources)
         ? type.Name
         : logged.LogSource?.Split(' ')[0] ?? "akka";
@@ -190,10 +194,10 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
     }
 
     /// <summary>
-    /// Akka's logger before this one is started, and for lines that this one left unread when it ended; Akka's own prints plain
-    /// text to standard output.
+    /// Akka's logger before the logger actor starts, and for lines still unprocessed when it stops. It replaces Akka's default, which prints plain text to
+    /// standard output.
     /// </summary>
-    /// <remarks>Made by Akka, by the name in <see cref="Hocon"/>. It is not told whose event it has: that goes to the one sink of the process.</remarks>
+    /// <remarks>Akka creates it by the name in <see cref="Hocon"/>. Events do not name their actor system, so they go to the process's only sink.</remarks>
     public sealed class WithoutActor : MinimalLogger
     {
         /// <inheritdoc/>

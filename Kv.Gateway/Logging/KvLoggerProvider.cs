@@ -5,8 +5,8 @@ namespace Kv.Gateway.Logging;
 
 /// <summary>Writes the lines of Microsoft.Extensions.Logging (ASP.NET Core, this gateway) to a <see cref="LogSink"/>.</summary>
 /// <remarks>
-/// The caller field is the place in the source, <c>Log.cs:53</c>; of other libraries' lines the category's last name and the event id, <c>KestrelServer:12</c>. The sink belongs to whoever made it; disposing
-/// this leaves it open.
+/// The caller field is the source location (<c>Log.cs:53</c>). For other libraries it is the last segment of the category plus the event id
+/// (<c>KestrelServer:12</c>). The provider does not own the sink and leaves it open when disposed.
 /// </remarks>
 public sealed class KvLoggerProvider(LogSink sink) : ILoggerProvider
 {

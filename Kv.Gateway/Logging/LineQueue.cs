@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Kv.Gateway.Logging;
 
-/// <summary>Lines on their way to an output that may be slow: callers append them under a short lock, and one thread writes out all that wait.</summary>
+/// <summary>Buffers lines for a possibly slow output. Callers append under a short lock, and one thread writes all pending lines.</summary>
 internal sealed class LineQueue : IDisposable
 {
     private readonly Lock _gate = new();
@@ -15,9 +15,9 @@ internal sealed class LineQueue : IDisposable
     private bool _stopping;
 
     /// <summary>Starts the thread.</summary>
-    /// <param name="name">Of the thread.</param>
-    /// <param name="limitBytes">So much may wait: beyond it there is no room.</param>
-    /// <param name="write">Writes one or several whole lines; called by the thread alone.</param>
+    /// <param name="name">Name of the thread.</param>
+    /// <param name="limitBytes">Pending bytes at which the queue is full.</param>
+    /// <param name="write">Writes one or more whole lines. Only the queue's thread calls it.</param>
     public LineQueue(string name, int limitBytes, Action<ReadOnlyMemory<byte>> write)
     {
         (_limitBytes, _write) = (limitBytes, write);
@@ -26,7 +26,7 @@ internal sealed class LineQueue : IDisposable
     }
 
     /// <summary>Adds a line, which ends in a line feed. After <see cref="Dispose"/> it is lost.</summary>
-    /// <returns>Null when it was taken; else what completes when there may be room, to try again.</returns>
+    /// <returns>Null when the line was queued; otherwise a task that completes when the caller should try again.</returns>
     public Task? Add(ReadOnlySpan<byte> line)
     {
         lock (_gate)
@@ -51,7 +51,7 @@ internal sealed class LineQueue : IDisposable
     /// <summary>Returns when everything added so far has been written.</summary>
     public void Flush() => _idle.Wait();
 
-    /// <summary>Writes what is pending and ends the thread.</summary>
+    /// <summary>Writes the pending lines and stops the thread.</summary>
     public void Dispose()
     {
         lock (_gate)

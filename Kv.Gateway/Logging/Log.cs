@@ -16,7 +16,7 @@ namespace Kv.Gateway.Logging;
 /// </summary>
 public static class Log
 {
-    /// <summary>Characters of a name that a stranger gives.</summary>
+    /// <summary>Maximum number of characters logged from a name that an untrusted client supplies.</summary>
     private const int MaxName = 64;
 
     // 1-19: starting and stopping.
@@ -91,15 +91,15 @@ public static class Log
     public static void StartFailed(this ILogger log, string error) =>
         Write(log, LogLevel.Critical, 13, "the server cannot start", [("error", error)]);
 
-    /// <summary>Logs that another process has the data directory, and that the start goes on as soon as it has left.</summary>
+    /// <summary>Logs that another process has locked the data directory; the start continues once the lock is released.</summary>
     public static void WaitingForDirectory(this ILogger log, DiskLockedException locked, TimeSpan patience) => Write(log, LogLevel.Warning, 18,
-        "waiting for another process to leave the data directory", [("reason", locked.Message), ("at-most", patience)]);
+        "waiting for another process to release the data directory", [("reason", locked.Message), ("at-most", patience)]);
 
-    /// <summary>Logs that an application has Akka.Cluster, and neither it nor the member says which nodes belong to it.</summary>
+    /// <summary>Warns that an application uses Akka.Cluster, but neither it nor the member defines the cluster's nodes.</summary>
     public static void AkkaClusterOff(this ILogger log) => Write(log, LogLevel.Warning, 25,
-        "this actor system has Akka.Cluster without seed nodes, and kv.akka.cluster is off: set kv.akka.cluster = on to form a cluster of the members. Until then Akka.Remote listens where its own settings say, without TLS", []);
+        "this actor system has Akka.Cluster without seed nodes, and kv.akka.cluster is off: set kv.akka.cluster = on to form a cluster of the members. Until then Akka.Remote listens on its own configured address, without TLS", []);
 
-    /// <summary>Logs the ids of the member and its cluster: the line to look for when a member is not where it should be.</summary>
+    /// <summary>Logs the member and cluster ids, which show whether the member is in the right cluster.</summary>
     public static void LocalMember(this ILogger log, NodeId member, ClusterId cluster, int members) => Write(log, LogLevel.Information, 15,
         "started local member", [("local-member-id", member.ToString()), ("cluster-id", cluster.ToString()), ("members", members)]);
 
@@ -111,7 +111,7 @@ public static class Log
     public static void Discovered(this ILogger log, string domain, string cluster) => Write(log, LogLevel.Information, 16,
         "got bootstrap from DNS", [("discovery-srv", domain), ("initial-cluster", cluster)]);
 
-    /// <summary>Logs how many members a discovery service knows, while the others are waited for.</summary>
+    /// <summary>Logs how many members have registered with the discovery service so far.</summary>
     public static void DiscoveredPeers(this ILogger log, int found, int size) => Write(log, LogLevel.Information, 83,
         "found peers from discovery service", [("found-peers", found), ("cluster-size", size)]);
 
@@ -127,11 +127,11 @@ public static class Log
     public static void ManagerNotified(this ILogger log, string socket) =>
         Write(log, LogLevel.Information, 19, "successfully notified init daemon", [("notify-socket", socket)]);
 
-    /// <summary>Reports lines of the audit log that could not be written. Changes go on.</summary>
+    /// <summary>Reports audit log lines that could not be written. The member still accepts writes.</summary>
     public static void AuditNotWritten(this ILogger log, string file, string error, long lost) => Write(log, LogLevel.Error, 110,
         "the audit log cannot be written", [("file", file), ("error", error), ("lost-lines", lost)]);
 
-    /// <summary>Warns that the service manager could not be notified, so that it may end the process after its time-out.</summary>
+    /// <summary>Warns that the service manager could not be notified; it may kill the process after its timeout.</summary>
     public static void ManagerNotNotified(this ILogger log, string socket, string error) =>
         Write(log, LogLevel.Error, 14, "failed to notify systemd for readiness", [("notify-socket", socket), ("error", error)]);
 
@@ -190,12 +190,12 @@ public static class Log
     /// <summary>Logs a failed defragmentation.</summary>
     public static void DefragmentFailed(this ILogger log, string error) => Write(log, LogLevel.Warning, 47, "failed to defragment", [("error", error)]);
 
-    /// <summary>Logs that another member leads, as this one was asked to hand over or stops.</summary>
+    /// <summary>Logs that leadership has moved to another member, on request or because this member is stopping.</summary>
     public static void TransferFinished(this ILogger log, NodeId leader, NodeId target, TimeSpan took) => Write(log, LogLevel.Information, 45,
         "leadership transfer finished", [("local-member-id", leader.ToString()), ("old-leader-member-id", leader.ToString()),
         ("new-leader-member-id", target.ToString()), ("took", took)]);
 
-    /// <summary>Logs that this member could not hand over.</summary>
+    /// <summary>Logs that the leadership transfer failed.</summary>
     public static void TransferFailed(this ILogger log, NodeId leader, NodeId target, string error) => Write(log, LogLevel.Warning, 46,
         "leadership transfer failed", [("local-member-id", leader.ToString()), ("transferee-member-id", target.ToString()), ("error", error)]);
 
@@ -208,12 +208,12 @@ public static class Log
     public static void ReadyAtPrompt(this ILogger log, TimeSpan took, string endpoint) => Write(log, LogLevel.Information, 51,
         string.Create(CultureInfo.InvariantCulture, $"ready after {took.TotalSeconds:0.0} s: etcdctl --endpoints={endpoint} put greeting hello"), []);
 
-    /// <summary>Logs that the cluster knows this member's name and client URLs.</summary>
+    /// <summary>Logs that this member has published its name and client URLs to the cluster.</summary>
     public static void Published(this ILogger log, NodeId member, ClusterId cluster, KvServerOptions options) => Write(log, LogLevel.Information, 52,
         "published local member to cluster through raft", [("local-member-id", member.ToString()), ("local-member-attributes", Attributes(options)),
         ("cluster-id", cluster.ToString()), ("publish-timeout", options.RequestTimeout)]);
 
-    /// <summary>Warns that the cluster has not accepted it yet, as there is no leader; it is tried again.</summary>
+    /// <summary>Warns that publishing timed out because there is no leader; it is retried.</summary>
     public static void NotPublished(this ILogger log, NodeId member, KvServerOptions options) => Write(log, LogLevel.Warning, 53,
         "failed to publish local member to cluster through raft", [("local-member-id", member.ToString()), ("local-member-attributes", Attributes(options)),
         ("publish-timeout", options.RequestTimeout), ("error", "etcdserver: request timed out")]);
@@ -221,26 +221,26 @@ public static class Log
     /// <summary>Warns that clients are served although there is no leader.</summary>
     public static void ReadyTimedOut(this ILogger log, NodeId member, TimeSpan timeout) => Write(log, LogLevel.Warning, 54,
         "timed out waiting for the ready notification", [("local-member-id", member.ToString()), ("timeout", timeout),
-        ("reason", "no leader: writes wait until a majority of the members is there")]);
+        ("reason", "no leader: writes wait until a majority of the members is available")]);
 
-    /// <summary>Logs that the program's files were exchanged; the process goes on with those that it has.</summary>
+    /// <summary>Warns that the program's files were replaced; the process keeps running the code it has loaded.</summary>
     public static void ProgramExchanged(this ILogger log, string file) => Write(log, LogLevel.Warning, 55,
-        "the program's files were exchanged; this process goes on with what it has loaded: restart it soon to run the other build", [("path", file)]);
+        "the program's files were replaced; this process keeps running the old build: restart it soon to run the new one", [("path", file)]);
 
-    /// <summary>Logs that the program's files were written over, which ends the process.</summary>
+    /// <summary>Logs that the program's files were overwritten in place, which ends the process.</summary>
     public static void ProgramOverwritten(this ILogger log, string file) => Write(log, LogLevel.Critical, 56,
-        "the program's files were written over while it runs; stopping the process, which cannot go on with them: "
-        + "start it again when all files are there, and next time exchange the folder", [("path", file)]);
+        "the program's files were overwritten while it was running; stopping the process: "
+        + "start it again when all files are in place, and next time replace the whole directory", [("path", file)]);
 
-    /// <summary>Logs the pages of metrics and health, which are there before clients are served.</summary>
+    /// <summary>Logs the address of the metrics and health endpoints, which are served before clients are.</summary>
     public static void ServingMetrics(this ILogger log, string address) => Write(log, LogLevel.Information, 57, "serving metrics", [("address", address)]);
 
-    /// <summary>Logs that a member that does not lead has nothing to hand over.</summary>
+    /// <summary>Logs that a stopping member skips the leadership transfer because it is not the leader.</summary>
     public static void NotLeaderAtStop(this ILogger log, NodeId member, NodeId leader) => Write(log, LogLevel.Information, 58,
         "skipped leadership transfer; local server is not leader", [("local-member-id", member.ToString()), ("current-leader-member-id", leader.ToString())]);
 
-    /// <summary>Logs where people find the page about the cluster.</summary>
-    public static void ServingPage(this ILogger log, string address) => Write(log, LogLevel.Information, 59, "serving a page about the cluster", [("address", address)]);
+    /// <summary>Logs the address of the web UI.</summary>
+    public static void ServingPage(this ILogger log, string address) => Write(log, LogLevel.Information, 59, "serving the web UI", [("address", address)]);
 
     /// <summary>Logs the address of Consul's API.</summary>
     public static void ServingConsul(this ILogger log, string address) => Write(log, LogLevel.Information, 100, "serving Consul's API", [("address", address)]);
@@ -253,11 +253,11 @@ public static class Log
 
     // 80-89: clients' connections.
 
-    /// <summary>Logs a refused connection of a client, whose certificate is invalid or who does not speak TLS.</summary>
+    /// <summary>Logs a rejected client connection: the certificate is invalid, or the client does not use TLS.</summary>
     public static void ClientRejected(this ILogger log, string remote, string error, string serverName, X509Certificate2? certificate, long unlogged) =>
         Write(log, LogLevel.Warning, 80, "rejected connection on client endpoint", Rejection(remote, error, serverName, certificate, unlogged));
 
-    /// <summary>Warns that clients are turned away because too few file handles are left.</summary>
+    /// <summary>Warns that client connections are refused because too few file handles are left.</summary>
     public static void ClientsTurnedAway(this ILogger log, long limit, long reserved, long count) => Write(log, LogLevel.Warning, 82,
         "turning clients away: almost all file handles are in use; raise the limit (ulimit -n, or LimitNOFILE= of a systemd unit)",
         [("open-files-limit", limit), ("reserved-for-log-and-members", reserved), ("turned-away-since-last-line", count)]);
@@ -266,7 +266,7 @@ public static class Log
     public static void ServingSecurely(this ILogger log, string traffic, string address) => Write(log, LogLevel.Information, 81,
         "serving client traffic securely", [("traffic", traffic), ("address", address)]);
 
-    // 90-99: taking over from an etcd that runs.
+    // 90-99: taking over from a running etcd.
 
     /// <summary>Logs the connection to a member of the other cluster.</summary>
     public static void TakeoverConnected(this ILogger log, string endpoint, ulong cluster, long revision) => Write(log, LogLevel.Information, 90,
@@ -276,28 +276,28 @@ public static class Log
     public static void TakeoverInterrupted(this ILogger log, string endpoint, string error) => Write(log, LogLevel.Warning, 91,
         "taking over: interrupted, trying again", [("endpoint", endpoint), ("error", error)]);
 
-    /// <summary>Logs the end of a copy; changes are followed from here on.</summary>
+    /// <summary>Logs that the snapshot is copied; from now on changes are replicated.</summary>
     public static void TakeoverCopied(this ILogger log, long revision, long keys, TimeSpan took) => Write(log, LogLevel.Information, 92,
         "taking over: copied a snapshot, following changes", [("revision", revision), ("keys", keys), ("took", took)]);
 
-    /// <summary>Warns that everything is copied anew.</summary>
+    /// <summary>Warns that the copy restarts from a new snapshot.</summary>
     public static void TakeoverCopiesAgain(this ILogger log, long revision, string reason) => Write(log, LogLevel.Warning, 93,
         "taking over: copying a new snapshot", [("revision", revision), ("reason", reason)]);
 
     /// <summary>Logs that an administrator asked for the switch.</summary>
     public static void TakeoverSwitching(this ILogger log, long revision) => Write(log, LogLevel.Information, 94, "taking over: switching", [("revision", revision)]);
 
-    /// <summary>Logs the end of the take-over, and for how long nobody could write.</summary>
+    /// <summary>Logs the end of the takeover, and how long neither cluster accepted writes.</summary>
     public static void TakeoverDone(this ILogger log, long revision, TimeSpan withoutWriter, TimeSpan took) => Write(log, LogLevel.Information, 95,
         "taking over: done, this cluster is the writer", [("revision", revision), ("without-writer", withoutWriter), ("took", took)]);
 
-    /// <summary>Warns that the switch was given up; the other cluster goes on as the writer.</summary>
+    /// <summary>Warns that the switch was aborted; the other cluster still accepts the writes.</summary>
     public static void TakeoverGivenUp(this ILogger log, string reason) => Write(log, LogLevel.Warning, 96, "taking over: gave up switching", [("reason", reason)]);
 
-    /// <summary>Logs that the flags of a take-over are no longer needed.</summary>
-    public static void TakeoverFlagsUnneeded(this ILogger log) => Write(log, LogLevel.Information, 97, "taking over: done before; --take-over-from has no effect any more", []);
+    /// <summary>Logs that the takeover flags are no longer needed.</summary>
+    public static void TakeoverFlagsUnneeded(this ILogger log) => Write(log, LogLevel.Information, 97, "taking over: already done; --take-over-from has no effect any more", []);
 
-    /// <summary>etcd's fields, and the certificate's subject and serial number, by which an operator finds it.</summary>
+    /// <summary>Returns etcd's fields, plus the subject and serial number that identify the certificate.</summary>
     private static (string, object?)[] Rejection(string remote, string error, string serverName, X509Certificate2? certificate, long unlogged)
     {
         if (certificate is null || TlsCertificates.WhyNotReadable(certificate) is not null)
@@ -318,7 +318,7 @@ public static class Log
     /// <summary>Logs the address of Consul's DNS.</summary>
     public static void ServingDns(this ILogger log, string address) => Write(log, LogLevel.Information, 106, "serving Consul's DNS", [("address", address)]);
 
-    /// <summary>Warns that the usual port for DNS is taken.</summary>
+    /// <summary>Warns that the default DNS port is in use.</summary>
     public static void NotServingDns(this ILogger log, string reason) => Write(log, LogLevel.Warning, 107, "Consul's DNS is not served", [("error", reason)]);
 
     /// <summary>Logs a DNS packet that could not be received or sent.</summary>
@@ -335,8 +335,8 @@ public static class Log
     public static void CheckNotWritten(this ILogger log, string check, string reason) =>
         Write(log, LogLevel.Warning, 104, "the result of a health check was not written; trying again", [("check", check), ("error", reason)]);
 
-    /// <summary>Logs a failure in the care for services.</summary>
-    public static void ChecksFailed(this ILogger log, Exception failure) => Write(log, LogLevel.Error, 105, "looking after services failed for one of them", [], failure);
+    /// <summary>Logs an unexpected failure while maintaining a service's health checks.</summary>
+    public static void ChecksFailed(this ILogger log, Exception failure) => Write(log, LogLevel.Error, 105, "failed to maintain the health checks of a service", [], failure);
 
     // 70-79: users.
 
@@ -364,7 +364,7 @@ public static class Log
     {
         public string Message => message;
 
-        /// <summary>The message with the fields, for the loggers of an application, most of which print nothing else.</summary>
+        /// <summary>The message including its fields, because most application loggers print only the message.</summary>
         public string Text => ActorLogLine.TextOf(message, fields);
 
         public string Caller => ActorLogLine.PlaceOf(file, number);
@@ -385,7 +385,7 @@ public static class Log
     }
 }
 
-/// <summary>A log line that knows where in the source it was written.</summary>
+/// <summary>A log line that carries its source location.</summary>
 internal interface IPlacedLine
 {
     /// <summary>The text without the fields.</summary>

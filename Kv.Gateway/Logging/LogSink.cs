@@ -13,9 +13,8 @@ public readonly record struct LogField(string Name, object? Value);
 
 /// <summary>Writes log lines in one <see cref="LogFormat"/> to one or several outputs.</summary>
 /// <remarks>
-/// A caller formats its line and appends it to the pending buffer under a short lock; one thread writes the buffer out. When
-/// <see cref="PendingLimitBytes"/> are waiting, callers wait for the disk: lines are never dropped. <see cref="Dispose"/> writes
-/// what is pending; so does the end of the process. <code>
+/// A caller formats its line and appends it to the pending buffer under a short lock; one thread writes the buffer out. When <see cref="PendingLimitBytes"/>
+/// are pending, callers block, so lines are never dropped. <see cref="Dispose"/> and process exit both flush the pending lines. <code>
 /// {"level":"info","ts":"2026-01-02T03:04:05.678901Z","caller":"GatewayHost:12","msg":"ready to serve client requests"}
 /// 2026-01-02T03:04:05.678901Z	info	GatewayHost:12	ready to serve client requests	{"took": "1.2s"}
 /// </code>
@@ -59,8 +58,8 @@ public sealed class LogSink : IDisposable
     /// <summary>Writes a line if its level is enabled. From <see cref="KvLogLevel.Panic"/> up it returns when the line has reached the outputs.</summary>
     /// <param name="level">Level of the line.</param>
     /// <param name="caller">The class that logs.</param>
-    /// <param name="message">Constant text; the fields carry what varies.</param>
-    /// <param name="fields">In order.</param>
+    /// <param name="message">Constant text; variable data goes into the fields.</param>
+    /// <param name="fields">The fields, in output order.</param>
     /// <param name="exception">Written as the fields <c>error</c> and <c>stacktrace</c>.</param>
     public void Write(KvLogLevel level, string caller, string message, ReadOnlySpan<LogField> fields, Exception? exception = null)
     {
@@ -97,7 +96,7 @@ public sealed class LogSink : IDisposable
     /// <summary>Returns when everything written so far has reached the outputs.</summary>
     public void Flush() => _queue.Flush();
 
-    /// <summary>Writes what is pending and closes the outputs. Later lines are lost.</summary>
+    /// <summary>Writes the pending lines and closes the outputs. Later lines are lost.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _isClosed, true))
@@ -143,7 +142,7 @@ public sealed class LogSink : IDisposable
         }
         catch (IOException)
         {
-            return;                                               // stderr is gone too: there is nobody left to tell
+            return;                                               // stderr has failed too, so the error cannot be reported
         }
     }
 

@@ -4,12 +4,12 @@ using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Logging;
 
-/// <summary>A log file that is set aside under a name with the time when it would grow too large, as etcd's are.</summary>
+/// <summary>A log file that is renamed with a timestamp before it grows too large, as in etcd.</summary>
 /// <remarks><code>
-///  etcd.log                             written to
-///  etcd-2026-01-02T03-04-05.678.log     set aside then; .gz behind it if it is compressed
+///  etcd.log                             the current file
+///  etcd-2026-01-02T03-04-05.678.log     rotated at that time; with .gz appended if compressed
 /// </code>
-/// Each write goes into one file as a whole. Compressing and removing is done by the writing thread, before it goes on.
+/// A write is never split across files. The writing thread compresses and deletes old files before it continues.
 /// </remarks>
 internal sealed class RotatingFile : SequentialStream
 {
@@ -19,8 +19,8 @@ internal sealed class RotatingFile : SequentialStream
     private readonly TimeProvider _clock;
     private AppendingFile _file;
 
-    /// <summary>Opens the file, and goes on with one that is there.</summary>
-    /// <param name="path">Of the file that is written to.</param>
+    /// <summary>Opens the file; an existing file is appended to.</summary>
+    /// <param name="path">Path of the current file.</param>
     /// <param name="rotation">Limits.</param>
     /// <param name="clock">For names and ages.</param>
     public RotatingFile(string path, LogRotation rotation, TimeProvider clock)
@@ -45,14 +45,14 @@ internal sealed class RotatingFile : SequentialStream
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
             {
-                failure = failed;                              // to be told once the lines are written
+                failure = failed;                              // thrown after the lines are written
             }
         }
 
         _file.Write(buffer);
         if (failure is not null)
         {
-            throw new IOException($"{_path} could not be set aside: {failure.Message}", failure);
+            throw new IOException($"{_path} could not be rotated: {failure.Message}", failure);
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class RotatingFile : SequentialStream
         }
         finally
         {
-            _file = new AppendingFile(_path);                  // whatever became of the old one, lines are written on
+            _file = new AppendingFile(_path);                  // keep logging even if the rename failed
         }
 
         if (_rotation.Compresses)
@@ -108,7 +108,7 @@ internal sealed class RotatingFile : SequentialStream
         File.Delete(file);
     }
 
-    /// <summary>Files set aside that are more than may be kept, or older.</summary>
+    /// <summary>Returns the rotated files that exceed the count or age limit.</summary>
     private IEnumerable<string> Outdated(string folder, string prefix, string extension)
     {
         var aside = Directory.EnumerateFiles(folder, $"{prefix}*{extension}*")

@@ -4,8 +4,8 @@ namespace Kv.Gateway.Logging;
 
 /// <summary>Suppresses repeated log lines about addresses that Akka.Remote cannot reach: only the first for each is logged.</summary>
 /// <remarks>
-/// It tries again at every message once its gate is open, and says so each time: several lines a second for each peer that is down,
-/// for as long as it is. It has a few texts for this, all with the address and the words <c>gated for</c> or <c>gating instead for</c>:
+/// Akka.Remote retries with every message once its gate reopens, and logs each failure: several lines a second for as long as a peer is down. All these
+/// messages contain the address and the words <c>gated for</c> or <c>gating instead for</c>:
 /// <code>
 ///  Association with remote system akka.tcp://kv@10.0.0.2:2380 has failed; address is now gated for 300 ms. Reason is: […]
 ///  Tried to associate with unreachable remote address [akka.tcp://kv@10.0.0.2:2380]. Address is now gated for 300 ms, …

@@ -56,7 +56,7 @@ public class ConfigSourcesTests
     [InlineData("---x", 2, "bad flag syntax: ---x")]
     [InlineData("--=x", 2, "bad flag syntax: --=x")]
     [InlineData("--bad-flag", 2, "flag provided but not defined: -bad-flag")]
-    [InlineData("--nmae=x", 2, "The nearest flag there is: --name")]
+    [InlineData("--nmae=x", 2, "Did you mean --name?")]
     [InlineData("--max-txn-ops", 2, "flag needs an argument: -max-txn-ops")]
     [InlineData("--heartbeat-interval=x", 2, "invalid value \"x\" for flag -heartbeat-interval: parse error")]
     [InlineData("--snapshot-count=-1", 2, "invalid value \"-1\" for flag -snapshot-count: parse error")]
@@ -94,7 +94,7 @@ public class ConfigSourcesTests
     [InlineData("--enable-distributed-tracing --distributed-tracing-address=http://c:1/x", 1, "--distributed-tracing-address must be HOST:PORT")]
     [InlineData("--take-over-user=root", 1, "needs --take-over-from")]
     [InlineData("--take-over-from=unix:///s", 1, "--take-over-from cannot be unix:///s")]
-    [InlineData("--take-over-from=http://a:1 --take-over-user=root", 1, "--take-over-user and --take-over-password-file go together")]
+    [InlineData("--take-over-from=http://a:1 --take-over-user=root", 1, "--take-over-user and --take-over-password-file must be set together")]
     [InlineData("--listen-peer-urls=http://example.com:2380", 1, "expected IP in URL for binding (http://example.com:2380)")]
     [InlineData("--max-learners=-1", 2, "invalid value \"-1\" for flag -max-learners: parse error")]
     [InlineData("--initial-cluster=foo", 1, "\"foo\" where NAME=URL was expected")]
@@ -288,11 +288,11 @@ public class ConfigSourcesTests
     [Fact]
     public void One_address_cannot_be_listened_on_twice()
     {
-        Assert.Contains("listened on already", Configured.Refused($"{Urls} --listen-client-http-urls=http://127.0.0.1:1").Text, StringComparison.Ordinal);
-        Assert.Contains("listened on already", Configured.Refused($"{Urls} --listen-metrics-urls=http://127.0.0.1:1").Text, StringComparison.Ordinal);
+        Assert.Contains("both use the same address", Configured.Refused($"{Urls} --listen-client-http-urls=http://127.0.0.1:1").Text, StringComparison.Ordinal);
+        Assert.Contains("both use the same address", Configured.Refused($"{Urls} --listen-metrics-urls=http://127.0.0.1:1").Text, StringComparison.Ordinal);
         const string Both = "http://127.0.0.1:1,https://127.0.0.1:1";
         Assert.Equal(Both, string.Join(',', Configured.Options($"--listen-client-urls={Both} --advertise-client-urls={Both} --auto-tls").ListenClientUrls));
-        Assert.Contains("listened on already", Configured.Refused($"--listen-metrics-urls={Both} --auto-tls").Text, StringComparison.Ordinal);
+        Assert.Contains("both use the same address", Configured.Refused($"--listen-metrics-urls={Both} --auto-tls").Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -326,7 +326,7 @@ public class ConfigSourcesTests
     public void Addresses_that_stand_for_each_other_are_refused_while_flags_are_read(string listed)
     {
         var refused = Configured.Refused($"--listen-client-urls={listed} --advertise-client-urls=http://a:1");
-        Assert.Contains("is listened on already", refused.Text, StringComparison.Ordinal);
+        Assert.Contains("both use the same address", refused.Text, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refused.Text);
     }
 
@@ -470,7 +470,7 @@ public class ConfigSourcesTests
         Assert.Contains(text, Configured.Refused($"--listen-client-urls=https://127.0.0.1:1 --advertise-client-urls=https://127.0.0.1:1 {flags}").Text, StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("--try-cluster=3 --name=x", 1, "--name cannot be given with --try-cluster, which chooses it for each member")]
+    [InlineData("--try-cluster=3 --name=x", 1, "--name cannot be used with --try-cluster, which sets it for each member")]
     [InlineData("--try-cluster=10", 2, "invalid value \"10\" for flag -try-cluster: value out of range")]
     public void What_a_cluster_for_trying_out_decides_itself_cannot_be_given(string arguments, int exitCode, string text)
     {

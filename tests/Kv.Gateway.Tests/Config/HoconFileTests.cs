@@ -50,12 +50,12 @@ public class HoconFileTests
     }
 
     [Theory]
-    [InlineData("kv.lease.revoke-bach = 5", "x.conf: kv.lease.revoke-bach is no setting; the nearest there is: kv.lease.revoke-batch")]
-    [InlineData("kv { raft { election-timeuot = 2s } }", "the nearest there is: kv.raft.election-timeout")]
-    [InlineData("kv.name.first = x", "kv.name.first is no setting")]
-    [InlineData("kv.something-else-altogether = 1", "kv.something-else-altogether is no setting; all are in hocon/reference.conf")]
-    [InlineData("kv.persistence.journal.segment-bites = 1", "kv.persistence.journal.segment-bites is no setting; the nearest there is: kv.persistence.journal.")]
-    [InlineData("kv-nodes.a.nmae = x", "kv-nodes.a.nmae is no setting")]
+    [InlineData("kv.lease.revoke-bach = 5", "x.conf: kv.lease.revoke-bach is not a setting (did you mean kv.lease.revoke-batch?)")]
+    [InlineData("kv { raft { election-timeuot = 2s } }", "(did you mean kv.raft.election-timeout?)")]
+    [InlineData("kv.name.first = x", "kv.name.first is not a setting")]
+    [InlineData("kv.something-else-altogether = 1", "kv.something-else-altogether is not a setting; see hocon/reference.conf")]
+    [InlineData("kv.persistence.journal.segment-bites = 1", "kv.persistence.journal.segment-bites is not a setting (did you mean kv.persistence.journal.")]
+    [InlineData("kv-nodes.a.nmae = x", "kv-nodes.a.nmae is not a setting")]
     public void A_key_that_nobody_reads_is_refused_with_the_nearest(string hocon, string text)
     {
         var result = Configured.From("--hocon=x.conf", files: new() { ["x.conf"] = hocon });
@@ -90,14 +90,14 @@ public class HoconFileTests
     }
 
     [Theory]
-    [InlineData("KV.ui.write = off", "KV.ui.write is no setting: write kv.ui.write")]
-    [InlineData("Kv { ui { write = off } }", "Kv.ui.write is no setting: write kv.ui.write")]
-    [InlineData("kv.UI.write = off", "kv.UI.write is no setting; the nearest there is: kv.ui.write")]
-    [InlineData("KV_UI_WRITE = off", "KV_UI_WRITE is no setting: write kv.ui.write")]
-    [InlineData("\"kv.ui.write\" = off", "\"kv.ui.write\" is no setting: write kv.ui.write")]
-    [InlineData("kv { \"ui.write\" = off }", "kv.\"ui.write\" is no setting; the nearest there is: kv.ui.write")]
-    [InlineData("kv_nodes.a.name = x", "kv_nodes.a.name is no setting: write kv-nodes.a.name")]
-    [InlineData("Akka.loglevel = DEBUG", "Akka.loglevel is no setting: write akka.loglevel")]
+    [InlineData("KV.ui.write = off", "KV.ui.write is not a setting: write kv.ui.write")]
+    [InlineData("Kv { ui { write = off } }", "Kv.ui.write is not a setting: write kv.ui.write")]
+    [InlineData("kv.UI.write = off", "kv.UI.write is not a setting (did you mean kv.ui.write?)")]
+    [InlineData("KV_UI_WRITE = off", "KV_UI_WRITE is not a setting: write kv.ui.write")]
+    [InlineData("\"kv.ui.write\" = off", "\"kv.ui.write\" is not a setting: write kv.ui.write")]
+    [InlineData("kv { \"ui.write\" = off }", "kv.\"ui.write\" is not a setting (did you mean kv.ui.write?)")]
+    [InlineData("kv_nodes.a.name = x", "kv_nodes.a.name is not a setting: write kv-nodes.a.name")]
+    [InlineData("Akka.loglevel = DEBUG", "Akka.loglevel is not a setting: write akka.loglevel")]
     [InlineData("kv = off", "kv is a section and cannot have a value")]
     [InlineData("\nkv.name = \u201Ca\u201D", "line 2: \u201C is a typographic quote")]
     [InlineData("#\0 \0a\0", "line 1 has a NUL character: save the file as UTF-8")]

@@ -101,14 +101,14 @@ public sealed class YamlConfigReaderTests
     public void So_are_truths(string no) => Assert.False(Read($"pre-vote: {no}").Options.PreVote);
 
     [Theory]
-    [InlineData("name: 5", "line 1: invalid value 5 for name: a text in quotes is expected")]
-    [InlineData("name: on", "invalid value true for name: a text in quotes is expected")]
+    [InlineData("name: 5", "line 1: invalid value 5 for name: a string in quotes is expected")]
+    [InlineData("name: on", "invalid value true for name: a string in quotes is expected")]
     [InlineData("heartbeat-interval: \"100\"", "invalid value \"100\" for heartbeat-interval: a whole number without quotes is expected")]
     [InlineData("heartbeat-interval: 100.5", "invalid value 100.5 for heartbeat-interval")]
     [InlineData("pre-vote: 1", "invalid value 1 for pre-vote: true or false without quotes is expected")]
     [InlineData("pre-vote: \"true\"", "invalid value \"true\" for pre-vote")]
     [InlineData("auto-compaction-retention: 1", "invalid value 1 for auto-compaction-retention")]
-    [InlineData("listen-client-urls: [http://127.0.0.1:1]", "for listen-client-urls: a text in quotes is expected")]
+    [InlineData("listen-client-urls: [http://127.0.0.1:1]", "for listen-client-urls: a string in quotes is expected")]
     [InlineData("client-transport-security: 5", "invalid value 5 for client-transport-security: keys and values are expected")]
     [InlineData("DISCOVERY-config:\n  TOKEN: abc", "both --discovery-token and --discovery-endpoints must be set")]
     [InlineData("all: &t {token: abc}\ndiscovery-config:\n  <<: *t", "both --discovery-token and --discovery-endpoints must be set")]

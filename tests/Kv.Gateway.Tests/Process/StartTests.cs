@@ -31,7 +31,7 @@ public sealed class StartTests : IDisposable
 
         await using var next = KvServer.Prepare("default", "--data-dir", first.DataDir);
         var serving = next.LaunchAsync();
-        await next.LogHasAsync("waiting for another process to leave the data directory");
+        await next.LogHasAsync("waiting for another process to release the data directory");
         await first.TerminateAsync();
         await serving;
         Assert.Equal("here", await GetAsync(next.Endpoint, "still"));

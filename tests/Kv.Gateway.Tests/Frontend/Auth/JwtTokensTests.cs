@@ -79,10 +79,10 @@ public sealed class JwtTokensTests : IDisposable
 
     [Theory]
     [InlineData("jwt", "sign-method is missing")]
-    [InlineData("jwt,sign-method=none", "none of RS256")]
-    [InlineData("jwt,sign-method=RS256,ttl=x", "no duration")]
-    [InlineData("jwt,sign-method=RS256,ttl=0s", "no duration")]
-    [InlineData("jwt,sign-method=RS256,ttl", "no NAME=VALUE")]
+    [InlineData("jwt,sign-method=none", "not one of RS256")]
+    [InlineData("jwt,sign-method=RS256,ttl=x", "not a positive duration")]
+    [InlineData("jwt,sign-method=RS256,ttl=0s", "not a positive duration")]
+    [InlineData("jwt,sign-method=RS256,ttl", "not NAME=VALUE")]
     [InlineData("jwt,sign-method=RS256,sign-method=RS256", "given twice")]
     [InlineData("paper", "neither simple nor jwt")]
     public void Options_that_make_no_sense_are_refused_with_etcds_words(string token, string why)
