@@ -2,15 +2,15 @@ using System.Numerics;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>A text that is looked for in bytes, whatever the case of its ASCII letters.</summary>
-/// <remarks>It compares the first and the last byte at as many places at once as a vector holds, and the rest where both fit.</remarks>
+/// <summary>A search string that is matched against bytes, ignoring the case of ASCII letters.</summary>
+/// <remarks>Compares the first and last byte at a vector's width of positions at once, and the whole string only where both match.</remarks>
 internal sealed class AsciiText
 {
     private const byte Case = 0x20;
 
-    private readonly byte[] _text, _cases;                     // in lower case, and the bit that each letter's case has
+    private readonly byte[] _text, _cases;                     // the text in lower case, and the case bit for each letter
 
-    /// <summary>Takes a text of at least one byte.</summary>
+    /// <summary>Creates a search string of at least one byte.</summary>
     public AsciiText(ReadOnlySpan<byte> text)
     {
         ArgumentOutOfRangeException.ThrowIfZero(text.Length);
@@ -27,7 +27,7 @@ internal sealed class AsciiText
     /// <summary>Number of bytes.</summary>
     public int Length => _text.Length;
 
-    /// <summary>Returns the first place of the text; -1 if it is not there.</summary>
+    /// <summary>Returns the index of the first match, or -1.</summary>
     public int IndexIn(ReadOnlySpan<byte> bytes)
     {
         var (last, places) = (_text.Length - 1, bytes.Length - _text.Length + 1);

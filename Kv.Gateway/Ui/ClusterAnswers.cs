@@ -9,13 +9,13 @@ using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Answers what the page asks about the cluster and its members.</summary>
+/// <summary>The web UI's endpoints for the cluster and its members.</summary>
 internal sealed class ClusterAnswers
 {
-    /// <summary>Time for which all visitors get the same answer of the other members.</summary>
+    /// <summary>How long the other members' reports are cached for all users.</summary>
     private static readonly TimeSpan _shared = TimeSpan.FromSeconds(1);
 
-    /// <summary>The same for the last hour, which changes every ten seconds.</summary>
+    /// <summary>Cache time of the last hour's metrics, which change every ten seconds.</summary>
     private static readonly TimeSpan _hourShared = TimeSpan.FromSeconds(5);
 
     private readonly UiSetup _setup;
@@ -23,7 +23,7 @@ internal sealed class ClusterAnswers
     private readonly CachedResult<ArrayBufferWriter<byte>> _hour;
     private readonly PrefixUsage _prefixes;
 
-    /// <summary>Makes next to nothing yet.</summary>
+    /// <summary>Sets up the caches; nothing is fetched until the first request.</summary>
     public ClusterAnswers(UiSetup setup, MemberReports reports)
     {
         (_setup, _prefixes) = (setup, new PrefixUsage(setup));
@@ -33,14 +33,14 @@ internal sealed class ClusterAnswers
         CachedResult<MemberReport[]> Shared(MemberFiguresRequest request) => new(() => reports.AskAsync(request), _shared, setup.Clock);
     }
 
-    /// <summary>Shows the last hour of each member.</summary>
+    /// <summary>Serves each member's metrics of the last hour.</summary>
     public async Task FiguresAsync(HttpContext http)
     {
         await UiVisitor.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
         await UiAnswer.SendAsync(http, await _hour.GetAsync().ConfigureAwait(false)).ConfigureAwait(false);
     }
 
-    /// <summary>Shows who uses the cluster most: for administrators, as it names keys and clients.</summary>
+    /// <summary>Serves the top sources of load. Administrators only, because the response names keys and clients.</summary>
     public async Task UsageAsync(HttpContext http)
     {
         var visitor = await UiVisitor.FindAsync(http, _setup).ConfigureAwait(false);
@@ -56,7 +56,7 @@ internal sealed class ClusterAnswers
         await UiAnswer.WriteAsync(http, json => UsageJson.Write(json, found, known)).ConfigureAwait(false);
     }
 
-    /// <summary>Shows the state of the cluster and of each member. Anybody may see it, as he may see <c>/metrics</c>.</summary>
+    /// <summary>Serves the state of the cluster and of each member. Like <c>/metrics</c>, it needs no login.</summary>
     public async Task OverviewAsync(HttpContext http)
     {
         var visitor = await UiVisitor.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
@@ -125,7 +125,7 @@ internal sealed class ClusterAnswers
         WriteAkka(json, members);
     }
 
-    /// <summary>Writes the newest backup that any member knows of, with what keeps a member from writing a newer one.</summary>
+    /// <summary>Writes the newest backup known to any member, and the error if a member fails to write a newer one.</summary>
     private static void WriteBackup(Utf8JsonWriter json, MemberReport[] members)
     {
         var known = members.Where(static member => member.Figures?.Backup is not null).Select(static member => (member.Member.Id, member.Figures!.Backup)).ToList();
@@ -211,7 +211,7 @@ internal sealed class ClusterAnswers
         json.WriteEndArray();
     }
 
-    /// <summary>Finds how soon a member answers, measured by the one that it answers best: to a member that is slow itself, all others look slow.</summary>
+    /// <summary>Returns the best round-trip times that any peer measured to a member. The best counts because a slow member sees all others as slow.</summary>
     private static AnswerFigures? AnswersOf(NodeId member, MemberReport[] members) => members
         .Where(static report => report.Figures is not null)
         .SelectMany(static report => report.Figures!.Answers)
@@ -224,7 +224,7 @@ internal sealed class ClusterAnswers
         var state = StateOf(node, member);
         if (state is "unreachable" or "starting")
         {
-            (figures, answers) = (null, null);                 // what was told a second ago, before it was lost
+            (figures, answers) = (null, null);                 // the cached report predates the loss of the member
         }
 
         json.WriteStartObject();
@@ -253,7 +253,7 @@ internal sealed class ClusterAnswers
         : member.IsLearner ? "learner"
         : "follower";
 
-    /// <summary>Writes an alarm with the way out that docs/operating/recovery.md and docs/operating/monitoring.md describe.</summary>
+    /// <summary>Writes an alarm with the remedy from docs/operating/recovery.md and docs/operating/monitoring.md.</summary>
     private static void Write(Utf8JsonWriter json, AlarmMember alarm, long revision)
     {
         var member = new NodeId(alarm.MemberID).ToString();

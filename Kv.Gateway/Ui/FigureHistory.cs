@@ -4,7 +4,7 @@ using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>This member's figures of the last hour: one sample each ten seconds, taken from counters that exist. Thread-safe.</summary>
+/// <summary>This member's metrics of the last hour: one sample every ten seconds, taken from existing counters. Thread-safe.</summary>
 internal sealed class FigureHistory(UiSetup setup)
 {
     /// <summary>Samples in an hour.</summary>
@@ -17,11 +17,11 @@ internal sealed class FigureHistory(UiSetup setup)
 
     private readonly Lock _gate = new();
     private readonly Sample[] _samples = [.. Enumerable.Repeat(Sample.Unknown, Samples)];
-    private readonly Queue<long[]> _syncs = new();             // counts of the log's syncs by duration, after each of the last samples
+    private readonly Queue<long[]> _syncs = new();             // bucket counts of the WAL sync histogram at each recent sample
     private long _writes, _reads, _sampled;
     private int _next;
 
-    /// <summary>Syncs' p99 in milliseconds over the last minute; null when there was none.</summary>
+    /// <summary>The p99 sync duration over the last minute, in milliseconds; null when there was no sync.</summary>
     public double? SyncP99Ms
     {
         get
@@ -33,7 +33,7 @@ internal sealed class FigureHistory(UiSetup setup)
         }
     }
 
-    /// <summary>Takes a sample. The first call only begins to count.</summary>
+    /// <summary>Takes a sample. The first call only records the baseline.</summary>
     public void Take()
     {
         var now = setup.Clock.GetTimestamp();
@@ -63,7 +63,7 @@ internal sealed class FigureHistory(UiSetup setup)
         }
     }
 
-    /// <summary>Copies the hour, the newest sample last.</summary>
+    /// <summary>Copies the last hour's samples, oldest first.</summary>
     public HourFigures Copy()
     {
         var hour = new HourFigures();
@@ -82,7 +82,10 @@ internal sealed class FigureHistory(UiSetup setup)
         return hour;
     }
 
-    /// <summary>Finds a quantile of what was recorded between two looks at a histogram, by a straight line inside its bucket as Prometheus does; null for nothing recorded.</summary>
+    /// <summary>
+    /// Computes a quantile of the values recorded between two snapshots of a histogram, interpolating linearly within the bucket as Prometheus does. Returns
+    /// null if nothing was recorded.
+    /// </summary>
     internal static double? Quantile(ReadOnlySpan<double> bounds, long[] before, long[] after, double share)
     {
         var count = 0L;

@@ -6,7 +6,7 @@ using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Converts a member's figures to the messages in which other members get them.</summary>
+/// <summary>Converts a member's metrics to the messages that it sends to other members.</summary>
 internal static class FigureMessages
 {
     public static BackupFigures Of(BackupStatus backup)

@@ -5,19 +5,20 @@ using Kv.Actors.Mvcc;
 namespace Kv.Gateway.Ui;
 
 /// <summary>An entry of a folder: a key, a folder of further keys, or both under one name.</summary>
-/// <param name="Name">The whole key, or the common beginning of those in the folder, which ends with <c>/</c>.</param>
+/// <param name="Name">The whole key, or the folder's prefix, which ends with <c>/</c>.</param>
 /// <param name="Key">The key of that name; null where there is none.</param>
-/// <param name="Keys">Number of keys in the folder; 0 for a key alone.</param>
+/// <param name="Keys">Number of keys in the folder; 0 for a plain key.</param>
 internal readonly record struct FolderEntry(byte[] Name, KeyVersion? Key, long Keys);
 
 /// <summary>Lists one folder of the flat key space, as a file manager shows it: names up to the next <c>/</c>.</summary>
 /// <remarks>
-/// It goes from name to name: after <c>a/b/</c> it looks for the first key behind all that begin so. Each entry costs a few look-ups, however many keys lie below it.
+/// The listing skips subfolders: after <c>a/b/</c> it seeks the first key past that prefix. So an entry costs a few lookups, however many keys it contains.
 /// <code>
 ///  a  a/b  a/b/c  a/b/d  ab      prefix ""     a (key)  a/ (3 keys)  ab (key)
 ///                                prefix "a/"   a/b (key)  a/b/ (2 keys)
 /// </code>
-/// A key that ends with <c>/</c> itself is a folder's entry with a key, or a key alone where nothing is below; the folder does not list it again.
+/// A key that ends with <c>/</c> appears in the parent folder: on the folder's entry, or as a plain key if it has no children. It is not listed inside its own
+/// folder.
 /// </remarks>
 internal static class FolderListing
 {
@@ -25,9 +26,9 @@ internal static class FolderListing
 
     /// <summary>Enumerates the entries in order of their names.</summary>
     /// <param name="kv">The keys.</param>
-    /// <param name="access">Keys that may not be read count for nothing.</param>
-    /// <param name="prefix">The folder; empty for the outermost one. It may be any other beginning of keys.</param>
-    /// <param name="after">Name of an entry to continue behind; null to begin.</param>
+    /// <param name="access">Keys that the user may not read are neither listed nor counted.</param>
+    /// <param name="prefix">The folder, or any other key prefix; empty for the root.</param>
+    /// <param name="after">Name of the entry to continue after; null for the first page.</param>
     public static IEnumerable<FolderEntry> Enumerate(MvccRoot kv, KeyAccess access, byte[] prefix, byte[]? after)
     {
         var whole = KeyRange.Prefix(prefix);
@@ -44,7 +45,7 @@ internal static class FolderListing
             from = Behind(name);
             if (found.Key.Length == prefix.Length && prefix is [.., Slash])
             {
-                from = [.. found.Key, 0];                      // the folder's own name: its entry in the folder above shows it
+                from = [.. found.Key, 0];                      // the folder's own key is listed in its parent
                 continue;
             }
 

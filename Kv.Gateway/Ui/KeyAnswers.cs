@@ -5,16 +5,16 @@ using Kv.Actors.Mvcc;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Answers what the page asks about keys. All of it is read from this member's own state, with the visitor's rights.</summary>
+/// <summary>The web UI's endpoints for keys. They read this member's local state, with the user's permissions.</summary>
 internal sealed class KeyAnswers(UiSetup setup)
 {
-    /// <summary>Bytes of a value in one answer.</summary>
+    /// <summary>Maximum bytes of a value in one response.</summary>
     private const int MaxValueBytes = 4 << 20;
 
-    /// <summary>Bytes of each value in a history, and of all together.</summary>
+    /// <summary>Maximum bytes of each value in a history response, and of all its values together.</summary>
     private const int MaxOldValueBytes = 64 << 10, MaxHistoryBytes = 2 << 20;
 
-    /// <summary>Time that the leader has to tell how long a lease still lives.</summary>
+    /// <summary>Timeout for getting a lease's remaining TTL from the leader.</summary>
     private static readonly TimeSpan _leaseLimit = TimeSpan.FromSeconds(1);
 
     /// <summary>Lists one folder.</summary>
@@ -49,7 +49,7 @@ internal sealed class KeyAnswers(UiSetup setup)
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Shows one key, as it is or was.</summary>
+    /// <summary>Serves one key, at the current or an earlier revision.</summary>
     public async Task KeyAsync(HttpContext http)
     {
         var query = new UiQuery(http.Request.Query);
@@ -87,7 +87,7 @@ internal sealed class KeyAnswers(UiSetup setup)
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Shows the versions of a key that compactions have left.</summary>
+    /// <summary>Serves the versions of a key that have not been compacted.</summary>
     public async Task HistoryAsync(HttpContext http)
     {
         var query = new UiQuery(http.Request.Query);
@@ -112,7 +112,7 @@ internal sealed class KeyAnswers(UiSetup setup)
         await UiAnswer.WriteAsync(http, json =>
         {
             json.WriteNumber("compactRevision", keys.CompactRevision);
-            json.WriteBoolean("complete", keys.CompactRevision <= 1);          // a compaction leaves no trace of those that it removes
+            json.WriteBoolean("complete", keys.CompactRevision <= 1);          // a compaction leaves no trace of the versions it removes
             json.WriteStartArray("versions");
             foreach (var version in versions)
             {
@@ -139,7 +139,7 @@ internal sealed class KeyAnswers(UiSetup setup)
             throw UiQuery.Invalid("at", "is missing");
         }
 
-        var note = setup.Insight.Times.At(at) ?? throw new RpcException(new Status(StatusCode.NotFound, "this member has no note of the revision at that time"));
+        var note = setup.Insight.Times.At(at) ?? throw new RpcException(new Status(StatusCode.NotFound, "this member has no record of the revision at that time"));
         await UiAnswer.WriteAsync(http, json =>
         {
             json.WriteNumber("revision", note.Revision);
@@ -155,7 +155,7 @@ internal sealed class KeyAnswers(UiSetup setup)
         }
     }
 
-    /// <summary>Writes a value's size, its bytes up to a limit, and whether that is all of them.</summary>
+    /// <summary>Writes a value's size, its bytes up to a limit, and whether it was truncated.</summary>
     private static void WriteValue(Utf8JsonWriter json, KeyVersion version, int most)
     {
         json.WriteNumber("size", version.ValueLength);
@@ -163,7 +163,7 @@ internal sealed class KeyAnswers(UiSetup setup)
         json.WriteBoolean("cut", version.ValueLength > most);
     }
 
-    /// <summary>Returns a lease's granted and remaining seconds, as far as the leader tells them in time.</summary>
+    /// <summary>Returns a lease's granted and remaining seconds; nulls if the leader does not report them in time.</summary>
     private async Task<(long? Ttl, long? Remaining)?> LeaseAsync(LeaseId lease)
     {
         try

@@ -7,31 +7,31 @@ namespace Kv.Gateway.Ui;
 /// <summary>A key that a search has found.</summary>
 /// <param name="Key">The key as it is now.</param>
 /// <param name="InValue">Whether the text is in the value; otherwise it is in the key.</param>
-/// <param name="Offset">Its place there.</param>
+/// <param name="Offset">Offset of the match in the key or value.</param>
 /// <param name="Excerpt">The bytes around it.</param>
-/// <param name="ExcerptFrom">Place of the excerpt in the key or value.</param>
+/// <param name="ExcerptFrom">Offset of the excerpt in the key or value.</param>
 internal sealed record KeyMatch(KeyVersion Key, bool InValue, int Offset, byte[] Excerpt, int ExcerptFrom);
 
 /// <summary>Result of a search, or of a part of one.</summary>
 /// <param name="Matches">In order of the keys.</param>
-/// <param name="Scanned">Number of keys looked at.</param>
-/// <param name="Next">Last key looked at, if there are more; null when the search is complete.</param>
+/// <param name="Scanned">Number of keys scanned.</param>
+/// <param name="Next">Last key scanned, if more remain; null when the search is complete.</param>
 internal sealed record KeySearchResult(IReadOnlyList<KeyMatch> Matches, long Scanned, byte[]? Next);
 
-/// <summary>Looks for a text in keys and values, for a limited time.</summary>
+/// <summary>Searches keys and values for a string, within a time limit.</summary>
 /// <param name="Text">The text.</param>
-/// <param name="InKeys">Whether to look at keys.</param>
-/// <param name="InValues">Whether to look at values.</param>
-/// <param name="Limit">Most matches.</param>
+/// <param name="InKeys">Whether to search keys.</param>
+/// <param name="InValues">Whether to search values.</param>
+/// <param name="Limit">Maximum number of matches.</param>
 internal sealed record KeySearch(AsciiText Text, bool InKeys, bool InValues, int Limit)
 {
     private const int Around = 60, KeysBetweenLooks = 256, BytesBetweenLooks = 1 << 20, MaxResultBytes = 2 << 20;
 
     /// <summary>Searches.</summary>
     /// <param name="kv">The keys.</param>
-    /// <param name="access">Keys that may not be read are passed over.</param>
-    /// <param name="range">Where to look.</param>
-    /// <param name="isOver">Tells that the time is over; asked now and then.</param>
+    /// <param name="access">Keys that the user may not read are skipped.</param>
+    /// <param name="range">The range to search.</param>
+    /// <param name="isOver">Returns true when the time is up; polled periodically.</param>
     public KeySearchResult Run(MvccRoot kv, KeyAccess access, KeyRange range, Func<bool> isOver)
     {
         var (matches, scanned, held, looked) = (new List<KeyMatch>(), 0L, 0L, 0L);

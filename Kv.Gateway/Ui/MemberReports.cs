@@ -7,30 +7,30 @@ using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>A member with what it told of itself.</summary>
+/// <summary>A member and the metrics that it reported.</summary>
 /// <param name="Member">The member.</param>
-/// <param name="Figures">Null when it did not answer in time, or is of a release that does not know the question.</param>
+/// <param name="Figures">Null when the member did not reply in time, or runs a release without this request.</param>
 internal sealed record MemberReport(ClusterMember Member, MemberFigures? Figures);
 
-/// <summary>Asks all members for their figures over the peer port, and answers the others.</summary>
+/// <summary>Collects the metrics of all members over the peer port, and serves the same request for them.</summary>
 /// <param name="setup">The member.</param>
-/// <param name="history">Its last hour.</param>
+/// <param name="history">This member's metrics of the last hour.</param>
 internal sealed class MemberReports(UiSetup setup, FigureHistory history)
 {
-    /// <summary>Time that another member has for its answer.</summary>
+    /// <summary>Timeout for another member's reply.</summary>
     private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Clients and watchers that a member names.</summary>
+    /// <summary>Maximum number of clients, and of watchers, in a report.</summary>
     private const int MostOfEach = 20;
 
     private readonly long _started = setup.Clock.GetTimestamp();
 
-    /// <summary>Begins to answer other members.</summary>
+    /// <summary>Starts serving requests from other members.</summary>
     public void Serve() => setup.Node().Handlers.Serve(
         PeerRpc.Figures,
         async body => new PeerReply(KvError.None, (await OwnAsync(MemberFiguresRequest.Parser.ParseFrom(body.Span)).ConfigureAwait(false)).ToByteArray()));
 
-    /// <summary>Asks all members at once, by ascending id.</summary>
+    /// <summary>Queries all members in parallel; the reports are in ascending order of id.</summary>
     public Task<MemberReport[]> AskAsync(MemberFiguresRequest request)
     {
         var (node, body) = (setup.Node(), request.ToByteArray());
@@ -47,7 +47,7 @@ internal sealed class MemberReports(UiSetup setup, FigureHistory history)
         return reply.Error == KvError.None ? MemberFigures.Parser.ParseFrom(reply.Body.Span) : null;
     }
 
-    /// <summary>Returns this member's own figures.</summary>
+    /// <summary>Returns this member's own metrics.</summary>
     private async Task<MemberFigures> OwnAsync(MemberFiguresRequest request)
     {
         var (node, insight) = (setup.Node(), setup.Insight);

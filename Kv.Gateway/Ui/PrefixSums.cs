@@ -1,27 +1,27 @@
 namespace Kv.Gateway.Ui;
 
-/// <summary>A folder with what its keys add up to.</summary>
-/// <param name="Prefix">Common beginning of its keys; empty for all keys.</param>
+/// <summary>A folder with the totals of its keys.</summary>
+/// <param name="Prefix">Prefix of its keys; empty for all keys.</param>
 /// <param name="Keys">Number of keys.</param>
-/// <param name="Weight">Their sum.</param>
+/// <param name="Weight">Sum of their weights.</param>
 internal sealed record FolderSum(byte[] Prefix, long Keys, long Weight);
 
-/// <summary>Adds up weights of keys by folder, while the keys come in ascending order, and finds the folders that matter.</summary>
+/// <summary>Sums the weights of keys by folder and finds the heaviest folders. Keys must be added in ascending order.</summary>
 /// <remarks>
-/// It holds the folders of the last key, and of the others those with a notable part of the sum, however many there are.
+/// Memory is bounded: it keeps the parent folders of the last key, and other folders only if they have a notable share of the total.
 /// <code>
 ///  /registry/  60        events/ 20   pods/ 35 (30 of it in default/)   leases/ 5       the heaviest: pods/default/ 30, events/ 20, leases/ 5
 /// </code>
-/// A folder gives way to those in it when these make up most of it.
+/// A folder is replaced by its subfolders when they make up most of its weight.
 /// </remarks>
 internal sealed class PrefixSums
 {
     private const byte Slash = (byte)'/';
 
-    /// <summary>Folders within folders that are told apart.</summary>
+    /// <summary>Maximum depth of folders that are counted separately.</summary>
     private const int MaxDepth = 8;
 
-    /// <summary>A folder is notable from this part of the whole on.</summary>
+    /// <summary>A folder is notable when its weight is at least the total divided by this number.</summary>
     private const int NotablePart = 50;
 
     private const int MaxFolders = 4096;
@@ -31,7 +31,7 @@ internal sealed class PrefixSums
     private byte[] _last = [];
 
     /// <summary>Adds a key.</summary>
-    /// <param name="key">Not below the one before.</param>
+    /// <param name="key">Not less than the previous key.</param>
     /// <param name="weight">Its weight.</param>
     public void Add(byte[] key, long weight)
     {
@@ -52,7 +52,7 @@ internal sealed class PrefixSums
         _last = key;
     }
 
-    /// <summary>Returns the heaviest folders, none of which lies in another. Nothing can be added afterwards.</summary>
+    /// <summary>Returns the heaviest folders, none of which contains another. No keys can be added afterwards.</summary>
     public IReadOnlyList<FolderSum> Heaviest(int most)
     {
         while (_open.Count > 0)
@@ -87,7 +87,7 @@ internal sealed class PrefixSums
 
         if (_closed.Count > MaxFolders)
         {
-            var sum = _open.Sum(static one => one.Weight);     // of all so far: it only grows
+            var sum = _open.Sum(static one => one.Weight);     // the total so far, which can only grow
             _closed.RemoveAll(one => one.Weight < sum / NotablePart);
         }
     }

@@ -5,17 +5,17 @@ using Kv.Actors.Node;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>A part of the key space that takes much of the store, or of the writes.</summary>
-/// <param name="Prefix">Beginning of its keys; empty for all keys.</param>
+/// <summary>A key prefix with a large share of the store's size or writes.</summary>
+/// <param name="Prefix">The prefix; empty for all keys.</param>
 /// <param name="Keys">Number of keys.</param>
-/// <param name="Bytes">Size of keys and values; null when they are too many to count them now.</param>
-/// <param name="WritesPerMinute">Changes in the last minute; null while no minute is known.</param>
+/// <param name="Bytes">Size of keys and values; null when there are too many keys to measure now.</param>
+/// <param name="WritesPerMinute">Changes in the last minute; null until revision times are known.</param>
 internal sealed record PrefixLoad(byte[] Prefix, long Keys, long? Bytes, double? WritesPerMinute);
 
 /// <summary>Finds the prefixes with most bytes and most writes.</summary>
 /// <remarks>
-/// Sizes come from a walk over all keys of an immutable state, on a thread of low priority, at most every few minutes. Writes come from the history of the last minute.
-/// So neither costs those who write anything, and all visitors share the result for some seconds.
+/// Sizes come from a scan of all keys in an immutable state, on a low-priority thread, at most every few minutes. Write rates come from the last minute of
+/// history. So neither adds work to the write path, and the result is cached for all users for a few seconds.
 /// </remarks>
 internal sealed class PrefixUsage
 {
@@ -26,9 +26,9 @@ internal sealed class PrefixUsage
     private readonly UiSetup _setup;
     private readonly CachedResult<IReadOnlyList<FolderSum>> _walk;
     private readonly CachedResult<IReadOnlyList<PrefixLoad>> _found;
-    private IReadOnlyList<FolderSum>? _sizes;                  // of the last walk
+    private IReadOnlyList<FolderSum>? _sizes;                  // from the last scan
 
-    /// <summary>Walks not before it is asked.</summary>
+    /// <summary>Sets up the caches; nothing is scanned until the first request.</summary>
     public PrefixUsage(UiSetup setup)
     {
         _setup = setup;
@@ -36,13 +36,13 @@ internal sealed class PrefixUsage
         _found = new CachedResult<IReadOnlyList<PrefixLoad>>(FindNowAsync, _shared, setup.Clock);
     }
 
-    /// <summary>Returns the heaviest prefixes. While their sizes are being counted for the first time, these are the outermost folders with most keys.</summary>
+    /// <summary>Returns the heaviest prefixes. Until the first scan has finished, returns the top-level folders with the most keys.</summary>
     public Task<IReadOnlyList<PrefixLoad>> FindAsync() => _found.GetAsync();
 
     private async Task<IReadOnlyList<PrefixLoad>> FindNowAsync()
     {
         var kv = _setup.Node().PublishedState.Current.Kv;
-        if (kv.Count(KeyRange.All) <= MaxCounted)              // quickly walked each time: a new store is not told to be empty for minutes
+        if (kv.Count(KeyRange.All) <= MaxCounted)              // small enough to scan each time, so a new store does not look empty for minutes
         {
             return await UiWork.RunAsync(() => Join(kv, WeighAll(kv))).ConfigureAwait(false);
         }
@@ -58,7 +58,7 @@ internal sealed class PrefixUsage
         return await UiWork.RunAsync(() => Join(kv, sizes)).ConfigureAwait(false);
     }
 
-    /// <summary>Joins the largest prefixes with those that most was written to.</summary>
+    /// <summary>Merges the largest prefixes with the most written prefixes.</summary>
     private IReadOnlyList<PrefixLoad> Join(MvccRoot kv, IReadOnlyList<FolderSum> sizes)
     {
         var changes = Changes(kv, _setup.Insight, _setup.Clock.GetUtcNow());
@@ -112,7 +112,7 @@ internal sealed class PrefixUsage
 
     private static long SizeOf(KeyVersion version) => version.Key.Length + version.ValueLength;
 
-    /// <summary>Takes the keys changed in the last minute, or a part of them, in order; null when it is not known which these are.</summary>
+    /// <summary>Samples the keys changed in the last minute, in key order; null when revision times are not known.</summary>
     private static Sample? Changes(MvccRoot kv, MemberInsight insight, DateTimeOffset now)
     {
         if ((insight.Times.At((now - _minute).ToUnixTimeMilliseconds()) ?? insight.Times.First) is not { } since)

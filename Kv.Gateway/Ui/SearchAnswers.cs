@@ -5,7 +5,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Searches keys and values for the page. A search has a second, and few run at a time: others wait for their turn.</summary>
+/// <summary>The web UI's search endpoint. A search is limited to a second, and only a few run at once; the others wait.</summary>
 internal sealed class SearchAnswers(UiSetup setup)
 {
     private const int AtATime = 2, MaxTextBytes = 1024;
@@ -36,7 +36,7 @@ internal sealed class SearchAnswers(UiSetup setup)
         var search = new KeySearch(new AsciiText(text), places != "values", places != "keys", limit);
         if (!await _turns.WaitAsync(_patience, http.RequestAborted).ConfigureAwait(false))
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, "too many people search at the moment: try again"));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, "too many searches are running: try again"));
         }
 
         KeySearchResult found;
@@ -75,7 +75,7 @@ internal sealed class SearchAnswers(UiSetup setup)
         json.WriteNullableBytes("next", found.Next);
     }
 
-    /// <summary>Returns what is around a match as text, and the match's place in it in characters. A letter that the excerpt cuts at its beginning is left out.</summary>
+    /// <summary>Returns the text around a match, and the match's offset in it in characters. A partial character at the start is dropped.</summary>
     internal static (string Text, int Offset) Excerpt(KeyMatch match, int length)
     {
         ReadOnlySpan<byte> bytes = match.Excerpt;

@@ -8,13 +8,15 @@ using Kv.Gateway.Json;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Writes answers of the page's API: one JSON document, or <c>{"error":TEXT,"code":N}</c> with gRPC's code and the fitting HTTP status.</summary>
+/// <summary>
+/// Writes responses of the web UI's API: one JSON document, or <c>{"error":TEXT,"code":N}</c> with the gRPC code and the matching HTTP status.
+/// </summary>
 internal static class UiAnswer
 {
-    /// <summary>Bytes of the documents that are compressed. Longer ones hold a large value, and would take long.</summary>
+    /// <summary>Size range of documents that are compressed, in bytes. Larger documents hold a large value and would take too long.</summary>
     private const int PackFrom = 2048, PackUpTo = 1 << 20;
 
-    /// <summary>Returns the exception for an error. Whatever a login would mend is UNAUTHENTICATED (401), whichever code etcd has for it.</summary>
+    /// <summary>Returns the exception for an error. Any error that a login would fix is UNAUTHENTICATED (401), whatever its code in etcd.</summary>
     public static RpcException Exception(KvError error) =>
         error is KvError.UserEmpty or KvError.InvalidAuthToken or KvError.AuthOldRevision ? new RpcException(new Status(StatusCode.Unauthenticated, ErrorMap.Text(error))) : ErrorMap.Exception(error);
 
@@ -22,7 +24,7 @@ internal static class UiAnswer
     public static T OrRefuse<T>(this Outcome<T> outcome)
         where T : class => outcome.Ok ? outcome.Value : throw Exception(outcome.Error);
 
-    /// <summary>Answers with the status if a request fails with one.</summary>
+    /// <summary>Runs a handler, and turns an <see cref="RpcException"/> into an error response.</summary>
     public static async Task CatchAsync(HttpContext http, Func<Task> answer)
     {
         try
@@ -35,11 +37,11 @@ internal static class UiAnswer
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
-            return;                                            // the visitor has left
+            return;                                            // the client has disconnected
         }
     }
 
-    /// <summary>Answers with an error.</summary>
+    /// <summary>Sends an error response.</summary>
     public static Task RefuseAsync(HttpContext http, Status status)
     {
         http.Response.StatusCode = JsonError.HttpStatus(status.StatusCode);
@@ -48,10 +50,10 @@ internal static class UiAnswer
         return SendAsync(http, body);
     }
 
-    /// <summary>Answers with a document.</summary>
+    /// <summary>Sends a JSON response.</summary>
     public static Task WriteAsync(HttpContext http, Action<Utf8JsonWriter> write) => SendAsync(http, Document(write));
 
-    /// <summary>Makes a document, which may be sent any number of times.</summary>
+    /// <summary>Serializes a document, which may be sent any number of times.</summary>
     public static ArrayBufferWriter<byte> Document(Action<Utf8JsonWriter> write)
     {
         var body = new ArrayBufferWriter<byte>();
@@ -104,7 +106,7 @@ internal static class UiAnswer
         }
     }
 
-    /// <summary>Writes texts as an array.</summary>
+    /// <summary>Writes an array of strings.</summary>
     public static void WriteStrings(this Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {
         json.WriteStartArray(name);

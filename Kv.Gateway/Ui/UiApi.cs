@@ -2,25 +2,25 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Answers what the page asks for under <c>/ui/api/</c>. The README of this folder describes each answer.</summary>
+/// <summary>Routes the web UI's requests under <c>/ui/api/</c>. The README of this folder describes each endpoint.</summary>
 internal sealed class UiApi
 {
     private readonly ClusterAnswers _cluster;
     private readonly KeyAnswers _keys;
     private readonly SearchAnswers _search;
 
-    /// <summary>Makes next to nothing yet.</summary>
+    /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
     public UiApi(UiSetup setup, MemberReports reports) => (_cluster, _keys, _search) = (new ClusterAnswers(setup, reports), new KeyAnswers(setup), new SearchAnswers(setup));
 
-    /// <summary>Answers a request.</summary>
+    /// <summary>Handles a request.</summary>
     /// <param name="http">The request.</param>
-    /// <param name="name">What is asked for.</param>
-    /// <exception cref="RpcException">It is refused.</exception>
+    /// <param name="name">Name of the endpoint.</param>
+    /// <exception cref="RpcException">The request is refused.</exception>
     public Task AnswerAsync(HttpContext http, string name)
     {
         if (!HttpMethods.IsGet(http.Request.Method))
         {
-            throw new RpcException(new Status(StatusCode.Unimplemented, "this is read by GET"));
+            throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs GET"));
         }
 
         return name switch
@@ -33,7 +33,7 @@ internal sealed class UiApi
             "history" => _keys.HistoryAsync(http),
             "search" => _search.SearchAsync(http),
             "revision" => _keys.RevisionAsync(http),
-            _ => throw new RpcException(new Status(StatusCode.NotFound, $"there is no {name} here")),
+            _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
         };
     }
 }

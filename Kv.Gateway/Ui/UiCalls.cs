@@ -2,10 +2,10 @@ using System.Collections.Frozen;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Tells apart the calls of etcd's JSON API that the page may make when it is to change nothing. What a later version adds counts as a change.</summary>
+/// <summary>Lists the calls of etcd's JSON API that a read-only web UI may make. Any call not listed, including future ones, counts as a write.</summary>
 internal static class UiCalls
 {
-    /// <summary>Only the leader carries it out; from the page each member passes it on.</summary>
+    /// <summary>Only the leader can execute this call, so other members forward it when it comes from the web UI.</summary>
     public const string TransferLeadership = "/v3/maintenance/transfer-leadership";
 
     private static readonly FrozenSet<string> _withoutUser = FrozenSet.Create(StringComparer.Ordinal, "/v3/auth/authenticate", "/v3/auth/status");
@@ -18,6 +18,6 @@ internal static class UiCalls
     /// <summary>Whether a call cannot change anything.</summary>
     public static bool OnlyRead(string path) => _reading.Contains(path) || _withoutUser.Contains(path);
 
-    /// <summary>Whether a call is for those who are not logged in yet.</summary>
+    /// <summary>Whether a call is allowed without a login.</summary>
     public static bool NeedsNoUser(string path) => _withoutUser.Contains(path);
 }

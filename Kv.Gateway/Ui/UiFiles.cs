@@ -6,7 +6,7 @@ using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Serves the files of the page, which lie in this assembly. They are read and packed with the first request.</summary>
+/// <summary>Serves the web UI's files, which are embedded in this assembly. They are loaded and compressed on the first request.</summary>
 internal sealed class UiFiles
 {
     private const string Prefix = "ui/", First = "index.html";
@@ -18,7 +18,7 @@ internal sealed class UiFiles
             .ToFrozenDictionary(static name => name[Prefix.Length..].Replace('\\', '/'), name => UiFile.Read(assembly, name), StringComparer.Ordinal);
     });
 
-    /// <summary>Answers a request for a file.</summary>
+    /// <summary>Serves a file.</summary>
     /// <param name="http">The request.</param>
     /// <param name="name">Its path below <see cref="UiPages.Root"/>; empty for the page itself.</param>
     public Task AnswerAsync(HttpContext http, string name)
@@ -36,7 +36,7 @@ internal sealed class UiFiles
         var headers = http.Response.Headers;
         headers.ETag = file.Tag;
         headers.Vary = "Accept-Encoding";
-        headers.CacheControl = "no-cache";                     // a member may be of another release tomorrow: the browser asks, and is told that nothing has changed
+        headers.CacheControl = "no-cache";                     // always revalidate by ETag, because the member may be upgraded
         if (http.Request.Headers.IfNoneMatch.Any(tags => tags is not null && tags.Contains(file.Tag, StringComparison.Ordinal)))
         {
             http.Response.StatusCode = StatusCodes.Status304NotModified;
@@ -52,13 +52,13 @@ internal sealed class UiFiles
         return TextResponses.Write(http, StatusCodes.Status200OK, file.Type, isPacked ? file.Packed : file.Unpacked(), noSniff: true);
     }
 
-    /// <summary>Whether a browser takes what is compressed by gzip.</summary>
+    /// <summary>Whether the request accepts gzip encoding.</summary>
     public static bool TakesGzip(HttpRequest request) =>
         request.GetTypedHeaders().AcceptEncoding.Any(static one => one.Value.Equals("gzip", StringComparison.OrdinalIgnoreCase) && one.Quality != 0);
 
-    /// <summary>A file of the page.</summary>
+    /// <summary>A file of the web UI.</summary>
     /// <param name="Type">Its media type.</param>
-    /// <param name="Tag">Changes with its content.</param>
+    /// <param name="Tag">The ETag, a hash of the content.</param>
     /// <param name="Packed">The content, compressed by gzip.</param>
     private sealed record UiFile(string Type, string Tag, byte[] Packed)
     {

@@ -1,39 +1,39 @@
 namespace Kv.Gateway.Ui;
 
-/// <summary>Keeps pages of other origins from reading or changing anything through a visitor's browser.</summary>
+/// <summary>Stops pages of other origins from reading or changing anything through a user's browser.</summary>
 /// <remarks>
 /// <code>
-///  page of another origin          has to ask before it may send the header kv-page, and is not answered; Sec-Fetch-Site and Origin tell it apart as well
-///  the same, whose own name leads  for the browser it is of this origin (DNS rebinding, CVE-2018-5702): over plain HTTP the server has to be called by
-///  to this server                  an address, by a name that nobody can register in public, or by one of its own
+///  cross-origin page   needs a CORS preflight to send the header kv-page, and the preflight fails; Sec-Fetch-Site and Origin are checked too
+///  DNS rebinding       the browser treats the page as same-origin (CVE-2018-5702), so over plain HTTP the Host header must be an IP address,
+///                      a name that cannot be registered publicly, or one of this server's own names
 /// </code>
 /// </remarks>
 /// <param name="whitelist"><c>--host-whitelist</c>.</param>
 /// <param name="clientUrls">Returns the client URLs of all members.</param>
 internal sealed class UiGuard(IReadOnlyList<string> whitelist, Func<IEnumerable<string>> clientUrls)
 {
-    /// <summary>Header of each call that the page makes.</summary>
+    /// <summary>Header that the web UI sends with every call.</summary>
     public const string Header = "kv-page";
 
-    /// <summary>Endings of names that only a private network knows.</summary>
+    /// <summary>Domain suffixes that exist only in private networks.</summary>
     private static readonly string[] _private =
         [".localhost", ".local", ".localdomain", ".lan", ".home", ".home.arpa", ".internal", ".intranet", ".private", ".corp", ".test", ".svc"];
 
-    /// <summary>Returns why this server must not be called by the name in a request; null if it may.</summary>
+    /// <summary>Validates the request's host name; returns the error, or null if it is allowed.</summary>
     public string? NameProblem(HttpRequest request)
     {
         var host = request.Host.Host;
         return request.IsHttps || whitelist.Contains(host) || (whitelist.Contains("*") && IsOwn(host.TrimEnd('.'))) ? null
-            : $"This server does not know that \"{host}\" is one of its names, and a page that a browser shows may have brought you here under a name of its own.\n"
+            : $"This server does not recognize \"{host}\" as one of its names, and refuses the request to prevent DNS rebinding.\n"
                 + $"Use the server's IP address or https, or start the server with --host-whitelist=*,{host}\n";
     }
 
-    /// <summary>Returns why a call is none of the page's; null if it is.</summary>
+    /// <summary>Checks that a call comes from the web UI; returns the error, or null.</summary>
     public static string? CallProblem(HttpRequest request)
     {
         if (request.Headers[Header] != "1")
         {
-            return $"this is for the page under {UiPages.Root}: its calls have the header {Header}: 1";
+            return $"this API is for the web UI under {UiPages.Root} and needs the header {Header}: 1";
         }
 
         var (site, origin) = (request.Headers["Sec-Fetch-Site"].ToString(), request.Headers.Origin.ToString());
@@ -45,7 +45,7 @@ internal sealed class UiGuard(IReadOnlyList<string> whitelist, Func<IEnumerable<
         || _private.Any(ending => host.EndsWith(ending, StringComparison.OrdinalIgnoreCase))
         || clientUrls().Any(url => Uri.TryCreate(url, UriKind.Absolute, out var known) && known.Host.Equals(host, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Compares names and ports. The scheme may differ: a proxy in front may have taken TLS off.</summary>
+    /// <summary>Compares hosts and ports. The scheme may differ, because a proxy may terminate TLS.</summary>
     private static bool IsSame(string origin, HostString host) =>
         Uri.TryCreate(origin, UriKind.Absolute, out var page) && page.Host.Equals(host.Host, StringComparison.OrdinalIgnoreCase)
         && (host.Port is { } port ? page.Port == port : page.IsDefaultPort);

@@ -4,15 +4,15 @@ using Kv.Gateway.Services;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Serves the page under <c>/ui/</c>: its files, what it asks for, and etcd's JSON API for what it does.</summary>
+/// <summary>Serves the web UI under <c>/ui/</c>: its files, its own API, and etcd's JSON API for its actions.</summary>
 /// <remarks><code>
-///  /ui/  /ui/FILE      UiFiles      anybody: they say nothing about the cluster
-///  /ui/api/NAME        UiApi        the page alone (UiGuard), with the rights of its visitor (UiVisitor)
+///  /ui/  /ui/FILE      UiFiles      public: the files hold no cluster data
+///  /ui/api/NAME        UiApi        only the web UI (UiGuard), with the user's permissions (UiVisitor)
 ///  /ui/v3/…            JsonGateway  the same; each is a gRPC call like any other
 /// </code></remarks>
 internal sealed class UiPages : IAsyncDisposable
 {
-    /// <summary>Path of the page.</summary>
+    /// <summary>Path of the web UI.</summary>
     public const string Root = "/ui/";
 
     private const string Api = Root + "api/", Calls = Root + "v3/";
@@ -30,7 +30,7 @@ internal sealed class UiPages : IAsyncDisposable
     private readonly UiApi _api;
     private ITimer? _sampling;
 
-    /// <summary>Makes next to nothing yet.</summary>
+    /// <summary>Creates the handlers; no background work runs before <see cref="Start"/>.</summary>
     public UiPages(UiSetup setup)
     {
         _setup = setup;
@@ -40,7 +40,7 @@ internal sealed class UiPages : IAsyncDisposable
         _api = new UiApi(setup, _reports);
     }
 
-    /// <summary>Begins to take samples, and to answer other members, whose visitors want to see this one too. To be called once there is a node.</summary>
+    /// <summary>Starts sampling metrics and serving them to the other members' web UIs. Call it once the node exists.</summary>
     public void Start()
     {
         _reports.Serve();
@@ -57,7 +57,7 @@ internal sealed class UiPages : IAsyncDisposable
         }
     }
 
-    /// <summary>The request step.</summary>
+    /// <summary>The middleware.</summary>
     /// <param name="next">Serves all other paths.</param>
     public RequestDelegate Use(RequestDelegate next) => http =>
         http.Request.Path.Value is { } path && path.StartsWith("/ui", StringComparison.Ordinal) && (path.Length == 3 || path[3] == '/') ? AnswerAsync(http, path) : next(http);
@@ -73,7 +73,7 @@ internal sealed class UiPages : IAsyncDisposable
         var headers = http.Response.Headers;
         headers.ContentSecurityPolicy = Policy;
         headers.XContentTypeOptions = "nosniff";
-        headers["Referrer-Policy"] = "no-referrer";            // the address has the key that is looked at
+        headers["Referrer-Policy"] = "no-referrer";            // the URL contains the key being viewed
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
         if (_guard.NameProblem(http.Request) is { } name)
@@ -108,17 +108,17 @@ internal sealed class UiPages : IAsyncDisposable
     {
         if (!HttpMethods.IsPost(http.Request.Method))
         {
-            throw new RpcException(new Status(StatusCode.Unimplemented, "calls are made by POST"));
+            throw new RpcException(new Status(StatusCode.Unimplemented, "this endpoint needs POST"));
         }
 
         if (!_setup.Node().Settings.UiWrites && !UiCalls.OnlyRead(path))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, "this page changes nothing: kv.ui.write is off"));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, "the web UI is read-only: kv.ui.write is off"));
         }
 
         if (!UiCalls.NeedsNoUser(path))
         {
-            await UiVisitor.FindAsync(http, _setup).ConfigureAwait(false);         // etcd answers a call without a login by 400, here the page is told to ask for one
+            await UiVisitor.FindAsync(http, _setup).ConfigureAwait(false);         // etcd's API returns 400 without a login; the web UI needs 401 to prompt for one
         }
 
         if (path == UiCalls.TransferLeadership)

@@ -5,7 +5,7 @@ using Kv.Gateway.Services;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>The parts of a member that the page under <c>/ui/</c> uses.</summary>
+/// <summary>The parts of a member that the web UI uses.</summary>
 internal sealed record UiSetup
 {
     private MemberInsight? _insight;
@@ -13,10 +13,10 @@ internal sealed record UiSetup
     /// <summary>Returns the node; called only once the server has started.</summary>
     public required Func<KvNode> Node { get; init; }
 
-    /// <summary>Looks into the node. One for all, as it has the times of revisions.</summary>
+    /// <summary>Read access to the node's internals. There is a single instance, because it holds the revision times.</summary>
     public MemberInsight Insight => _insight ?? Interlocked.CompareExchange(ref _insight, new MemberInsight(Node()), null) ?? _insight!;
 
-    /// <summary>Clients and methods, by a sample of the calls.</summary>
+    /// <summary>Load by client and method, from a sample of the calls.</summary>
     public required CallSamples Samples { get; init; }
 
     /// <summary>The open watch streams.</summary>
@@ -25,15 +25,15 @@ internal sealed record UiSetup
     /// <summary>Returns the number of calls of a method so far, by its path.</summary>
     public required Func<string, long> CallsOf { get; init; }
 
-    /// <summary>Tells who asks.</summary>
+    /// <summary>Identifies the caller.</summary>
     public required Func<RequestAuthorizer> Authorizer { get; init; }
 
-    /// <summary>Serves etcd's JSON API under <c>/v3/</c>, without the rules for pages of other origins.</summary>
+    /// <summary>Serves etcd's JSON API under <c>/v3/</c>, without the CORS checks.</summary>
     public required RequestDelegate Calls { get; init; }
 
     /// <summary><c>--host-whitelist</c>.</summary>
     public required IReadOnlyList<string> HostWhitelist { get; init; }
 
-    /// <summary>The time.</summary>
+    /// <summary>The clock.</summary>
     public required TimeProvider Clock { get; init; }
 }

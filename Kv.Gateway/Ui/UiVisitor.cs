@@ -6,18 +6,18 @@ using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>The user behind a request of the page, by his token or certificate, and the state that he is answered from.</summary>
+/// <summary>The user of a web UI request, identified by token or certificate, and the state from which the request is served.</summary>
 /// <param name="Root">The state.</param>
-/// <param name="Name">The user's name; null without users, and for somebody who is not logged in.</param>
-/// <param name="Access">The keys that he may read.</param>
-/// <param name="IsAdmin">Whether he has the role root, or there are no users.</param>
+/// <param name="Name">The user's name; null when auth is off or the user is not logged in.</param>
+/// <param name="Access">The keys that the user may read.</param>
+/// <param name="IsAdmin">Whether the user has the role root, or auth is off.</param>
 internal sealed record UiVisitor(StoreRoot Root, string? Name, KeyAccess Access, bool IsAdmin)
 {
-    /// <summary>Finds the visitor.</summary>
-    /// <param name="http">His request.</param>
-    /// <param name="setup">Knows the users.</param>
-    /// <param name="needsUser">Whether somebody who is not logged in is refused.</param>
-    /// <exception cref="RpcException">UNAUTHENTICATED when he has to log in.</exception>
+    /// <summary>Authenticates a request.</summary>
+    /// <param name="http">The request.</param>
+    /// <param name="setup">Provides the authorizer.</param>
+    /// <param name="needsUser">Whether a request without a login is refused.</param>
+    /// <exception cref="RpcException">UNAUTHENTICATED when the user must log in.</exception>
     public static async ValueTask<UiVisitor> FindAsync(HttpContext http, UiSetup setup, bool needsUser = true)
     {
         var (call, authorizer) = (new Credentials(http), setup.Authorizer());
@@ -33,10 +33,10 @@ internal sealed record UiVisitor(StoreRoot Root, string? Name, KeyAccess Access,
     }
 
     /// <summary>Returns the state of the keys.</summary>
-    /// <exception cref="RpcException">Those of another cluster are being copied.</exception>
+    /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
     public Actors.Mvcc.MvccRoot Keys() => Root.Kv.IsPartial ? throw UiAnswer.Exception(KvError.TakeoverCopying) : Root.Kv;
 
-    /// <summary>The credentials of an HTTP request, in the form in which those of a gRPC call are checked.</summary>
+    /// <summary>Presents an HTTP request's credentials as a gRPC call context, which the authorizer expects.</summary>
     private sealed class Credentials : ServerCallContext
     {
         private readonly HttpContext _http;
@@ -72,8 +72,8 @@ internal sealed record UiVisitor(StoreRoot Root, string? Name, KeyAccess Access,
 
         protected override AuthContext AuthContextCore => throw new NotSupportedException("The identity is in the features.");
 
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException("No call is made on behalf of a visitor.");
+        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException("No call is made on behalf of a web UI user.");
 
-        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => throw new NotSupportedException("The answer is no gRPC message.");
+        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => throw new NotSupportedException("The response is not a gRPC message.");
     }
 }

@@ -2,10 +2,10 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Runs work that looks at very many keys on a thread of its own, which gives way to those of the store.</summary>
+/// <summary>Runs scans of many keys on a dedicated low-priority thread, so that they do not delay the store.</summary>
 internal static class UiWork
 {
-    /// <summary>Runs it.</summary>
+    /// <summary>Runs the work on a new thread.</summary>
     public static Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(
         () =>
         {

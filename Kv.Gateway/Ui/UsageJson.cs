@@ -5,10 +5,10 @@ using Kv.Gateway.Protos.Kvactorspb;
 
 namespace Kv.Gateway.Ui;
 
-/// <summary>Writes who uses the cluster most, by what all members told.</summary>
+/// <summary>Writes the top sources of load, merged from all members' reports.</summary>
 internal static class UsageJson
 {
-    /// <summary>Entries in each list.</summary>
+    /// <summary>Maximum entries in each list.</summary>
     private const int Most = 20;
 
     /// <summary>Writes the lists.</summary>
@@ -51,7 +51,7 @@ internal static class UsageJson
     /// <summary>Returns a method's name without its package: <c>KV.Put</c>.</summary>
     internal static string NameOf(string path) => path[(path.LastIndexOf('.') + 1)..].Replace('/', '.');
 
-    /// <summary>Returns the common beginning of the keys that are watched; for an odd range that of its ends.</summary>
+    /// <summary>Returns the prefix that a watcher watches. For a range that is not a prefix, returns the common prefix of its bounds.</summary>
     private static ReadOnlySpan<byte> PrefixOf(WatcherFigures watcher)
     {
         var key = watcher.Key.Span;

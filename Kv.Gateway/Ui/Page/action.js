@@ -1,25 +1,25 @@
-// A dialog for one thing that the visitor can do: what it is, what it needs, the etcdctl command that does the same, and a warning where it
-// cannot be undone. If the member refuses, its words stand in the dialog and what was typed stays.
+// A dialog for one action: its description, its inputs, the equivalent etcdctl command, and a warning if it cannot be undone. If the member refuses the action,
+// the dialog shows the error and keeps the input.
 import { dialog, field, problem, valuesOf } from './dialog.js';
 import { copyButton, fill, h, put, words } from './dom.js';
 import { say } from './notice.js';
 import { etcdctl } from './shell.js';
 import { setEditing, state, watchState } from './state.js';
 
-/** Where etcdctl finds the member whose page this is, as the visitor. */
+/** The etcdctl endpoint and user that match this session. */
 export const here = () => ({ endpoint: location.origin, user: state.overview?.user.on ? state.overview.user.name : null });
 
 /**
- * @param about       Nodes that say what happens.
- * @param fields      See field in dialog.js; the values go to the functions below by their names.
- * @param command     Gives the words for etcdctl, or [where, words], or null while the fields do not say enough.
- * @param warning     What cannot be undone; may be a function of the values.
+ * @param about       Nodes that describe the action.
+ * @param fields      See field in dialog.js; the functions below receive the values by field name.
+ * @param command     Returns the etcdctl arguments, or [target, arguments], or null while the input is incomplete.
+ * @param warning     Warns of irreversible effects; may be a function of the values.
  * @param isChange    Whether it needs editing to be on.
- * @param perform     Does it. What it returns is said at the foot of the page, or fills the dialog if it is { result }. Its second argument shows progress.
+ * @param perform     Runs the action. A returned string is shown as a notice; { result } fills the dialog. The second argument reports progress.
  */
 export function action({ title, about = [], fields = [], command = () => null, warning = null, submit, isChange = true, perform, className = '' }) {
   const code = h('code');
-  const impossible = h('p.quiet', { hidden: true }, 'A shell cannot pass this: it has a zero byte.');
+  const impossible = h('p.quiet', { hidden: true }, 'A shell cannot pass this: it contains a zero byte.');
   const line = h('div.command', code, copyButton(() => code.textContent));
   const wrong = problem();
   const warned = h('p.warning');
@@ -46,7 +46,7 @@ export function action({ title, about = [], fields = [], command = () => null, w
     const isOff = isChange && !state.isEditing;
     go.disabled = isOff || isBusy;
     if (!isOff) fill(gate);
-    else if (!state.canWrite) fill(gate, 'This member\'s page only shows things (kv.ui.write is off).');
+    else if (!state.canWrite) fill(gate, 'The web UI of this member is read-only (kv.ui.write is off).');
     else if (gate.childElementCount === 0) fill(gate, 'Editing is off. ', h('button', { type: 'button', onclick: () => { setEditing(true); go.focus(); } }, 'Turn editing on'));
   }
 

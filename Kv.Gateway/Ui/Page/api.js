@@ -2,11 +2,11 @@
 import { toBase64Url } from './bytes.js';
 
 const TOKEN = 'kv-token';
-const PATIENCE = 10_000;                                   // for what only reads; changes may wait for a majority
-const CHANGE_PATIENCE = 30_000;
-const NO_USER = /user name is empty|invalid auth token|auth store is old/;                  // etcd says so with other codes too
+const TIMEOUT = 10_000;                                   // for reads; changes may wait for a quorum
+const WRITE_TIMEOUT = 30_000;
+const NO_USER = /user name is empty|invalid auth token|auth store is old/;                  // etcd also reports these with codes other than 401
 
-/** What went wrong, in the member's words. */
+/** A failed request, with the member's error message. */
 export class Failure extends Error {
   constructor(message, status, code) {
     super(message.replace(/^(rpc error: code = \w+ desc = )?(etcdserver: )?/, ''));
@@ -21,7 +21,7 @@ export class Failure extends Error {
 
   get isMissing() { return this.status === 404; }
 
-  /** The revision that was asked for is gone. */
+  /** The requested revision has been compacted. */
   get isCompacted() { return /compacted/.test(this.message); }
 }
 
@@ -35,13 +35,13 @@ export const session = {
     if (token) sessionStorage.setItem(TOKEN, token);
     else sessionStorage.removeItem(TOKEN);
   },
-  /** The member does not know the token any more: the next login says why it is needed. */
+  /** Drops a token that the member no longer accepts; the next login dialog explains why it appears. */
   expire() {
     this.token = null;
     hasExpired = true;
   },
   get hasExpired() { return hasExpired || this.token !== null; },
-  /** Sets who asks the visitor for name and password. He returns whether there is a new token. */
+  /** Sets the function that prompts for name and password. It returns whether there is a new token. */
   set login(ask) { askForLogin = ask; },
 };
 
@@ -55,23 +55,23 @@ async function failureOf(response) {
   }
 }
 
-async function attempt(path, { body, patience, signal }) {
+async function attempt(path, { body, timeout, signal }) {
   const headers = { 'kv-page': '1' };
   if (session.token) headers.authorization = session.token;
   if (body !== undefined) headers['content-type'] = 'application/json';
-  const signals = [signal, patience && AbortSignal.timeout(patience)].filter(Boolean);
+  const signals = [signal, timeout && AbortSignal.timeout(timeout)].filter(Boolean);
   let response;
   try {
     response = await fetch(path, { method: body === undefined ? 'GET' : 'POST', headers, body, cache: 'no-store', signal: signals.length > 1 ? AbortSignal.any(signals) : signals[0] });
   } catch (cause) {
     if (signal?.aborted) throw cause;
-    throw new Failure(cause.name === 'TimeoutError' ? `no answer within ${patience / 1000} s` : 'the member does not answer', 0);
+    throw new Failure(cause.name === 'TimeoutError' ? `no answer within ${timeout / 1000} s` : 'the member does not answer', 0);
   }
   if (!response.ok) throw await failureOf(response);
   return response;
 }
 
-/** Sends a request. If a login is needed, asks for it and sends the request again, unless it is a quiet one. */
+/** Sends a request. If it needs a login, prompts for one and retries, unless `options.quiet` is set. */
 async function send(path, options) {
   for (;;) {
     const { token } = session;
@@ -79,28 +79,28 @@ async function send(path, options) {
       return await attempt(path, options);
     } catch (failure) {
       if (!failure.needsLogin || options.quiet) throw failure;
-      if (session.token === token && !(await askForLogin(failure))) throw failure;             // or else another call has asked meanwhile
+      if (session.token === token && !(await askForLogin(failure))) throw failure;             // a different token means that another call has logged in meanwhile
     }
   }
 }
 
-/** One of the page's own questions. Values that are bytes go as base64url, null stays out. */
+/** Calls the web UI's own API. Byte values are sent as base64url; null values are omitted. */
 export async function ask(name, query = {}, options = {}) {
   const parameters = new URLSearchParams();
   for (const [key, value] of Object.entries(query)) {
     if (value !== null && value !== undefined) parameters.set(key, value instanceof Uint8Array ? toBase64Url(value) : value);
   }
-  const response = await send(`api/${name}?${parameters}`, { patience: PATIENCE, ...options });
+  const response = await send(`api/${name}?${parameters}`, { timeout: TIMEOUT, ...options });
   return response.json();
 }
 
-/** One of etcd's calls, as JSON. */
+/** Makes a unary call of etcd's JSON API. */
 export async function call(path, request = {}, options = {}) {
-  const response = await send(`v3/${path}`, { patience: CHANGE_PATIENCE, body: JSON.stringify(request), ...options });
+  const response = await send(`v3/${path}`, { timeout: WRITE_TIMEOUT, body: JSON.stringify(request), ...options });
   return response.json();
 }
 
-/** One of etcd's calls that answers with a stream of messages. */
+/** Makes a server-streaming call of etcd's JSON API. */
 export async function* stream(path, request, signal) {
   const response = await send(`v3/${path}`, { body: JSON.stringify(request), signal });
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -123,7 +123,7 @@ export async function* stream(path, request, signal) {
     const rest = parts.join('');
     if (rest !== '') yield messageOf(rest);
   } finally {
-    reader.cancel().catch(() => {});                       // who needs no more leaves the connection to others
+    reader.cancel().catch(() => {});                       // frees the connection when the caller stops reading early
   }
 }
 
@@ -133,10 +133,10 @@ function messageOf(line) {
   return result;
 }
 
-/** Hexadecimal ids, as the page has them, in the decimal form that etcd's JSON takes. */
+/** Converts a hexadecimal id to the decimal form that etcd's JSON API takes. */
 export const decimal = (id) => BigInt(`0x${id}`).toString();
 
-/** The same for leases, whose ids have a sign. */
+/** Like `decimal`, for lease ids, which are signed. */
 export const leaseNumber = (id) => BigInt.asIntN(64, BigInt(`0x${id}`)).toString();
 
 /** The token for a name and password. */

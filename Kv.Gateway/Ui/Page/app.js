@@ -1,4 +1,4 @@
-// The frame around the views: addresses, the bar at the top, shortcuts. Views other than the first are loaded when they are opened.
+// The frame around the views: routing, the top bar, shortcuts. Views other than the first are loaded on demand.
 import { session } from './api.js';
 import { clusterView } from './cluster.js';
 import { fill, h, put } from './dom.js';
@@ -10,13 +10,14 @@ const views = new Map();
 const makers = {
   '': async () => clusterView,
   keys: async () => (await import('./keys.js')).keysView,
-  care: async () => (await import('./care.js')).careView,
+  admin: async () => (await import('./admin.js')).adminView(),
 };
 let current = null;
 
-/** Splits an address such as #/keys/app/a?at=1 into view, path and query. */
+/** Splits an address such as #/keys/app/a?at=1 into view, path and query. #/care/ is the former address of #/admin/. */
 function route() {
-  const [, name, path, query] = /^#\/?([^/?]*)\/?([^?]*)\??(.*)$/.exec(location.hash || '#/') ?? [null, '', '', ''];
+  const [, given, path, query] = /^#\/?([^/?]*)\/?([^?]*)\??(.*)$/.exec(location.hash || '#/') ?? [null, '', '', ''];
+  const name = given === 'care' ? 'admin' : given;
   return { name: Object.hasOwn(makers, name) ? name : '', path, query: new URLSearchParams(query) };
 }
 
@@ -31,7 +32,7 @@ async function open() {
       say('This view could not be loaded: the member does not answer. Try again.');
       return;
     }
-    if (route().name !== name) return;                     // the visitor has gone on meanwhile
+    if (route().name !== name) return;                     // the user has navigated elsewhere meanwhile
     if (views.has(name)) view = views.get(name);
     views.set(name, view);
   }
@@ -65,7 +66,7 @@ function tools() {
   user.addEventListener('click', async () => {
     if (state.overview?.user.name && session.token) {
       session.token = null;
-      location.reload();                                   // what he saw goes with him
+      location.reload();                                   // clears the data that this user has loaded
     } else if (await (await import('./login.js')).login()) {
       say('You are logged in.');
       refreshState();
@@ -88,12 +89,12 @@ function tools() {
   });
 }
 
-/** Whether a key that was pressed belongs to a field. */
+/** Whether a key press goes to an input field. */
 const isTyping = (target) => target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName);
 
-/** What a key does anywhere on the page; false if nothing. */
+/** Handles a global shortcut; returns false if the key has none. */
 function shortcut(key) {
-  const address = { 1: '#/', 2: '#/keys/', 3: '#/care/' }[key];
+  const address = { 1: '#/', 2: '#/keys/', 3: '#/admin/' }[key];
   if (address) location.hash = address;
   else if (key === '?') import('./help.js').then(({ help }) => help());
   else if (key === 'r') {

@@ -1,5 +1,5 @@
-// Keys and values are bytes that strangers wrote. Here they become text that shows what is there: what is invisible, turns the direction of
-// text or is no UTF-8 is written out, as \x1b, \u202e or \xff, in a mark of its own.
+// Renders keys and values, which are untrusted bytes. Invisible characters, bidirectional controls and invalid UTF-8 are escaped (\x1b, \u202e, \xff) and
+// highlighted.
 import { h } from './dom.js';
 
 const encoder = new TextEncoder();
@@ -19,10 +19,10 @@ export function toBase64(bytes) {
   return btoa(text);
 }
 
-/** Base64 as queries have it. */
+/** Base64url, for query strings. */
 export const toBase64Url = (bytes) => toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 
-/** The text that the bytes are, or null if they are no UTF-8. */
+/** Decodes UTF-8; null if the bytes are not valid UTF-8. */
 export function decode(bytes) {
   try {
     return strict.decode(bytes);
@@ -63,7 +63,7 @@ export function prefixEnd(prefix) {
 /** Etcd's range for all keys in a folder; the empty one is the whole store. */
 export const rangeOf = (folder) => (folder.length === 0 ? { key: 'AA==', range_end: 'AA==' } : { key: toBase64(folder), range_end: toBase64(prefixEnd(folder)) });
 
-/** Length of the UTF-8 character at a place; 0 if there is none. */
+/** Length of the UTF-8 character at an index; 0 if it is invalid. */
 function characterAt(bytes, i) {
   const first = bytes[i];
   if (first < 0x80) return 1;
@@ -75,7 +75,7 @@ function characterAt(bytes, i) {
   return isWrong ? 0 : length;
 }
 
-/** Splits bytes into texts and runs of bytes that are none. */
+/** Splits bytes into strings and runs of invalid UTF-8. */
 export function pieces(bytes) {
   const whole = decode(bytes);
   if (whole !== null) return [whole];
@@ -97,10 +97,10 @@ export function pieces(bytes) {
   return found;
 }
 
-// Controls, characters without width, and all that turn the direction of text.
+// Control, zero-width and bidirectional characters.
 const HIDDEN = '\\u0000-\\u0008\\u000b-\\u001f\\u007f-\\u009f\\u00ad\\u061c\\u115f\\u1160\\u180e\\u200b\\u200e\\u200f\\u2028-\\u202e\\u2060-\\u206f\\u3164\\ufeff\\uffa0\\ufff9-\\ufffb\\u{e0000}-\\u{e007f}';
 const inValues = new RegExp(`[${HIDDEN}]+`, 'gu');
-const inKeys = new RegExp(`[\\t\\n\\u200c\\u200d${HIDDEN}]+`, 'gu');                       // lines and tabs are no part of how keys look
+const inKeys = new RegExp(`[\\t\\n\\u200c\\u200d${HIDDEN}]+`, 'gu');                       // keys also escape tabs and line breaks
 
 const hex = (number, digits) => number.toString(16).padStart(digits, '0');
 
@@ -113,7 +113,7 @@ function written(run) {
   }).join('');
 }
 
-/** The text as nodes, with what cannot be seen written out. */
+/** The text as nodes, with invisible characters escaped. */
 export function visible(text, hidden = inValues) {
   const nodes = document.createDocumentFragment();
   let from = 0;
@@ -133,16 +133,16 @@ export function shown(bytes, hidden = inValues) {
   return nodes;
 }
 
-/** The same as one string, for titles and labels. */
+/** Like `shown`, but as one string, for titles and labels. */
 export const plain = (bytes) => pieces(bytes).map((piece) => (typeof piece === 'string' ? piece.replace(inKeys, written) : written(piece))).join('');
 
-/** Whether a text has characters that are written out in a key. */
+/** Whether a text has characters that are escaped in keys. */
 export const hasHidden = (text) => text.search(inKeys) >= 0;
 
-/** One step of a key's path. The slash stays outside, or it would change sides with the script. */
+/** One segment of a key's path. The slash stays outside the bdi element, or right-to-left text would move it to the other side. */
 export const stepText = (bytes) => (bytes.at(-1) === 0x2f ? [h('bdi', shown(bytes.subarray(0, -1), inKeys)), '/'] : [h('bdi', shown(bytes, inKeys))]);
 
-/** The steps of a key, each with the slash that ends it. */
+/** The segments of a key, each with its trailing slash. */
 export function steps(key) {
   const found = [];
   let from = 0;
@@ -156,19 +156,19 @@ export function steps(key) {
   return found;
 }
 
-/** A whole key. Each step is isolated, so that no script changes the order of the path. */
+/** A whole key. Each segment is isolated, so that right-to-left text cannot reorder the path. */
 export const keyText = (key) => h('span.key', key.length === 0 ? h('span.quiet', 'the empty key') : steps(key).map(stepText));
 
-/** Length of the folder's name that a key begins with, or 0. */
+/** Length of the prefix that names the key's folder, or 0. */
 export const folderLength = (key) => key.subarray(0, key.length - 1).lastIndexOf(0x2f) + 1;
 
-/** A key as a part of this page's address. */
+/** Encodes a key for the URL fragment. */
 export const toAddress = (key) => Array.from(key, (byte) => {
   const character = String.fromCharCode(byte);
   return /[\w\-.~/:@$+,;=]/.test(character) ? character : `%${hex(byte, 2).toUpperCase()}`;
 }).join('');
 
-/** Reverses toAddress; also takes what people type. */
+/** Reverses toAddress; also accepts unescaped characters, as people type them. */
 export function fromAddress(text) {
   const parts = text.split(/(%[0-9a-fA-F]{2})/);
   return join(...parts.map((part, i) => (i % 2 === 1 ? Uint8Array.of(parseInt(part.slice(1), 16)) : utf8(part))));

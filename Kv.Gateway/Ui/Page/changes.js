@@ -1,4 +1,4 @@
-// Live changes below a prefix, the newest first. Whatever the load, the page draws a few times a second and keeps the last few hundred.
+// Live changes under a prefix, newest first. At any write rate, the view redraws a few times a second and keeps the last few hundred changes.
 import { stream } from './api.js';
 import { fromBase64, keyText, rangeOf } from './bytes.js';
 import { h, put } from './dom.js';
@@ -15,7 +15,7 @@ function line({ type, kv }, at) {
     h('td.number', type === 'DELETE' ? '' : text(bytes(kv.value ? fromBase64(kv.value).length : 0))), h('td.number', count(Number(kv.mod_revision))));
 }
 
-/** Waits until somebody looks at the page. */
+/** Waits until the browser tab is visible. */
 async function visible() {
   while (document.hidden) await new Promise((done) => { document.addEventListener('visibilitychange', done, { once: true }); });
 }
@@ -23,7 +23,7 @@ async function visible() {
 export function changesPanel(prefix) {
   const summary = h('p.summary', { role: 'status' });
   const body = h('tbody');
-  const table = h('table', { hidden: true }, h('thead', h('tr', ['Time', 'What', 'Key', 'Size', 'Revision'].map((head, i) => h('th', { scope: 'col', class: i > 2 ? 'number' : null }, head)))), body);
+  const table = h('table', { hidden: true }, h('thead', h('tr', ['Time', 'Event', 'Key', 'Size', 'Revision'].map((head, i) => h('th', { scope: 'col', class: i > 2 ? 'number' : null }, head)))), body);
   const button = h('button', { type: 'button', 'aria-pressed': 'false' }, 'Live changes');
   const element = h('section.changes', { hidden: true, 'aria-label': 'Live changes' }, summary, h('div.wide', table));
   let end = null;
@@ -37,11 +37,11 @@ export function changesPanel(prefix) {
     body.prepend(...fresh.map(({ event, at }) => line(event, at)));
     while (body.childElementCount > KEPT) body.lastElementChild.remove();
     table.hidden = false;
-    put(summary, `${plural(seen, 'change')} since you began to watch.`);
+    put(summary, `${plural(seen, 'change')} since you started watching.`);
   }
 
   async function follow(signal) {
-    let revision = null;                                   // of the last change seen: after a break the watch goes on behind it
+    let revision = null;                                   // of the last change seen; after an interruption the watch resumes from there
     while (!signal.aborted) {
       await visible();
       const pause = new AbortController();
@@ -67,7 +67,7 @@ export function changesPanel(prefix) {
       } catch (failure) {
         if (signal.aborted) return;
         if (pause.signal.aborted) continue;
-        put(summary, failure.isFinal || failure.status > 0 ? failure.message : 'The connection is lost. The changes go on by themselves.');
+        put(summary, failure.isFinal || failure.status > 0 ? failure.message : 'The connection was lost. Reconnecting …');
         if (failure.isFinal || failure.status > 0) return;
       } finally {
         document.removeEventListener('visibilitychange', leave);

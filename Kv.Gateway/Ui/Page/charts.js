@@ -1,13 +1,13 @@
-// Small line charts of the last hour. One line is the subject, in the accent colour: the sum, or the highest member. The others are grey.
-// A pointer or the arrow keys read all charts at the same moment.
+// Small line charts of the last hour. The main line (the sum, or the highest member) has the accent colour, and the others are grey. The pointer or the arrow
+// keys select the same point in time in all charts.
 import { fill, h, list, put, svg } from './dom.js';
 import { clock, figure, text } from './units.js';
 
 const WIDTH = 600;
 const HEIGHT = 120;
-const shared = new EventTarget();                          // the moment that is read, for all charts
+const shared = new EventTarget();                          // announces the selected point in time to all charts
 
-/** The next round number above. With 1024 as the thousand, it is round in KiB, MiB … */
+/** Rounds up to a round number. With `thousand` = 1024, the result is round in KiB, MiB and so on. */
 function ceiling(number, thousand) {
   if (!(number > 0)) return 1;
   const unit = thousand ** Math.floor(Math.log(number) / Math.log(thousand));
@@ -15,7 +15,7 @@ function ceiling(number, thousand) {
   return [1, 1.5, 2, 3, 4, 5, 6, 8, 10].map((step) => step * power).find((round) => round >= number) ?? 10 * power;
 }
 
-/** A line through what is known, with gaps where nothing is. */
+/** An SVG path through the known values, with gaps for the unknown. */
 function pathOf(values, top) {
   const step = WIDTH / Math.max(1, values.length - 1);
   let path = '';
@@ -59,7 +59,7 @@ export function chart({ title, show, isSum, thousand = 1000 }) {
   const from = h('span');
   const element = h('figure.chart', h('figcaption', h('span.title', title), ' ', value, ' ', who), h('div.plot', top, drawing), h('div.axis', { 'aria-hidden': 'true' }, from, h('span', 'now')));
   let data = null;
-  let at = null;                                           // the place that is read, or null for the newest
+  let at = null;                                           // index of the selected sample, or null for the newest
 
   function describe() {
     if (data === null) return;
@@ -111,7 +111,7 @@ export function chart({ title, show, isSum, thousand = 1000 }) {
       });
       subject.setAttribute('d', pathOf(main.values, limit));
       const now = lastKnown(main.values);
-      drawing.setAttribute('aria-label', `${title} in the last hour: ${now === null ? 'nothing known' : `now ${text(show(now))}, highest ${text(show(highest))}`}. Arrow keys read single moments.`);
+      drawing.setAttribute('aria-label', `${title} in the last hour: ${now === null ? 'no data' : `now ${text(show(now))}, highest ${text(show(highest))}`}. Use the arrow keys to read single values.`);
       describe();
     },
   };

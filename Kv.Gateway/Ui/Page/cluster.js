@@ -1,4 +1,4 @@
-// The first view: one sentence on how things are, then the members, the last hour, and who causes the load.
+// The Cluster view: a one-sentence status, then the members, the last hour, and the sources of load.
 import { ask } from './api.js';
 import { chart } from './charts.js';
 import { commandLine, fill, h, list, put } from './dom.js';
@@ -10,7 +10,7 @@ import { slowMembers } from './verdict.js';
 
 const FIGURES_EVERY = 10_000;
 
-/** How long the others wait for a member's answer, with a word where it stands out. */
+/** The round-trip time from the other members to a member, labelled when it is unusually slow. */
 const roundTrip = {
   head: 'Round trip, worst in a minute',
   numeric: true,
@@ -68,7 +68,7 @@ function banner() {
   };
 }
 
-/** The small line below the sentence, as [name, text, address]. */
+/** The small line below the status, as [name, text, address]. */
 function factsOf({ revision, term, quota, backup }) {
   const store = `${text(bytes(quota.used))}${quota.bytes ? ` of ${text(bytes(quota.bytes))}` : ''} used`;
   const saved = backup === null ? ['none', 'no backups are set up', '#/care/data'] : ['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`];
@@ -105,7 +105,7 @@ export function clusterView() {
   let figures = null;
   let load = null;
   let isShown = false;
-  let last = null;                                         // the last hour as it was told
+  let last = null;                                         // the latest response with the last hour's metrics
 
   function nameWindow() {
     const { level, headline } = state.verdict;
@@ -116,7 +116,7 @@ export function clusterView() {
     top.update();
     if (isShown) nameWindow();
     if (state.overview) members.update(state.overview.members);
-    if (last) hour.update(last);                           // members have their names, and their order, from the overview
+    if (last) hour.update(last);                           // the overview supplies the members' names and order
     load?.overview(state.overview);
   });
   return {

@@ -1,4 +1,4 @@
-// Compacts the history, downloads a snapshot, disarms alarms, and says how backups are set up.
+// Compacts the history, downloads a snapshot, disarms alarms, and shows the backup status.
 import { action } from './action.js';
 import { ask, call, decimal, Failure, stream } from './api.js';
 import { fromBase64 } from './bytes.js';
@@ -7,9 +7,9 @@ import { refreshState, state, watchState } from './state.js';
 import { ago, bytes, count, text } from './units.js';
 
 const MINUTE = 60_000;
-const PART = 16 * 2 ** 20;                                 // from so many bytes on, they are handed to the browser, which may keep them on disk
+const PART = 16 * 2 ** 20;                                 // bytes after which buffered data becomes a Blob, which the browser may keep on disk
 
-/** The newest revisions of some minutes ago, as far as the member has noted them. */
+/** The revisions of the given numbers of minutes ago, where the member has recorded them. */
 async function pastRevisions(minutes) {
   const found = await Promise.all(minutes.map((ago) => ask('revision', { at: Math.round(state.now - ago * MINUTE) }).catch(() => null)));
   return new Map(minutes.map((ago, i) => [String(ago), found[i]?.revision]).filter(([, revision]) => revision > state.overview.compactRevision));
@@ -21,23 +21,23 @@ async function compact() {
   const wanted = ({ keep, from }) => Number(keep === 'from' ? from : past.get(keep) ?? revision);
   action({
     title: 'Compact the history',
-    about: [h('p', `All keys stay. What they held before goes, which frees space. The last compaction was at revision ${count(compactRevision)}, and the newest revision is ${count(revision)}.`)],
+    about: [h('p', `All keys stay. Their old versions are removed, which frees space. The last compaction was at revision ${count(compactRevision)}, and the newest revision is ${count(revision)}.`)],
     fields: [
       { name: 'keep', label: 'Keep', options: [...(past.has('60') ? [['60', 'the history of the last hour']] : []), ...(past.has('10') ? [['10', 'the history of the last 10 minutes']] : []), ['', 'no history'], ['from', 'the history from this revision on:']] },
       { name: 'from', label: 'Revision', type: 'number', min: 1, value: String(revision) },
     ],
     command: (values) => ['compaction', String(wanted(values))],
-    warning: 'This cannot be undone. Watchers that are further behind have to start anew.',
+    warning: 'This cannot be undone. Watchers that are further behind have to restart.',
     submit: 'Compact',
     async perform(values) {
       await call('kv/compaction', { revision: wanted(values) });
       refreshState();
-      return `The history before revision ${count(wanted(values))} is gone.`;
+      return `The history before revision ${count(wanted(values))} was removed.`;
     },
   });
 }
 
-/** Reads a snapshot as `etcdctl snapshot save` does; ends with its checksum, so that a file is whole or not made at all. */
+/** Reads a snapshot as `etcdctl snapshot save` does. The stream must end with its checksum, so a truncated file is never saved. */
 async function download(progress) {
   const parts = [];
   let waiting = [];
@@ -69,7 +69,7 @@ function snapshot() {
     submit: 'Download',
     isChange: false,
     async perform(_, progress) {
-      progress('The member writes a copy first …');
+      progress('The member is preparing the snapshot …');
       const file = await download(progress);
       save(name, file);
       return `${name} is saved: ${text(bytes(file.size))}.`;
@@ -92,7 +92,7 @@ function disarm({ member, name }) {
 }
 
 function backupText(backup) {
-  if (backup === null) return 'No backups are set up. Members write them by themselves if each is started with a directory for them, which must exist:';
+  if (backup === null) return 'No backups are set up. To schedule backups, start each member with an existing backup directory:';
   const newest = backup.at === null ? 'There is no backup yet.' : `The newest backup was written ${ago(backup.at, state.now)}${backup.file ? `: ${backup.file}` : ''}.`;
   return backup.error ? `${newest} The last attempt failed: ${backup.error}` : newest;
 }
@@ -116,7 +116,7 @@ export function dataPart() {
     h('section', h('h2', 'Alarms'), none, alarms),
     h('section', h('h2', 'Backups'), backup, flags),
     h('section', h('h2', 'Snapshot'), h('p', 'A copy of all data, to keep or to start another cluster from.'), h('p', h('button', { type: 'button', onclick: snapshot }, 'Download a snapshot …'))),
-    h('section', h('h2', 'History'), h('p', 'The store keeps what keys held before, for watchers and for looking back. Compacting frees that space.'), h('p', changeButton('Compact …', compact))),
+    h('section', h('h2', 'History'), h('p', 'The store keeps old versions of keys, for watchers and for reading past revisions. Compacting frees that space.'), h('p', changeButton('Compact …', compact))),
   ];
   return { element, show: refreshState };
 }

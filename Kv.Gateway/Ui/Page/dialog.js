@@ -1,8 +1,8 @@
-// Dialogs: the browser's own, which keeps the focus inside and gives it back.
+// Dialogs, built on the native dialog element, which traps the focus and restores it on close.
 import { fill, freshId, h } from './dom.js';
 
 /**
- * Opens a dialog. Escape and the button close it, but not a click beside it, which would lose what was typed.
+ * Opens a dialog. Escape and the button close it, but a click outside does not, because that would lose the input.
  * @returns {{ element, body, close }} `closed` is called once, however it ends.
  */
 export function dialog({ title, className = '', closed = () => {} }, ...parts) {
@@ -36,7 +36,7 @@ export function field({ name, label, type = 'text', value = null, hint = null, o
   return h('div.field', h('label', { for: id }, label), input, note);
 }
 
-/** What a form's fields hold, by name. */
+/** A form's values, by field name. */
 export function valuesOf(form) {
   const values = {};
   for (const input of form.elements) {
@@ -45,7 +45,7 @@ export function valuesOf(form) {
   return values;
 }
 
-/** Where a form says what went wrong. */
+/** The element in which a form shows its error. */
 export function problem() {
   const element = h('p.problem', { role: 'alert' });
   return {

@@ -1,16 +1,16 @@
-// The difference of two values, line by line, and inside a line where only a part of it changed.
+// A line diff of two values, which also highlights the changed part of a line.
 import { decode, visible } from './bytes.js';
 import { h } from './dom.js';
 import { isJson, jsonLines } from './json.js';
 import { count, plural } from './units.js';
 
-const MOST_STEPS = 1000;                                   // past so many changed lines, what lies between is given as replaced
-const MOST_ROWS = 2000;
+const MAX_STEPS = 1000;                                   // beyond this many changed lines, the whole middle part counts as replaced
+const MAX_ROWS = 2000;
 const AROUND = 3;                                          // equal lines shown on either side of a change
-const LONG = 400;                                          // characters of a line; of a longer one, the equal ends are cut
+const LONG = 400;                                          // characters; in longer lines, the unchanged ends are truncated
 
 /**
- * What makes `b` out of `a`: [{ kind: 'same' | 'gone' | 'new', line }]. Myers' algorithm; O((a + b) · changes), and bounded.
+ * The edits that turn `a` into `b`: [{ kind: 'same' | 'gone' | 'new', line }]. Myers' algorithm; O((a + b) · changes), and bounded.
  */
 export function compareLines(a, b) {
   let head = 0;
@@ -25,7 +25,7 @@ export function compareLines(a, b) {
 function between(a, b) {
   const replaced = () => [...a.map((line) => ({ kind: 'gone', line })), ...b.map((line) => ({ kind: 'new', line }))];
   if (a.length === 0 || b.length === 0) return replaced();
-  const most = Math.min(a.length + b.length, MOST_STEPS);
+  const most = Math.min(a.length + b.length, MAX_STEPS);
   const offset = most + 1;
   const furthest = new Int32Array(2 * most + 3);
   const past = [];
@@ -63,14 +63,14 @@ function walkBack(a, b, past, steps) {
   return found.reverse();
 }
 
-/** The lines that two values are compared by. JSON that stands on one line is spread out first, bytes become hexadecimal lines. */
+/** Splits a value into lines for the diff. Single-line JSON is pretty-printed first, and binary data becomes lines of hex. */
 function linesOf(bytes, isSpread) {
   const text = decode(bytes);
   if (text === null) return Array.from({ length: Math.ceil(bytes.length / 16) }, (_, i) => Array.from(bytes.subarray(i * 16, i * 16 + 16), (byte) => byte.toString(16).padStart(2, '0')).join(' '));
   return isSpread ? jsonLines(text) : text === '' ? [] : text.split('\n');
 }
 
-/** How much two lines have in common at their beginning and end. */
+/** Lengths of the common prefix and suffix of two lines. */
 function common(a, b) {
   const most = Math.min(a.length, b.length);
   let head = 0;
@@ -103,7 +103,7 @@ export function diffView(before, after) {
   const isSpread = texts.every((text) => text !== null && isJson(text)) && texts.some((text) => !text.trim().includes('\n'));
   const changes = compareLines(linesOf(before, isSpread), linesOf(after, isSpread));
   if (changes.every(({ kind }) => kind === 'same')) {
-    return h('p.quiet', before.length === after.length ? 'There is no difference.' : 'Only white space between the parts of the JSON differs.');
+    return h('p.quiet', before.length === after.length ? 'There is no difference.' : 'The JSON differs only in white space.');
   }
   const element = h('div.diff', { role: 'region', 'aria-label': 'Difference', tabindex: 0 });
   for (let i = 0; i < changes.length;) {
@@ -124,18 +124,18 @@ export function diffView(before, after) {
     }
     const pairs = gone.map(({ line }, k) => (k < added.length ? common(line, added[k].line) : [0, 0]));
     const lineOf = (line, k) => (pairs[k]?.[0] + pairs[k]?.[1] > 0 ? changedLine(line, pairs[k]) : wholeLine(line));
-    element.append(...gone.slice(0, MOST_ROWS).map(({ line }, k) => row('gone', lineOf(line, k))), ...added.slice(0, MOST_ROWS).map(({ line }, k) => row('new', lineOf(line, k))));
+    element.append(...gone.slice(0, MAX_ROWS).map(({ line }, k) => row('gone', lineOf(line, k))), ...added.slice(0, MAX_ROWS).map(({ line }, k) => row('new', lineOf(line, k))));
     i = end;
-    if (element.childElementCount > MOST_ROWS) {
+    if (element.childElementCount > MAX_ROWS) {
       element.append(h('p.quiet', 'The rest of the difference is left out.'));
       break;
     }
   }
   const total = (kind) => changes.filter((change) => change.kind === kind).length;
-  return [h('p.quiet', `${plural(total('new'), 'line')} added, ${count(total('gone'))} removed${isSpread ? '; the JSON is spread over lines for this' : ''}.`), element];
+  return [h('p.quiet', `${plural(total('new'), 'line')} added, ${count(total('gone'))} removed${isSpread ? '; the JSON is shown pretty-printed' : ''}.`), element];
 }
 
-/** Equal lines: a few beside each change, the others behind a button. */
+/** Unchanged lines: a few around each change, with a button that expands the rest. */
 function equalLines(parent, lines, isFirst, isLast) {
   const before = isFirst ? 0 : AROUND;
   const after = isLast ? 0 : AROUND;
@@ -145,7 +145,7 @@ function equalLines(parent, lines, isFirst, isLast) {
     return;
   }
   const hidden = lines.slice(before, lines.length - after);
-  const button = h('button.equal', { type: 'button' }, `${plural(hidden.length, 'equal line')}`);
+  const button = h('button.equal', { type: 'button' }, `${plural(hidden.length, 'unchanged line')}`);
   button.addEventListener('click', () => button.replaceWith(...show(hidden)));
   parent.append(...show(lines.slice(0, before)), button, ...show(lines.slice(lines.length - after)));
 }

@@ -1,4 +1,4 @@
-// Builds elements. A string is always text: no part of this page parses markup.
+// Builds elements. A string is always text: the web UI never parses markup.
 
 const SVG = 'http://www.w3.org/2000/svg';
 const PROPERTIES = new Set(['value', 'checked', 'selected', 'open', 'hidden', 'disabled', 'indeterminate', 'files']);
@@ -40,14 +40,14 @@ export function svg(name, ...parts) {
   return build(document.createElementNS(SVG, tag), classes, parts);
 }
 
-/** Replaces what an element has. */
+/** Replaces an element's children. */
 export function fill(element, ...parts) {
   element.replaceChildren();
   append(element, parts);
   return element;
 }
 
-/** Sets a text, and touches nothing if it is there already. */
+/** Sets an element's text, unless it is unchanged. */
 export function put(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
@@ -55,7 +55,7 @@ export function put(element, text) {
 const kept = new WeakMap();
 
 /**
- * Makes a parent's children those of a list. What is there already stays the same element, so that it keeps focus and selection.
+ * Renders a list as a parent's children. Existing items keep their elements, and so their focus and selection.
  * `make` returns { element, update }; update is called with the item each time.
  */
 export function list(parent, items, keyOf, make) {
@@ -76,10 +76,10 @@ export function list(parent, items, keyOf, make) {
 
 let ids = 0;
 
-/** An id that nothing else has. */
+/** A unique element id. */
 export const freshId = (name) => `${name}-${++ids}`;
 
-/** Copies a text. Browsers have a clipboard for pages on https only, and members often speak http. */
+/** Copies a text. The clipboard API needs https, and members often serve http, so there is a fallback. */
 export async function copy(text) {
   if (navigator.clipboard && window.isSecureContext) {
     await navigator.clipboard.writeText(text);
@@ -94,7 +94,7 @@ export async function copy(text) {
   focused?.focus();
 }
 
-/** A button that copies a text and says so. */
+/** A button that copies a text and confirms it. */
 export function copyButton(text, label = 'Copy') {
   const button = h('button.plain', { type: 'button' }, label);
   button.addEventListener('click', async () => {
@@ -105,7 +105,7 @@ export function copyButton(text, label = 'Copy') {
   return button;
 }
 
-/** A button for what needs editing to be on. While that is off the button looks so, but can be pressed: what it opens has the switch. */
+/** A button for an action that needs editing to be on. While editing is off it looks disabled but still works, because its dialog can turn editing on. */
 export const changeButton = (label, onclick, more = {}) => h('button.change', { type: 'button', title: 'Works while editing is on', onclick, ...more }, label);
 
 /** A command to be copied. Its lines break between words only. */
@@ -113,7 +113,7 @@ export const words = (command) => command.split(' ').flatMap((word, i) => [i > 0
 
 export const commandLine = (command) => h('div.command', h('code', words(command)), copyButton(command));
 
-/** Hands the visitor a file. */
+/** Downloads a blob as a file. */
 export function save(name, blob) {
   const url = URL.createObjectURL(blob);
   h('a', { href: url, download: name }).click();

@@ -1,4 +1,4 @@
-// Changes a value. Saving succeeds only if nobody has changed the key since it was read; whatever happens, what was typed stays.
+// The value editor. Saving succeeds only if the key is unchanged since it was read, and the input survives any failure.
 import { action } from './action.js';
 import { call, Failure, leaseNumber } from './api.js';
 import { decode, fromBase64, join, keyText, plain, toBase64, utf8 } from './bytes.js';
@@ -10,16 +10,16 @@ import { linkTo } from './path.js';
 import { count } from './units.js';
 
 const LONGEST_ARGUMENT = 4000;                             // longer values are given to etcdctl as a file
-const drafts = new Map();                                  // by key: what was typed and not saved, as long as the page is open
+const drafts = new Map();                                  // unsaved input by key, kept until the page is closed
 
-/** What was typed for a key and not saved, or null. */
+/** The unsaved input for a key, or null. */
 export const draftOf = (key) => drafts.get(toBase64(key)) ?? null;
 
 window.addEventListener('beforeunload', (event) => {
   if (drafts.size > 0) event.preventDefault();
 });
 
-/** A value as a text field can hold it without changing a byte: as text, or else in hexadecimal. */
+/** Converts a value for a text field without losing a byte: as text if possible, otherwise as hex. */
 export function toField(bytes) {
   const text = decode(bytes);
   if (text !== null) {
@@ -40,19 +40,19 @@ export function fromField({ mode, typed }) {
   if (mode !== 'hex') return utf8(mode === 'windows' ? typed.replaceAll('\n', '\r\n') : typed);
   const digits = typed.replace(/\s+/g, '');
   const wrong = /[^0-9a-f]/i.exec(digits);
-  if (wrong) throw new Failure(`"${wrong[0]}" is no hexadecimal digit`, 0);
+  if (wrong) throw new Failure(`"${wrong[0]}" is not a hexadecimal digit`, 0);
   if (digits.length % 2 === 1) throw new Failure('one hexadecimal digit is missing: each byte has two', 0);
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 }
 
 const modeWords = {
   text: null,
-  json: 'This JSON has no line breaks. You see it with some, and it is saved without.',
-  windows: 'Its lines end with CR LF, and so will yours.',
-  hex: 'It has bytes that a text field cannot hold, so here it is in hexadecimal.',
+  json: 'This JSON has no line breaks. It is pretty-printed here and saved on one line.',
+  windows: 'This value has CR LF line endings and is saved with them.',
+  hex: 'This value contains binary data, so it is shown in hexadecimal.',
 };
 
-/** Says what a text that was JSON before lacks to be JSON. */
+/** Returns a warning if the old value was valid JSON and the new value is not. */
 function jsonFault(before, after) {
   const parse = (bytes) => JSON.parse(decode(bytes) ?? '');
   try {
@@ -64,23 +64,23 @@ function jsonFault(before, after) {
     parse(after);
     return null;
   } catch (fault) {
-    return `The value was JSON and is none now: ${fault.message}.`;
+    return `The value is no longer valid JSON: ${fault.message}.`;
   }
 }
 
-/** The value of `lease` for a put; a new lease is granted once, however often one tries to save. */
+/** The lease fields of a put. A new lease is granted only once, even if saving is retried. */
 async function leaseOf(draft, { lease, seconds, id }) {
   if (lease === 'keep') return { ignore_lease: true };
   if (lease === 'none') return {};
   if (lease === 'id') {
-    if (!/^[0-9a-f]{1,16}$/i.test(id.trim())) throw new Failure(`"${id}" is no id of a lease: those are hexadecimal`, 400);
+    if (!/^[0-9a-f]{1,16}$/i.test(id.trim())) throw new Failure(`"${id}" is not a lease id: lease ids are hexadecimal`, 400);
     return { lease: leaseNumber(id.trim()) };
   }
   if (draft.granted?.seconds !== seconds) draft.granted = { seconds, id: (await call('lease/grant', { TTL: seconds })).ID };
   return { lease: draft.granted.id };
 }
 
-/** Saves if the key is as it was read; otherwise returns how it is now, as { value, modRevision }. */
+/** Saves if the key is unchanged since it was read; otherwise returns its current { value, modRevision }. */
 async function saveIfSame(key, base, put) {
   const name = toBase64(key);
   const { succeeded, header, responses } = await call('kv/txn', {
@@ -111,7 +111,7 @@ function review(key, draft, leaseChoice, saved) {
       if (now) {
         draft.base = now;
         if (now.modRevision === 0 && leaseChoice.lease === 'keep') leaseChoice.lease = 'none';
-        fill(difference, h('p', now.modRevision === 0 ? 'What saving again would create:' : 'What saving again would change in the present value:'), diffView(now.value, value));
+        fill(difference, h('p', now.modRevision === 0 ? 'Saving again would create:' : 'Saving again would make these changes to the current value:'), diffView(now.value, value));
         throw new Failure(now.modRevision === 0 ? 'The key was deleted meanwhile. Nothing is saved yet.' : `Somebody changed the key meanwhile (revision ${count(now.modRevision)}). Nothing is saved yet.`, 409);
       }
       drafts.delete(toBase64(key));
@@ -123,7 +123,7 @@ function review(key, draft, leaseChoice, saved) {
 
 /**
  * The editor of a key. `entry` is the key as it was read, null if there is none; `value` an older value to begin with.
- * `saved` is called after saving, `left` when the visitor gives up.
+ * `saved` is called after saving, `left` when the user discards the edit.
  */
 export function editor({ key, entry, value, saved, left }) {
   const id = toBase64(key);
@@ -135,10 +135,10 @@ export function editor({ key, entry, value, saved, left }) {
   const text = h('textarea.edit', { name: 'value', 'aria-label': `Value of ${plain(key)}`, value: draft.typed, spellcheck: 'false', autocapitalize: 'off', rows: Math.min(30, Math.max(8, draft.typed.slice(0, 5000).split('\n').length + 1)) });
   const leases = field({
     name: 'lease', label: 'Lease', value: draft.lease ? 'keep' : 'none',
-    options: [...(draft.lease ? [['keep', `keeps ${draft.lease}`]] : []), ['none', 'none'], ['new', 'a new one'], ['id', 'one that exists']],
+    options: [...(draft.lease ? [['keep', `keep ${draft.lease}`]] : []), ['none', 'none'], ['new', 'a new lease'], ['id', 'an existing lease']],
   });
   const seconds = field({ name: 'seconds', label: 'Seconds', type: 'number', min: 1, value: '60' });
-  const other = field({ name: 'id', label: 'Its id', value: '' });
+  const other = field({ name: 'id', label: 'Lease id', value: '' });
   const file = h('input', { type: 'file', name: 'file', id: 'value-file', 'aria-label': 'Take the value from a file' });
   const form = h('form.editor', isOld ? h('p', 'You typed this before and did not save it.') : null, mode, text, h('div.row', leases, seconds, other, h('div.field', h('label', { for: 'value-file' }, 'From a file'), file)), wrong.element,
     h('div.buttons', h('button.main', { type: 'submit' }, 'See the difference …'), h('button', { type: 'button', onclick: discard }, 'Discard')));
@@ -189,8 +189,8 @@ export function createKey(folder) {
   action({
     title: 'New key',
     about: folder.length === 0 ? [] : [h('p', 'In ', keyText(folder))],
-    fields: [{ name: 'name', label: 'Name', required: true, autofocus: true, hint: 'A slash begins a folder.' }],
-    submit: 'Type its value',
+    fields: [{ name: 'name', label: 'Name', required: true, autofocus: true, hint: 'Slashes separate folders.' }],
+    submit: 'Enter the value',
     isChange: false,
     async perform({ name }) {
       location.hash = linkTo(join(folder, utf8(name)), { edit: '' });

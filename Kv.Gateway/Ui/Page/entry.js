@@ -1,4 +1,4 @@
-// A key: what it holds, what it held, and whose lease it has. While it is open the page looks every few seconds whether somebody changed it.
+// The panel of a key: its value, history and lease. While it is open, it polls every few seconds for changes.
 import { ask, call, Failure, leaseNumber } from './api.js';
 import { fromBase64, join, plain, toBase64, utf8 } from './bytes.js';
 import { draftOf, editor } from './edit.js';
@@ -10,40 +10,40 @@ import { state } from './state.js';
 import { ago, bytes, count, moment, span, text } from './units.js';
 import { valueView } from './value.js';
 
-const LOOK_EVERY = 2500;
+const POLL_INTERVAL = 2500;
 const MINUTE = 60_000;
 const SEARCH = ['find', 'in', 'under'];
 
 /** The key with its value as bytes, now or at a revision. */
 async function readKey(key, revision = null, options = {}) {
   const entry = await ask('key', { key, revision }, options);
-  if (entry.cut) {                                         // etcd's own call gives all of it
+  if (entry.cut) {                                         // truncated; etcd's Range returns the whole value
     const { kvs = [] } = await call('kv/range', { key: toBase64(key), revision: entry.modRevision }, options);
     entry.value = kvs[0]?.value ?? '';
   }
   return { ...entry, key, value: fromBase64(entry.value) };
 }
 
-/** The newest revision at a time. Members remember a day of them. */
+/** The newest revision at a time. Members keep these times for a day. */
 async function revisionAt(at) {
   try {
     return (await ask('revision', { at })).revision;
   } catch (failure) {
-    throw failure.isMissing ? new Failure(failure.message, 400) : failure;   // it is the note that is missing, not the key
+    throw failure.isMissing ? new Failure(failure.message, 400) : failure;   // the revision's time is missing, not the key
   }
 }
 
-/** The time that an address names, or null; people type addresses too. */
+/** The time in an address, or null if it is missing or mistyped. */
 function momentOf(query) {
   const at = new Date(Number(query.get('at') ?? NaN)).getTime();
   return Number.isNaN(at) ? null : at;
 }
 
-/** Lets the visitor choose the moment that he wants to see the key at. */
+/** The control that selects the time at which the key is shown. */
 function moments(key) {
   const time = h('input', { type: 'datetime-local', step: 1, hidden: true, 'aria-label': 'Day and time' });
   const zone = h('span.hint', { hidden: true }, Intl.DateTimeFormat().resolvedOptions().timeZone);
-  const select = h('select', { 'aria-label': 'What it held' },
+  const select = h('select', { 'aria-label': 'Value as of' },
     [['', 'now'], [10, '10 minutes ago'], [60, 'an hour ago'], [1440, 'a day ago'], ['time', 'at a time …']].map(([value, label]) => h('option', { value }, label)));
   const go = (at) => { location.hash = linkTo(key, at === null ? {} : { at: Math.round(at) }); };
   const showTime = (at) => {
@@ -59,8 +59,8 @@ function moments(key) {
     if (time.value) go(new Date(time.value).getTime());
   });
   return {
-    element: h('span.moments', h('span', { 'aria-hidden': 'true' }, 'What it held '), select, time, zone),
-    /** Shows the moment that the address names; null is now. */
+    element: h('span.moments', h('span', { 'aria-hidden': 'true' }, 'Value as of '), select, time, zone),
+    /** Shows the time from the address; null is now. */
     show(at) {
       select.value = at === null ? '' : 'time';
       showTime(at);
@@ -79,16 +79,16 @@ export function entryPanel(key, { changed }) {
   const when = moments(key);
   const bar = h('div.toolbar', h('nav.tabs', { 'aria-label': 'Parts' }, tabs.value, tabs.history), when.element, h('span.buttons', edit, remove, lease));
   const element = h('article', h('p.up', h('a', { href: '#/keys/' }, 'All keys')), heading(key, false), meta, bar, note, body);
-  let entry = null;                                        // what is shown; null while nothing is there
+  let entry = null;                                        // the key being shown; null if there is none
   let leaseEnd = null;                                     // by this machine's clock
-  let looking = null;
+  let polling = null;
   let format = null;
-  let past = null;                                         // the history, once it was opened; read again when the key has changed
+  let past = null;                                         // the history view, once opened; reloaded when the key changes
   let query = new URLSearchParams();
-  let isRead = false;                                      // whether `entry` says how things were when somebody last looked
-  let turn = 0;                                            // an answer to an older question is dropped
+  let isRead = false;                                      // whether `entry` is the key's current state as of the last read
+  let turn = 0;                                            // request counter, so that stale responses are dropped
 
-  /** This key's address with more to say; the search that led here stays beside it. */
+  /** This key's address with extra query parameters; it keeps the search that led here. */
   function link(more = {}) {
     const search = Object.fromEntries([...query].filter(([name]) => SEARCH.includes(name)));
     return linkTo(key, { ...search, ...more });
@@ -113,8 +113,8 @@ export function entryPanel(key, { changed }) {
     showMeta();
   }
 
-  /** Asks for the newest revision only, and for the lease, which its owner prolongs. */
-  async function look(signal) {
+  /** Polls only the key's mod revision, and the lease's TTL, which its owner may renew. */
+  async function check(signal) {
     if (!isRead || query.has('at') || query.has('rev')) return;
     const { kvs = [] } = await call('kv/range', { key: toBase64(key), keys_only: true }, { signal, quiet: true });
     const revision = kvs.length === 0 ? null : Number(kvs[0].mod_revision);
@@ -131,7 +131,7 @@ export function entryPanel(key, { changed }) {
     fill(body, valueView(entry, { format, chosen: (name) => { format = name; } }));
   }
 
-  /** Takes away all that describes a key. */
+  /** Clears the key's details. */
   function forget() {
     entry = null;
     put(meta, '');
@@ -143,12 +143,12 @@ export function entryPanel(key, { changed }) {
     isRead = failure.isMissing && at === null;
     fill(note);
     const when = at === null ? 'There is no such key' : `The key did not exist ${at}`;
-    fill(body, h('p', failure.isMissing ? `${when}.` : failure.isCompacted ? 'A compaction has removed what was there at that time.' : failure.message));
+    fill(body, h('p', failure.isMissing ? `${when}.` : failure.isCompacted ? 'A compaction has removed the value from that time.' : failure.message));
     if (at === null && !failure.isMissing) return;
     const itsHistory = h('a', { href: link({ history: '' }) }, 'Its history');
     body.append(failure.isMissing && at === null
-      ? h('p', itsHistory, ' tells whether there was one. ', h('a', { href: folderLink(join(key, utf8('/'))) }, 'A folder of that name'), ' may have keys.')
-      : h('p', itsHistory, ' has all that is left.'));
+      ? h('p', itsHistory, ' shows whether it ever existed. ', h('a', { href: folderLink(join(key, utf8('/'))) }, 'A folder of that name'), ' may have keys.')
+      : h('p', itsHistory, ' shows the remaining versions.'));
   }
 
   async function load() {
@@ -166,7 +166,7 @@ export function entryPanel(key, { changed }) {
       const next = await readKey(key, revision);
       if (mine !== turn) return;
       take(next, at === null);
-      fill(note, at === null ? [] : h('p', `This is what it held ${at}. `, h('a', { href: link() }, 'Back to now')));   // what look has said meanwhile is old
+      fill(note, at === null ? [] : h('p', `This was its value ${at}. `, h('a', { href: link() }, 'Back to now')));   // also clears any earlier note from polling
       showValue();
     } catch (failure) {
       if (failure.status === undefined) throw failure;
@@ -174,7 +174,7 @@ export function entryPanel(key, { changed }) {
     }
   }
 
-  /** Opens the editor, with what was typed before if there is any. `value` is an older value to begin with. */
+  /** Opens the editor, with the unsaved input if there is any. `value` is an older value to start from. */
   async function startEditing(value = null) {
     if (value !== null && draftOf(key) !== null) {
       say('There is unsaved text for this key. Save or discard it first.');
@@ -221,15 +221,15 @@ export function entryPanel(key, { changed }) {
 
   return {
     element,
-    title: plain(key) || 'The key without a name',
+    title: plain(key) || 'The empty key',
     async show(next) {
       query = next;
-      looking ??= poll(look, LOOK_EVERY);
+      polling ??= poll(check, POLL_INTERVAL);
       if (mark()) {
         const mine = ++turn;
         fill(note);
         const { historyView } = await import('./history.js');
-        if (entry === null || !isRead) await readKey(key).then(take, forget);          // what was shown may be of an earlier time
+        if (entry === null || !isRead) await readKey(key).then(take, forget);          // the entry may be from an earlier revision
         if (mine !== turn) return;
         if (past === null) past = historyView(key, { restore: startEditing });
         if (past.element.parentNode !== body) fill(body, past.element);
@@ -243,7 +243,7 @@ export function entryPanel(key, { changed }) {
     refresh: () => load(),
     stop() {
       turn++;
-      looking?.stop();
+      polling?.stop();
       clearInterval(tick);
     },
     key(name) {

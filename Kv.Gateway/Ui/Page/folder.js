@@ -1,4 +1,4 @@
-// A folder: how many keys it has, live changes below it, and what one can do with all of it.
+// The panel of a folder: its key count, live changes under it, and actions on the whole folder.
 import { call } from './api.js';
 import { keyText, plain, rangeOf, toBase64 } from './bytes.js';
 import { changesPanel } from './changes.js';
@@ -21,7 +21,7 @@ export function folderPanel(folder, { changed }) {
       put(total, plural(Number(keys), 'key'));
       if (folder.length > 0 && kvs?.[0].key === toBase64(folder)) fill(same, 'There is also a key with the name of this folder: ', h('a', { href: linkTo(folder) }, keyText(folder)));
     } catch (failure) {
-      put(total, failure.status === 403 ? 'You may read some of these keys.' : failure.message);
+      put(total, failure.status === 403 ? 'You do not have permission to read all of these keys.' : failure.message);
     }
   }
 

@@ -1,4 +1,4 @@
-// The versions of a key that compactions have left, each with its difference to the one before.
+// The versions of a key that have not been compacted, each with a diff against the previous version.
 import { ask } from './api.js';
 import { fromBase64 } from './bytes.js';
 import { diffView } from './diff.js';
@@ -10,16 +10,16 @@ import { valueView } from './value.js';
 
 const EMPTY = new Uint8Array(0);
 
-/** A version's whole value; lists have only the beginning of long ones. */
+/** A version's whole value; the history response truncates long values. */
 async function valueOf(key, version) {
   if (version.deleted) return EMPTY;
   if (!version.cut) return fromBase64(version.value ?? '');
   return fromBase64((await ask('key', { key, revision: version.revision })).value);
 }
 
-const timeOf = (version) => (version.at === null ? 'time not noted' : `${moment(version.at, state.now)}, ${ago(version.at, state.now)}`);
+const timeOf = (version) => (version.at === null ? 'time unknown' : `${moment(version.at, state.now)}, ${ago(version.at, state.now)}`);
 
-/** The history as { element, show }; show opens a version's difference, without a revision the newest. */
+/** The history as { element, show }. `show` opens the diff of a revision, by default the newest. */
 export function historyView(key, { restore }) {
   const found = h('ol.versions');
   const more = h('button', { type: 'button', hidden: true }, 'Older versions');
@@ -40,7 +40,7 @@ export function historyView(key, { restore }) {
       const [value, old] = await Promise.all([valueOf(key, version), before ? valueOf(key, before) : EMPTY]);
       if (chosen !== version) return;
       const back = version.deleted || place === 0 ? null : changeButton('Edit with this value', () => restore(value));
-      const title = h('h2', version.deleted ? 'Deleted' : before && !before.deleted ? 'Changed' : before || isComplete ? 'Created' : 'The oldest left,', ` at revision ${count(version.revision)}`);
+      const title = h('h2', version.deleted ? 'Deleted' : before && !before.deleted ? 'Changed' : before || isComplete ? 'Created' : 'Oldest remaining version,', ` at revision ${count(version.revision)}`);
       const difference = version.deleted || (before && !before.deleted) ? diffView(old, value) : valueView({ key, value });
       fill(detail, h('div.headline', title, back), difference);
     } catch (failure) {
@@ -57,7 +57,7 @@ export function historyView(key, { restore }) {
   }
 
   function entry(version, before) {
-    const what = version.deleted ? 'deleted' : `${before === undefined && next === null && !isComplete ? 'the oldest left' : before === undefined || before.deleted ? 'created' : 'changed'}, ${text(bytes(version.size))}`;
+    const what = version.deleted ? 'deleted' : `${before === undefined && next === null && !isComplete ? 'oldest remaining' : before === undefined || before.deleted ? 'created' : 'changed'}, ${text(bytes(version.size))}`;
     return h('li', h('a', { href: linkTo(key, { history: version.revision }), 'data-revision': version.revision }, h('span.when', timeOf(version)), h('span.quiet', `${what} · revision ${count(version.revision)}`)));
   }
 

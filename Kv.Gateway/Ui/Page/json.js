@@ -1,5 +1,4 @@
-// JSON as it stands in the value: numbers with all their digits, names that come twice, escapes as they were written. Folded parts are only
-// built when they are opened.
+// Shows JSON exactly as stored: all digits of numbers, duplicate names, and the original escapes. Collapsed parts are rendered only when expanded.
 import { visible } from './bytes.js';
 import { h } from './dom.js';
 import { count, plural } from './units.js';
@@ -61,7 +60,7 @@ export function isJson(text) {
   }
 }
 
-/** The lines of JSON with one for each name or item; names and texts stay as they are. */
+/** Pretty-prints JSON as one line per property or item; names and literals are unchanged. */
 export function jsonLines(text) {
   const lines = [];
   const walk = [{ node: readJson(text), lead: '', end: '' }];
@@ -84,7 +83,7 @@ export function jsonLines(text) {
   return lines;
 }
 
-/** JSON without the white space between its parts. */
+/** JSON without insignificant white space. */
 export const squeezed = (text) => text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1');
 
 const kindOf = (text) => (text[0] === '"' ? 'string' : /^[tfn]/.test(text) ? 'word' : 'numeral');

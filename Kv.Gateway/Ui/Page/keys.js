@@ -1,4 +1,4 @@
-// The second view: the tree or a search on one side, a key or a folder on the other. The address names what is open: #/keys/app/config/db.
+// The Keys view: the tree or a search on one side, a key or a folder on the other. The address names the open item: #/keys/app/config/db.
 import { fromAddress } from './bytes.js';
 import { fill, h } from './dom.js';
 import { entryPanel } from './entry.js';

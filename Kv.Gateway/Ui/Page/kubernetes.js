@@ -1,5 +1,5 @@
-// Objects that Kubernetes stores as protobuf. The envelope says what they are; of the object itself, names are known for its metadata only.
-// The rest is shown by field numbers, which is enough to find an image or an address.
+// Objects that Kubernetes stores as protobuf. The envelope gives their kind. Field names are known only for the metadata; the rest is shown by field number,
+// which is enough to find an image or an address.
 //
 //   k8s\0  Unknown { 1: TypeMeta { 1: apiVersion, 2: kind }, 2: the object, 3: encoding, 4: type }
 //   object { 1: ObjectMeta { 1: name, 3: namespace, 5: uid, 8: created { 1: seconds }, 11: labels, 12: annotations … }, 2: spec, 3: status }
@@ -8,8 +8,8 @@ import { h } from './dom.js';
 import { moment } from './units.js';
 
 const MAGIC = [0x6b, 0x38, 0x73, 0];
-const DEEPEST = 30;
-const MOST = 3000;                                         // fields that are drawn
+const MAX_DEPTH = 30;
+const MAX_FIELDS = 3000;                                         // fields that are drawn
 
 const begins = (bytes, magic) => magic.every((byte, i) => bytes[i] === byte);
 
@@ -25,7 +25,7 @@ function varint(bytes, at) {
   return null;
 }
 
-/** The fields of a message as [number, value]: bytes or a number. Null if the bytes are none. */
+/** The fields of a message as [number, value], where a value is bytes or a number. Null if the bytes are not a message. */
 function fieldsOf(bytes) {
   const fields = [];
   for (let at = 0; at < bytes.length;) {
@@ -58,7 +58,7 @@ const textOf = (fields, number) => {
 };
 const pairs = (fields, number) => (fields ?? []).filter(([one]) => one === number).map(([, bytes]) => fieldsOf(bytes) ?? []).map((entry) => [field(entry, 1), field(entry, 2)]);
 
-/** What the envelope and the metadata say, as bytes; null where they say nothing. */
+/** The fields of the envelope and the metadata, as bytes; null for absent fields. */
 function readEnvelope(bytes) {
   const unknown = fieldsOf(bytes.subarray(MAGIC.length));
   const type = fieldsOf(field(unknown, 1) ?? new Uint8Array(0));
@@ -73,7 +73,7 @@ function readEnvelope(bytes) {
   };
 }
 
-/** Whether bytes are rather a text than a message: all printable. */
+/** Whether bytes look like text rather than a message: all characters are printable. */
 function isText(bytes) {
   const text = decode(bytes);
   return text !== null && !/[\u0000-\u0008\u000b-\u001f\u007f]/.test(text);
@@ -95,10 +95,10 @@ export function kubernetesView(bytes) {
   const row = (name, ...value) => h('div', h('dt', name), h('dd', value));
   const map = (name, all) => (all.length === 0 ? null : row(name, h('ul.plain', all.map(([key, value]) => h('li', shown(key ?? new Uint8Array(0)), ' = ', shown((value ?? new Uint8Array(0)).subarray(0, 2000)))))));
   const rest = (object ?? []).filter(([number]) => number !== 1);
-  const budget = { left: MOST };
+  const budget = { left: MAX_FIELDS };
   const details = h('details', h('summary', 'The rest of the object, by field numbers'));
   details.addEventListener('toggle', () => {
-    if (details.childElementCount === 1) details.append(h('div.json', lines(rest, budget, DEEPEST)), budget.left <= 0 ? h('p.quiet', 'The other fields are left out.') : '');
+    if (details.childElementCount === 1) details.append(h('div.json', lines(rest, budget, MAX_DEPTH)), budget.left <= 0 ? h('p.quiet', 'The other fields are left out.') : '');
   });
   return [
     h('dl.envelope', Object.entries(head).filter(([, value]) => value !== null).map(([name, value]) => row(name, shown(value))),

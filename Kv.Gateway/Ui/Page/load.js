@@ -1,4 +1,4 @@
-// Who causes the load: clients, folders, calls, watchers that are behind. And the Akka cluster, where there is one.
+// The sources of load: clients, folders, calls and slow watchers. Also the Akka cluster, if there is one.
 import { ask } from './api.js';
 import { fromBase64, keyText } from './bytes.js';
 import { h, list, put } from './dom.js';
@@ -20,7 +20,7 @@ function clients() {
     className: 'stack',
     keyOf: (client) => `${client.client} ${client.member} ${client.user} ${client.agent}`,
     order: writes,
-    empty: 'No client has called in the last minutes.',
+    empty: 'No client has called in the last few minutes.',
     columns: [
       { head: 'Client', isHead: true, value: ({ client, user, agent }) => [client, user, agent], cell: ({ client, user = null, agent = null }) => [h('bdi', client), h('span.who', [user, agent].filter(Boolean).map((part) => h('bdi', part)))] },
       { head: 'Connected to', value: ({ member }) => nameOf(member) },
@@ -36,7 +36,7 @@ function folders() {
   return table({
     keyOf: (folder) => folder.prefix,
     order: size,
-    empty: 'No folder is known yet. Their sizes are counted every few minutes.',
+    empty: 'No folders yet. Folder sizes are counted every few minutes.',
     columns: [
       { head: 'Folder', isHead: true, value: ({ prefix }) => prefix, cell: ({ prefix }) => h('a', { href: folderLink(fromBase64(prefix)) }, keyText(fromBase64(prefix))) },
       size,
@@ -51,7 +51,7 @@ function methods() {
   return table({
     keyOf: (method) => method.method,
     order: calls,
-    empty: 'No calls in the last minutes.',
+    empty: 'No calls in the last few minutes.',
     columns: [
       { head: 'Call', isHead: true, value: ({ method }) => method },
       calls,
@@ -88,7 +88,7 @@ function akka() {
   });
   const shards = table({
     keyOf: (shard) => `${shard.type} ${shard.node}`,
-    empty: 'No sharded actors run.',
+    empty: 'No sharded actors are running.',
     columns: [
       { head: 'Sharded type', isHead: true, value: ({ type }) => type },
       { head: 'Node', value: ({ node }) => node },
@@ -132,10 +132,10 @@ export function loadView() {
         note.hidden = true;
         tables.hidden = false;
       }, EVERY, (failure) => {
-        if (failure.isSilence) return;                     // the top of the page says so
+        if (failure.isSilence) return;                     // the status banner already shows this
         tables.hidden = true;
         note.hidden = false;
-        put(note, failure.status === 403 || failure.needsLogin ? 'Which clients and keys are busy is shown to root only.' : `Who causes the load is not known: ${failure.message}`);
+        put(note, failure.status === 403 || failure.needsLogin ? 'Only root can see which clients and keys are busy.' : `Usage data is unavailable: ${failure.message}`);
       });
     },
     hide: () => asking.stop(),

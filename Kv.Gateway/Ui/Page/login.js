@@ -1,11 +1,11 @@
-// Asks for name and password. Whatever waited for it goes on afterwards, so that nothing typed is lost.
+// The login dialog. The requests that needed it continue afterwards, so no input is lost.
 import { authenticate, session } from './api.js';
 import { dialog, field, problem, valuesOf } from './dialog.js';
 import { h } from './dom.js';
 
 let asking = null;
 
-/** Returns whether the visitor has logged in. Who asks while the dialog is open gets the same answer. */
+/** Returns whether the user has logged in. Calls made while the dialog is open share its result. */
 export function login(reason = null) {
   asking ??= ask(reason).finally(() => { asking = null; });
   return asking;
@@ -15,7 +15,7 @@ function ask(reason) {
   return new Promise((done) => {
     let isDone = false;
     const wrong = problem();
-    const why = session.hasExpired ? 'Your login has expired. What you were doing goes on after it.' : reason ? 'The member wants to know who asks.' : null;
+    const why = session.hasExpired ? 'Your login has expired. Log in again to continue.' : reason ? 'Log in to continue.' : null;
     const form = h('form', why ? h('p', why) : null,
       field({ name: 'name', label: 'User', required: true, autocomplete: 'username', autofocus: true }),
       field({ name: 'password', label: 'Password', type: 'password', required: true, autocomplete: 'current-password' }),

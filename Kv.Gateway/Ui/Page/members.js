@@ -9,7 +9,7 @@ import { table } from './table.js';
 const urls = (text) => text.split(/[\s,]+/).filter(Boolean);
 const nameOf = (member) => member.name || member.id;
 
-/** What a member that was just added has to be started with. */
+/** The flags with which a newly added member must be started. */
 function startFlags(name, { member, members }) {
   const initial = members.flatMap((one) => (one.peerURLs ?? []).map((url) => `${one.ID === member.ID ? name : one.name ?? ''}=${url}`)).join(',');
   return [`--name=${name}`, `--initial-cluster=${initial}`, `--initial-advertise-peer-urls=${member.peerURLs.join(',')}`, '--initial-cluster-state=existing'].map(quote).join(' ');
@@ -18,14 +18,14 @@ function startFlags(name, { member, members }) {
 function add() {
   action({
     title: 'Add a member',
-    about: [h('p', 'A learner gets all data first and does not vote until it is promoted, so that the others are not held up.')],
+    about: [h('p', 'A learner copies all data first and does not vote until it is promoted, so it cannot stall the cluster.')],
     fields: [
-      { name: 'name', label: 'Its name', required: true, autofocus: true },
-      { name: 'urls', label: 'Its peer URLs', required: true, placeholder: 'http://10.0.0.4:2380', hint: 'Where the other members will reach it.' },
+      { name: 'name', label: 'Name', required: true, autofocus: true },
+      { name: 'urls', label: 'Peer URLs', required: true, placeholder: 'http://10.0.0.4:2380', hint: 'Where the other members will reach it.' },
       { name: 'learner', label: 'As a learner', type: 'checkbox', value: true },
     ],
     command: ({ name, urls: typed, learner }) => ['member', 'add', name || 'NAME', ...(learner ? ['--learner'] : []), `--peer-urls=${urls(typed).join(',') || 'URL'}`],
-    warning: ({ learner }) => (learner ? null : 'Until the new member runs, a voter more is needed for each write.'),
+    warning: ({ learner }) => (learner ? null : 'The new member counts towards the quorum at once, even before it is running.'),
     submit: 'Add',
     async perform({ name, urls: typed, learner }) {
       const added = await call('cluster/member/add', { peerURLs: urls(typed), isLearner: learner });
@@ -39,13 +39,13 @@ function add() {
 function promote(member) {
   action({
     title: `Promote ${nameOf(member)}?`,
-    about: [h('p', 'It gets a vote. The member refuses this until the learner has all data.')],
+    about: [h('p', 'The learner becomes a voting member. This is refused until it has caught up.')],
     command: () => ['member', 'promote', member.id],
     submit: 'Promote',
     async perform() {
       await call('cluster/member/promote', { ID: decimal(member.id) });
       refreshState();
-      return `${nameOf(member)} votes.`;
+      return `${nameOf(member)} is now a voting member.`;
     },
   });
 }
@@ -56,7 +56,7 @@ function remove(member) {
     title: `Remove ${nameOf(member)}?`,
     about: [h('p', member.state === 'learner' ? 'The learner leaves the cluster.' : `It leaves the cluster, which then has ${voters - 1} voting member${voters === 2 ? '' : 's'}.`)],
     command: () => ['member', 'remove', member.id],
-    warning: 'This cannot be undone: the member stops, and its data can never join again. To have it back, add it anew with an empty data directory.',
+    warning: 'This cannot be undone: the member stops, and its data can never join again. To bring it back, add it again with an empty data directory.',
     submit: `Remove ${nameOf(member)}`,
     async perform() {
       await call('cluster/member/remove', { ID: decimal(member.id) });
@@ -69,14 +69,14 @@ function remove(member) {
 function lead(member) {
   const leader = state.leader;
   action({
-    title: `Let ${nameOf(member)} lead?`,
-    about: [h('p', `${leader ? nameOf(leader) : 'The leader'} hands over. Writes wait for a moment.`)],
+    title: `Make ${nameOf(member)} the leader?`,
+    about: [h('p', `${leader ? nameOf(leader) : 'The leader'} transfers its leadership. Writes pause briefly.`)],
     command: () => [{ ...here(), endpoint: leader?.clientUrls[0] ?? location.origin }, ['move-leader', member.id]],
     submit: 'Move the leader',
     async perform() {
       await call('maintenance/transfer-leadership', { targetID: decimal(member.id) });
       refreshState();
-      return `${nameOf(member)} leads.`;
+      return `${nameOf(member)} is now the leader.`;
     },
   });
 }
@@ -110,7 +110,7 @@ export function membersPart() {
         head: 'Actions', value: (member) => member.state, cell: (member) => h('span.buttons',
           button('URLs …', move, member), button('Remove …', remove, member),
           member.state === 'learner' ? button('Promote …', promote, member) : null,
-          member.state === 'follower' ? button('Let it lead …', lead, member) : null),
+          member.state === 'follower' ? button('Make leader …', lead, member) : null),
       },
     ],
   });

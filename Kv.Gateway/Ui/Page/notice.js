@@ -1,4 +1,4 @@
-// A line at the foot of the page that says what has just happened. Screen readers read it out.
+// A notice at the bottom of the page about the last action. Screen readers announce it.
 import { fill, h } from './dom.js';
 
 let timer = 0;

@@ -6,7 +6,7 @@ export const isFolder = (key) => key.length === 0 || key.at(-1) === 0x2f;
 
 export const folderLink = (folder) => `#/keys/${toAddress(folder)}`;
 
-/** The address of a key, with more to say behind it. A key may have the name of a folder: `key` in the address tells it from that. */
+/** The address of a key, with query parameters. The parameter `key` distinguishes a key from a folder of the same name. */
 export function linkTo(key, query = {}) {
   const parameters = new URLSearchParams(query);
   if (isFolder(key)) parameters.set('key', '');
@@ -23,6 +23,6 @@ export function heading(key, asFolder) {
     const isLast = i === all.length - 1;
     return isLast ? h('span.last', stepText(step)) : h('a', { href: folderLink(key.subarray(0, length)) }, stepText(step));
   });
-  if (key.length === 0) return h('h1.path', { tabindex: -1 }, asFolder ? 'All keys' : 'The key without a name');
+  if (key.length === 0) return h('h1.path', { tabindex: -1 }, asFolder ? 'All keys' : 'The empty key');
   return h('h1.path', { tabindex: -1, title: plain(key) }, parts);
 }

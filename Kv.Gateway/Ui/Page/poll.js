@@ -1,10 +1,10 @@
-// Asks the member again and again, and not while nobody looks.
+// Polls the member while the browser tab is visible.
 
 const LONGEST_PAUSE = 10_000;
 
 /**
- * Calls `ask` every so many milliseconds, one call at a time. While the tab is hidden it rests; when it fails, it tries again after 1, 2, 4 … s.
- * After a login it asks at once. `ask` gets a signal that ends with the poll. `failed` gets what went wrong.
+ * Calls `ask` every `every` milliseconds, one call at a time. Pauses while the tab is hidden, retries failures after 1, 2, 4 … s, and polls at once after a
+ * login. `ask` gets a signal that is aborted when the poll stops; `failed` gets the error.
  */
 export function poll(ask, every, failed = () => {}) {
   const end = new AbortController();
@@ -22,7 +22,7 @@ export function poll(ask, every, failed = () => {}) {
       failures = 0;
     } catch (failure) {
       if (end.signal.aborted) return;
-      if (failure.status === undefined) console.error(failure);                              // a fault of this page, not of the member
+      if (failure.status === undefined) console.error(failure);                              // a bug in the web UI, not an error from the member
       failures++;
       failed(failure);
     } finally {
@@ -42,7 +42,7 @@ export function poll(ask, every, failed = () => {}) {
   document.addEventListener('kv-login', run);
   run();
   return {
-    /** Asks at once. */
+    /** Polls at once. */
     now: run,
     stop() {
       end.abort();

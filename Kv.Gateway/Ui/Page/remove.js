@@ -1,4 +1,4 @@
-// Deletes a key, or all keys in a folder, if they still are what the visitor has seen.
+// Deletes a key, or all keys in a folder, unless they have changed since the user saw them.
 import { action } from './action.js';
 import { call, Failure } from './api.js';
 import { fromBase64, keyText, rangeOf, toBase64 } from './bytes.js';
@@ -8,13 +8,13 @@ import { count, plural } from './units.js';
 
 const NAMED = 10;
 
-/** Deletes if nothing in the range has changed since a revision; returns how many keys went. */
+/** Deletes a range unless it has changed since a revision; returns the number of deleted keys. */
 async function removeIfSame(range, revision) {
   const { succeeded, responses } = await call('kv/txn', {
     compare: [{ ...range, target: 'MOD', result: 'LESS', mod_revision: String(revision + 1) }],
     success: [{ request_delete_range: range }],
   });
-  if (!succeeded) throw new Failure('Something was changed here since you looked. Nothing is deleted. Close this and look again.', 409);
+  if (!succeeded) throw new Failure('A key has changed since it was loaded, so nothing was deleted. Close this dialog and check again.', 409);
   return Number(responses[0].response_delete_range.deleted ?? 0);
 }
 
@@ -27,7 +27,7 @@ export function removeKey(entry, done) {
     title: 'Delete this key?',
     about: [h('p', keyText(entry.key)), h('p', 'Its history keeps the value until the next compaction.')],
     command: () => ['del', '--', entry.key],
-    warning: 'Programs that need the key notice at once.',
+    warning: 'Clients that use the key are affected at once.',
     submit: 'Delete',
     async perform() {
       await removeIfSame({ key: toBase64(entry.key) }, entry.modRevision);
@@ -55,9 +55,9 @@ export async function removeFolder(folder, changed) {
   action({
     title: all ? `Delete all ${plural(total, 'key')} of the store?` : `Delete ${plural(total, 'key')}?`,
     about: [h('ul.plain', found.kvs.map(({ key }) => h('li', keyText(fromBase64(key)))), total > NAMED ? h('li.quiet', `and ${count(total - NAMED)} more`) : null)],
-    fields: all ? [{ name: 'sure', label: 'Type DELETE to go on', required: true, pattern: 'DELETE' }] : [],
+    fields: all ? [{ name: 'sure', label: 'Type DELETE to continue', required: true, pattern: 'DELETE' }] : [],
     command: () => (all ? ['del', '--prefix', ''] : ['del', '--prefix', '--', folder]),
-    warning: 'Histories keep the values until the next compaction. Then they are gone, except from backups.',
+    warning: 'The values stay in the history until the next compaction. After that, only backups have them.',
     submit: `Delete ${plural(total, 'key')}`,
     async perform() {
       const deleted = await removeIfSame(range, Number(found.header.revision));

@@ -1,4 +1,4 @@
-// Roles and what they allow.
+// Roles and their permissions.
 import { action } from './action.js';
 import { call } from './api.js';
 import { equal, fromBase64, keyText, prefixEnd, toBase64, utf8 } from './bytes.js';
@@ -25,7 +25,7 @@ function scopeText({ kind, from, to }) {
   return kind === 'range' ? [keyText(from), ' up to ', keyText(to)] : ['only ', keyText(from)];
 }
 
-/** The arguments by which etcdctl names the same keys. */
+/** The etcdctl arguments for the same keys. */
 function scopeWords({ kind, from, to }, before) {
   if (kind === 'all') return ['--prefix', ...before, ''];
   if (kind === 'prefix') return ['--prefix', '--', ...before, from];
@@ -41,8 +41,8 @@ export function rolesPart() {
     empty: 'There are no roles.',
     columns: [
       { head: 'Role', isHead: true, value: ({ name }) => name, cell: ({ name }) => h('bdi', name) },
-      { head: 'Allows', value: ({ perm }) => perm, cell: ({ name, perm }) => (name === 'root' ? 'everything' : perm.length === 0 ? 'nothing' : h('ul.plain', perm.map((one) => permission(name, one)))) },
-      { head: 'Actions', value: ({ name }) => name, cell: ({ name }) => h('span.buttons', button('Allow …', () => grant(name), name), button('Delete …', () => remove(name), name)) },
+      { head: 'Permissions', value: ({ perm }) => perm, cell: ({ name, perm }) => (name === 'root' ? 'everything' : perm.length === 0 ? 'nothing' : h('ul.plain', perm.map((one) => permission(name, one)))) },
+      { head: 'Actions', value: ({ name }) => name, cell: ({ name }) => h('span.buttons', button('Grant …', () => grant(name), name), button('Delete …', () => remove(name), name)) },
     ],
   });
 
@@ -52,7 +52,7 @@ export function rolesPart() {
 
   function permission(name, one) {
     const scope = scopeOf(one);
-    return h('li', `${words[one.permType ?? 'READ']} `, scopeText(scope), ' ', changeButton('Take back …', () => revoke(name, scope), { class: 'change plain' }));
+    return h('li', `${words[one.permType ?? 'READ']} `, scopeText(scope), ' ', changeButton('Revoke …', () => revoke(name, scope), { class: 'change plain' }));
   }
 
   async function show() {
@@ -75,29 +75,29 @@ export function rolesPart() {
   function grant(name) {
     const asked = ({ scope, key }) => (scope === 'all' ? { kind: 'all', from: ZERO, to: ZERO } : scope === 'prefix' ? { kind: 'prefix', from: utf8(key), to: prefixEnd(utf8(key)) } : { kind: 'key', from: utf8(key), to: EMPTY });
     action({
-      title: `Allow ${name} more`,
+      title: `Grant a permission to ${name}`,
       fields: [
-        { name: 'type', label: 'May', options: Object.entries(words).reverse(), value: 'READWRITE' },
+        { name: 'type', label: 'Access', options: Object.entries(words).reverse(), value: 'READWRITE' },
         { name: 'scope', label: 'Which keys', options: [['prefix', 'all that begin with'], ['key', 'only the key'], ['all', 'all keys']], value: 'prefix' },
         { name: 'key', label: 'Key', placeholder: 'app/' },
       ],
       command: (values) => (values.key === '' && values.scope !== 'all' ? null : ['role', 'grant-permission', ...scopeWords(asked(values), [name, values.type.toLowerCase()])]),
-      submit: 'Allow',
+      submit: 'Grant',
       perform: change('grant', (values) => {
         const { from, to } = asked(values);
         return { name, perm: { permType: values.type, key: toBase64(from), range_end: toBase64(to) } };
-      }, `The role ${name} allows more.`),
+      }, `The permission was granted to ${name}.`),
     });
   }
 
   function revoke(name, scope) {
     action({
-      title: `Take this back from ${name}?`,
+      title: `Revoke this permission from ${name}?`,
       about: [h('p', scopeText(scope))],
       command: () => ['role', 'revoke-permission', ...scopeWords(scope, [name])],
-      warning: 'Users with this role are refused there at once.',
-      submit: 'Take back',
-      perform: change('revoke', () => ({ role: name, key: toBase64(scope.from), range_end: toBase64(scope.to) }), `The role ${name} allows less.`),
+      warning: 'Users with this role lose this permission at once.',
+      submit: 'Revoke',
+      perform: change('revoke', () => ({ role: name, key: toBase64(scope.from), range_end: toBase64(scope.to) }), `The permission was revoked from ${name}.`),
     });
   }
 
@@ -107,7 +107,7 @@ export function rolesPart() {
       fields: [{ name: 'name', label: 'Name', required: true, autofocus: true }],
       command: ({ name }) => ['role', 'add', name || 'NAME'],
       submit: 'Add',
-      perform: change('add', ({ name }) => ({ name }), 'The role is added. It allows nothing yet.'),
+      perform: change('add', ({ name }) => ({ name }), 'The role is added. It has no permissions yet.'),
     });
   }
 
@@ -115,7 +115,7 @@ export function rolesPart() {
     action({
       title: `Delete the role ${name}?`,
       command: () => ['role', 'delete', name],
-      warning: 'Its users lose what it allows at once.',
+      warning: 'Its users lose its permissions at once.',
       submit: 'Delete',
       perform: change('delete', () => ({ role: name }), `The role ${name} is deleted.`),
     });

@@ -1,4 +1,4 @@
-// Search inside keys and values, done by the member. It stops after a second; what it has by then is shown, and one can go on from there.
+// Searches keys and values on the member. A search stops after a second and shows its results so far; the user can continue it.
 import { ask } from './api.js';
 import { folderLength, fromAddress, fromBase64, keyText, plain, toAddress, visible } from './bytes.js';
 import { fill, h } from './dom.js';
@@ -7,7 +7,7 @@ import { count, plural } from './units.js';
 
 const PAGE = 100;
 
-/** The excerpt with what was found marked. */
+/** The excerpt, with the match highlighted. */
 function excerpt({ excerpt: text, offset }, length) {
   const end = offset + length;
   return h('span.excerpt', visible(text.slice(0, offset)), h('mark', visible(text.slice(offset, end))), visible(text.slice(end)));
@@ -19,7 +19,7 @@ export function searchPanel() {
   const form = h('form', { role: 'search' }, text, where, h('button', { type: 'submit' }, 'Find'));
   const summary = h('p.summary', { role: 'status' });
   const found = h('ol.found');
-  const more = h('button', { type: 'button', hidden: true }, 'Go on');
+  const more = h('button', { type: 'button', hidden: true }, 'Continue');
   const everywhere = h('a', { hidden: true }, 'Search all keys');
   const results = h('div.results', { hidden: true }, summary, everywhere, found, more);
   let asked = null;
@@ -33,7 +33,7 @@ export function searchPanel() {
     if (text.value === '') location.hash = `#/keys/${folder}`;
     else location.hash = `#/keys/${folder}?${new URLSearchParams({ find: text.value, in: where.value, under: folder })}`;
   });
-  text.addEventListener('search', () => {                  // the field's own cross
+  text.addEventListener('search', () => {                  // the field's built-in clear button
     if (text.value === '' && asked) location.hash = `#/keys/${folder}`;
   });
 
@@ -53,7 +53,7 @@ export function searchPanel() {
       scanned += answer.scanned;
       const total = found.childElementCount;
       const place = under === '' ? '' : [' below ', keyText(fromAddress(under))];
-      fill(summary, total === 0 ? 'Nothing found' : `${plural(total, 'match', 'matches')}`, place, after === null ? '.' : ` in the first ${count(scanned)} keys, not all.`);
+      fill(summary, total === 0 ? 'Nothing found' : `${plural(total, 'match', 'matches')}`, place, after === null ? '.' : ` in the first ${count(scanned)} keys; the search is incomplete.`);
       everywhere.hidden = under === '';
       everywhere.href = `#/keys/?${new URLSearchParams({ find: query.get('find'), in: query.get('in') ?? 'both' })}`;
       more.hidden = after === null;
@@ -65,7 +65,7 @@ export function searchPanel() {
   }
   more.addEventListener('click', () => load(new URLSearchParams(asked)));
 
-  /** Drops what was found, and searches from the beginning. */
+  /** Clears the results and restarts the search. */
   function begin() {
     end.abort();
     end = new AbortController();
@@ -82,7 +82,7 @@ export function searchPanel() {
       text.focus();
       text.select();
     },
-    /** Shows the results that an address asks for; returns whether it asks for any. */
+    /** Runs the search in an address; returns whether the address has one. */
     show(query, key) {
       const find = query.get('find') ?? '';
       if (query.has('find') && find === '') this.focus();

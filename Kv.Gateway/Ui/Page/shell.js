@@ -1,9 +1,9 @@
-// The etcdctl commands that do what the page does, quoted so that any shell takes them as they are meant.
+// The etcdctl commands equivalent to the web UI's actions, quoted for a shell.
 import { decode, hasHidden } from './bytes.js';
 
 const PLAIN = /^[\w@%+=:,./-]+$/;
 
-/** One word for a shell: as it is, in single quotes, or with escapes as in $'\xff'. Null for a zero byte, which no argument can have. */
+/** Quotes one shell word: unchanged, in single quotes, or with escapes as in $'\xff'. Null if it has a zero byte, which no argument can contain. */
 export function quote(word) {
   const bytes = typeof word === 'string' ? new TextEncoder().encode(word) : word;
   if (bytes.includes(0)) return null;

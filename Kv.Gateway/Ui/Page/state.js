@@ -1,10 +1,10 @@
-// What all views share: the newest overview, whether the member answers, and whether the visitor may change things.
+// State that all views share: the newest overview, whether the member responds, and whether editing is on.
 import { ask, session } from './api.js';
 import { poll } from './poll.js';
 import { verdict } from './verdict.js';
 
 const EVERY = 5000;
-const PATIENCE = 5000;
+const TIMEOUT = 5000;
 const inOrder = new Intl.Collator('en', { numeric: true });
 const changes = new EventTarget();
 let refresh;
@@ -12,13 +12,13 @@ let refresh;
 export const state = {
   /** The member's last overview, or null before the first. */
   overview: null,
-  /** Since when the member has not answered, by this machine's clock; null while it does. */
+  /** When the member stopped responding, by the browser's clock; null while it responds. */
   silentSince: null,
-  /** Why the last question failed. */
+  /** Why the last request failed. */
   failure: null,
-  /** When the overview came, by this machine's clock. */
+  /** When the overview arrived, by the browser's clock. */
   at: 0,
-  /** The visitor has turned editing on. It is off again after a reload. */
+  /** Whether the user has turned editing on. A reload turns it off. */
   isEditing: false,
 
   /** The member's clock. */
@@ -26,7 +26,7 @@ export const state = {
 
   get canWrite() { return this.overview?.write !== false; },
 
-  /** How things are, in a sentence: see verdict.js. */
+  /** The one-sentence status: see verdict.js. */
   get verdict() {
     const silence = this.silentSince === null ? null : { ms: Date.now() - this.silentSince, age: Date.now() - this.at, why: this.failure.message };
     return verdict(this.overview, silence);
@@ -55,12 +55,12 @@ export function setEditing(isOn) {
   tell();
 }
 
-/** Reads the overview again now, after something was done that changes it. */
+/** Reloads the overview at once, after an action that changes it. */
 export const refreshState = () => refresh?.now();
 
-/** Reads the overview, which needs no login; a login that has expired is refused even here. */
+/** Reads the overview. It needs no login, but an expired token is refused, so the request is retried without it. */
 async function read(signal) {
-  const options = { signal, quiet: true, patience: PATIENCE };
+  const options = { signal, quiet: true, timeout: TIMEOUT };
   try {
     return await ask('overview', {}, options);
   } catch (failure) {

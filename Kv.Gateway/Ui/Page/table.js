@@ -4,7 +4,7 @@ import { figure } from './units.js';
 
 /**
  * A table. A column is { head, value, cell, numeric, by }: `value` gives a text, a quantity or null; `cell` may turn the item into nodes instead,
- * and is called again only when the value changes. With `by`, which gives a number, visitors can order by the column. `isLong` gives it a line of its own on a phone.
+ * and is called again only when the value changes. With `by`, which gives a number, users can sort by the column. `isLong` gives it a line of its own on a phone.
  */
 export function table({ caption, columns, keyOf, order = null, className = '', empty = null }) {
   let items = [];

@@ -1,4 +1,4 @@
-// The tree of folders. Only the rows that one sees exist as elements, and only the folders that one opens are read, a page at a time.
+// The folder tree. Only visible rows exist as elements, and only open folders are loaded, a page at a time.
 import { ask } from './api.js';
 import { compare, equal, folderLength, fromBase64, join, plain, stepText, steps, toAddress } from './bytes.js';
 import { freshId, h, list, put } from './dom.js';
@@ -7,11 +7,11 @@ import { bytes, plural, text } from './units.js';
 const PAGE = 200;
 const SPARE = 12;                                          // rows drawn beyond either edge
 
-// Rows lie in one flat array, each folder's contents behind it:
+// The rows form one flat array, in which each folder's contents follow it:
 //
 //   { level: 0, key: app/, isFolder, isOpen: true }
 //   { level: 1, key: app/a, isKey }
-//   { level: 1, gap: { after: app/a, until: null } }      what is not read yet: from `after` on, up to the row behind it or the folder's end
+//   { level: 1, gap: { after: app/a, until: null } }      not loaded yet: from `after` to the next row or the folder's end
 
 const EMPTY = new Uint8Array(0);
 
@@ -25,15 +25,15 @@ function justBefore(key) {
 
 export class Tree {
   #rows = [];
-  #cursor = null;                                          // the row that the keyboard is at
+  # the row with the keyboard focus
   #chosen = null;                                          // the key whose panel is open
   #room = h('div.room', { role: 'presentation' });
   #height = 26;
-  #isQuiet = false;                                        // while the tree is read anew, the old one stays on the screen
+  # while the tree reloads, the old tree stays on the screen
   #loads = new Map();
   #failed;
 
-  /** `failed` gets what could not be read. */
+  /** `failed` is called with the error when loading fails. */
   constructor(failed) {
     this.#failed = failed;
     this.element = h('div.tree', { role: 'tree', tabindex: 0, 'aria-label': 'Keys' }, this.#room);
@@ -42,7 +42,7 @@ export class Tree {
     new ResizeObserver(() => this.#draw()).observe(this.element);
   }
 
-  /** Reads the tree anew, with the same folders open. */
+  /** Reloads the tree and keeps the same folders open. */
   async reload() {
     this.#isQuiet = true;
     try {
@@ -66,7 +66,7 @@ export class Tree {
     this.#cursor = cursor?.key ? this.#find(cursor.key, Boolean(cursor.isFolder)) ?? null : null;
   }
 
-  /** Opens the folders above a key, marks it and scrolls to it. Reads the tree anew if the key is not there, unless that has just been done. */
+  /** Opens a key's parent folders, selects the key and scrolls to it. Reloads the tree if the key is missing, unless `isFresh` is set. */
   async reveal(key, isFresh = false) {
     this.#chosen = key;
     if (this.#rows.length === 0) {
@@ -96,7 +96,7 @@ export class Tree {
     this.#scrollTo(this.#cursor);
   }
 
-  /** Opens a folder; one that holds only another folder opens that one too. */
+  /** Opens a folder. If it contains only a subfolder, opens that too. */
   async open(row) {
     if (!row.isFolder || row.isOpen) return;
     row.isOpen = true;
@@ -123,7 +123,7 @@ export class Tree {
     return this.#rows.find((row) => row.key && Boolean(row.isFolder) === isFolder && equal(row.key, key));
   }
 
-  /** Reads the next page of what a gap stands for. */
+  /** Loads the next page of a gap. */
   #load(row) {
     if (!this.#loads.has(row)) this.#loads.set(row, this.#read(row));
     return this.#loads.get(row);
@@ -150,7 +150,7 @@ export class Tree {
     this.#draw();
   }
 
-  /** Begins a long folder at a key that is further down, and leaves a gap before it. */
+  /** Loads a long folder from a key further down, and leaves a gap before that key. */
   async #loadAround(key, isFolder) {
     const folder = key.subarray(0, folderLength(key));
     const gap = this.#rows.find((row) => row.gap && row.gap.until === null && equal(row.folder, folder));
@@ -255,7 +255,7 @@ export class Tree {
     const { scrollTop, clientHeight } = this.element;
     if (top < 0) return;
     const below = top + 2 * this.#height - scrollTop - clientHeight;
-    if (top < scrollTop - clientHeight || below > clientHeight) this.element.scrollTop = top - clientHeight / 3;   // from afar, with what is around it
+    if (top < scrollTop - clientHeight || below > clientHeight) this.element.scrollTop = top - clientHeight / 3;   // far away: scroll so that some context is visible
     else if (top < scrollTop) this.element.scrollTop = top;
     else if (below > 0) this.element.scrollTop += below;
   }

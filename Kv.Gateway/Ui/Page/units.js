@@ -1,4 +1,4 @@
-// Numbers as people read them. Each quantity is [number, unit], so that the page can set the unit apart.
+// Formats numbers for display. A quantity is [number, unit], so that the unit can be styled separately.
 import { h } from './dom.js';
 
 const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
@@ -6,13 +6,13 @@ const compact = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
 const clockFormat = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 const dayFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' });
 
-/** A whole number with its thousands apart. */
+/** A whole number with thousands separators. */
 export const count = (number) => whole.format(number);
 
 /** "1 key", "1,204 keys". */
 export const plural = (number, one, many = `${one}s`) => `${count(number)} ${number === 1 ? one : many}`;
 
-/** Three digits, or all of a longer whole number. */
+/** Three significant digits, or all digits of a larger whole number. */
 export const short = (number) => (Math.abs(number) >= 100 ? whole.format(number) : compact.format(number));
 
 export function bytes(number) {
@@ -36,23 +36,23 @@ export function span(ms) {
   return [count(Math.floor(seconds / 86400)), 'days'];
 }
 
-/** So many in a second or a minute. */
+/** A rate per second or per minute. */
 export const rate = (number, unit = '/s') => [short(number), unit];
 
 export const text = (quantity) => quantity.join(quantity[1].startsWith('/') ? '' : ' ');
 
-/** A number with its unit; a dash where nothing is known. */
+/** A number with its unit; a dash for an unknown value. */
 export function figure(quantity) {
   if (quantity === null || quantity === undefined) return h('span.quiet', { title: 'not known' }, '–');
   return typeof quantity === 'string' ? quantity : h('span.figure', quantity[0], h('span.unit', quantity[1].startsWith('/') ? quantity[1] : ` ${quantity[1]}`));
 }
 
-/** What is known as a quantity, and null as null. */
+/** Formats a number with `show`; null stays null. */
 export const known = (number, show) => (number === null || number === undefined ? null : show(number));
 
 export const clock = (ms) => clockFormat.format(ms);
 
-/** Day and time; the day is left out today. */
+/** Date and time; today's date is omitted. */
 export const moment = (ms, now = Date.now()) => (dayFormat.format(ms) === dayFormat.format(now) ? clock(ms) : `${dayFormat.format(ms)}, ${clock(ms)}`);
 
 /** "12 min ago". */

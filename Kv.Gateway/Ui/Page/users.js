@@ -1,4 +1,4 @@
-// Users and their roles, and the switch that makes permissions count.
+// Users and their roles, and the switch for authentication.
 import { action } from './action.js';
 import { call } from './api.js';
 import { changeButton, fill, h } from './dom.js';
@@ -7,7 +7,7 @@ import { table } from './table.js';
 
 const AT_ONCE = 8;
 
-/** Asks for many things, a few at a time, in their order. */
+/** Calls `ask` for each name, a few at a time, and returns the results in order. */
 export async function each(names, ask) {
   const found = [];
   for (let i = 0; i < names.length; i += AT_ONCE) found.push(...await Promise.all(names.slice(i, i + AT_ONCE).map(ask)));
@@ -24,7 +24,7 @@ export function usersPart() {
     columns: [
       { head: 'User', isHead: true, value: ({ name }) => name, cell: ({ name }) => h('bdi', name) },
       { head: 'Roles', value: ({ roles }) => roles.join(', ') || 'none' },
-      { head: 'Actions', value: ({ name }) => name, cell: ({ name }) => h('span.buttons', [['Give a role …', grant], ['Take a role …', revoke], ['Password …', password], ['Delete …', remove]]
+      { head: 'Actions', value: ({ name }) => name, cell: ({ name }) => h('span.buttons', [['Grant a role …', grant], ['Revoke a role …', revoke], ['Password …', password], ['Delete …', remove]]
         .map(([label, does]) => changeButton(label, () => does(name), { 'aria-label': `${label.replace(' …', '')}: ${name}` }))) },
     ],
   });
@@ -33,7 +33,7 @@ export function usersPart() {
     try {
       const { users: names = [] } = await call('auth/user/list');      // first: it fails for users who may not change anything here
       const { enabled = false } = await call('auth/status');
-      fill(isOn, enabled ? 'Users are on: each call needs one, and permissions count. ' : 'Users are off: anyone who can connect can do everything. ', changeButton(enabled ? 'Turn users off …' : 'Turn users on …', () => turn(!enabled)));
+      fill(isOn, enabled ? 'Authentication is enabled: each call needs a user, and permissions are enforced. ' : 'Authentication is disabled: anyone who can connect can do everything. ', changeButton(enabled ? 'Disable authentication …' : 'Enable authentication …', () => turn(!enabled)));
       users.update(await each(names, async (name) => ({ name, roles: (await call('auth/user/get', { name })).roles ?? [] })));
       fill(problem);
     } catch (failure) {
@@ -42,7 +42,7 @@ export function usersPart() {
     }
   }
 
-  /** An action after which the list is read again. */
+  /** Wraps an action so that the list is reloaded afterwards. */
   const change = (path, request, done) => async (values) => {
     await call(`auth/${path}`, request(values));
     show();
@@ -52,12 +52,12 @@ export function usersPart() {
 
   function turn(on) {
     action({
-      title: on ? 'Turn users on?' : 'Turn users off?',
-      about: [h('p', on ? 'From then on each call needs a user. There has to be a user root with the role root.' : 'From then on anyone who can connect can do everything.')],
+      title: on ? 'Enable authentication?' : 'Disable authentication?',
+      about: [h('p', on ? 'From then on each call needs a user. The user root must exist and have the role root.' : 'From then on anyone who can connect can do everything.')],
       command: () => ['auth', on ? 'enable' : 'disable'],
-      warning: on ? 'Programs that give no user are refused at once.' : 'Permissions do not count until you turn users on again.',
-      submit: on ? 'Turn users on' : 'Turn users off',
-      perform: change(on ? 'enable' : 'disable', () => ({}), on ? 'Users are on.' : 'Users are off.'),
+      warning: on ? 'Clients without credentials are refused at once.' : 'Permissions are not enforced until you enable authentication again.',
+      submit: on ? 'Enable authentication' : 'Disable authentication',
+      perform: change(on ? 'enable' : 'disable', () => ({}), on ? 'Authentication is enabled.' : 'Authentication is disabled.'),
     });
   }
 
@@ -66,11 +66,11 @@ export function usersPart() {
       title: 'Add a user',
       fields: [
         { name: 'name', label: 'Name', required: true, autofocus: true },
-        { name: 'password', label: 'Password', type: 'password', autocomplete: 'new-password', hint: 'None for a user who is known by a certificate.' },
+        { name: 'password', label: 'Password', type: 'password', autocomplete: 'new-password', hint: 'Leave empty for a user who logs in with a certificate.' },
       ],
       command: ({ name, password: secret }) => ['user', 'add', ...(secret === '' ? ['--no-password'] : []), name || 'NAME'],
       submit: 'Add',
-      perform: change('user/add', ({ name, password: secret }) => ({ name, password: secret, options: { no_password: secret === '' } }), 'The user is added. Without a role he may do nothing.'),
+      perform: change('user/add', ({ name, password: secret }) => ({ name, password: secret, options: { no_password: secret === '' } }), 'The user is added. A user without a role has no permissions.'),
     });
   }
 
@@ -87,11 +87,11 @@ export function usersPart() {
   async function grant(name) {
     const { roles = [] } = await call('auth/role/list');
     action({
-      title: `Give ${name} a role`,
+      title: `Grant a role to ${name}`,
       fields: [{ name: 'role', label: 'Role', options: [...new Set([...roles, 'root'])].map((role) => [role, role]) }],
       command: ({ role }) => ['user', 'grant-role', name, role],
       warning: ({ role }) => (role === 'root' ? `${name} will be allowed to do everything.` : null),
-      submit: 'Give',
+      submit: 'Grant',
       perform: change('user/grant', ({ role }) => ({ user: name, role }), `${name} has the role.`),
     });
   }
@@ -99,10 +99,10 @@ export function usersPart() {
   async function revoke(name) {
     const { roles = [] } = await call('auth/user/get', { name });
     action({
-      title: `Take a role from ${name}`,
+      title: `Revoke a role from ${name}`,
       fields: [{ name: 'role', label: 'Role', required: true, options: roles.map((role) => [role, role]) }],
       command: ({ role }) => (role ? ['user', 'revoke-role', name, role] : null),
-      submit: 'Take',
+      submit: 'Revoke',
       perform: change('user/revoke', ({ role }) => ({ name, role }), `${name} does not have the role any more.`),
     });
   }
@@ -111,7 +111,7 @@ export function usersPart() {
     action({
       title: `Delete the user ${name}?`,
       command: () => ['user', 'delete', name],
-      warning: `Programs that log in as ${name} are refused at once.`,
+      warning: `Clients that log in as ${name} are refused at once.`,
       submit: 'Delete',
       perform: change('user/delete', () => ({ name }), `The user ${name} is deleted.`),
     });

@@ -1,4 +1,4 @@
-// A value as text, JSON, YAML, a Kubernetes object or hex. Whatever it is, only its beginning is drawn until one asks for more.
+// Shows a value as text, JSON, YAML, a Kubernetes object or hex. Only the beginning is rendered until the user asks for more.
 import { decode, plain, shown, visible } from './bytes.js';
 import { copyButton, fill, h, save } from './dom.js';
 import { isJson, jsonView } from './json.js';
@@ -15,7 +15,7 @@ function textView(text) {
   return inPieces(page, text.length, TEXT_PIECE, (from, to) => visible(text.slice(from, to)));
 }
 
-/** Bytes that are no UTF-8 stand out in the text. */
+/** Text with invalid UTF-8 highlighted. */
 function brokenTextView(bytes) {
   return inPieces(h('pre.text', { tabindex: 0, 'aria-label': 'Value' }), bytes.length, TEXT_PIECE, (from, to) => shown(bytes.subarray(from, to)), 'bytes');
 }
@@ -44,7 +44,7 @@ function formatsOf(bytes) {
   return [...formats, ['text', 'Text', () => textView(text)], ['hex', 'Hex', () => hexView(bytes)]];
 }
 
-/** A value with its choice of formats. `chosen` is told what the visitor prefers. */
+/** A value with its format selector. `chosen` is called with the format that the user selects. */
 export function valueView({ key, value }, { format = null, chosen = () => {} } = {}) {
   if (value.length === 0) return h('p.quiet', 'The value is empty.');
   const formats = formatsOf(value);

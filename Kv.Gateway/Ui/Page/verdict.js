@@ -1,11 +1,10 @@
-// Says in a sentence whether the cluster is all right, and if not, what is wrong and what to do. No page and no clock in here: what goes in
-// decides what comes out.
+// Summarizes the cluster's health in one sentence, with advice for each problem. Pure functions: no DOM and no clock.
 import { ago, bytes, count, plural, span, text } from './units.js';
 
-const SLOW_SYNC = 500;                                     // ms, as the alert KvDiskSlow has it
+const SLOW_SYNC = 500;                                     // ms, as in the alert KvDiskSlow
 const LONG_STALL = 1000;
 const LOW_DISK = 2 * 2 ** 30;
-const NEARLY_FULL = 0.8;                                   // of the quota, as the alert KvNearlyFull has it
+const NEARLY_FULL = 0.8;                                   // of the quota, as in the alert KvNearlyFull
 const FAR_BEHIND = 5000;                                   // entries
 const OFTEN_LATE = 6;                                      // seconds of a minute
 const FAR_ABOVE = 5;                                       // times as often as most members
@@ -17,14 +16,14 @@ const names = (members) => {
 
 const it = (members, one, many) => (members.length === 1 ? one : many);
 
-/** The members that answer late again and again, and far more often than most. Where all are late, the machine or the network is busy. */
+/** The members that often respond late, and far more often than most. If all are late, the machine or the network is busy, and none is singled out. */
 export function slowMembers(members) {
   const late = members.map((member) => member.lateSeconds ?? 0);
   const usual = [...late].sort((a, b) => a - b)[Math.floor((late.length - 1) / 2)];
   return members.filter((_, i) => late[i] >= OFTEN_LATE && late[i] >= FAR_ABOVE * usual);
 }
 
-/** What is wrong, the worst first: { level: 'bad' or 'look', what, todo, command }. 'bad' is what clients notice. */
+/** The problems, worst first: { level: 'bad' or 'look', what, todo, command }. 'bad' means that clients are affected. */
 function findings(overview) {
   const { members, alarms } = overview;
   const voters = members.filter((member) => member.state !== 'learner');
@@ -37,8 +36,8 @@ function findings(overview) {
 
   if (overview.leader === null) {
     bad('There is no leader, so writes wait.', away.length > 0
-      ? `${names(away)} cannot be reached, and ${majority} of ${voters.length} members have to run. Start ${it(away, 'it', 'them')}; the last line of ${it(away, 'its log', 'their logs')} says why ${it(away, 'it', 'they')} stopped.`
-      : 'An election takes a few seconds. If this stays, look at the network between the members; their logs name who cannot be reached.');
+      ? `${names(away)} cannot be reached, and ${majority} of ${voters.length} members must be running. Start ${it(away, 'it', 'them')}; the last line of ${it(away, 'its log', 'their logs')} says why ${it(away, 'it', 'they')} stopped.`
+      : 'An election takes a few seconds. If this persists, check the network between the members; their logs name the unreachable members.');
   }
   for (const alarm of alarms) {
     const what = { NOSPACE: 'The store is full, so writes are refused.', CORRUPT: `The data of ${nameOf(alarm.member)} differs from the others', so writes are refused.` };
@@ -46,44 +45,44 @@ function findings(overview) {
   }
   if (overview.leader !== null && away.length > 0) {
     const spare = voters.length - away.filter((member) => voters.includes(member)).length - majority;
-    look(`${names(away)} cannot be reached.`, `The others work on${spare > 0 ? '' : ', but without one more of them writes stop'}. Start ${it(away, 'it', 'them')}; the last line of ${it(away, 'its log', 'their logs')} says why ${it(away, 'it', 'they')} stopped.`);
+    look(`${names(away)} cannot be reached.`, `The others keep working${spare > 0 ? '' : ', but writes stop if another member fails'}. Start ${it(away, 'it', 'them')}; the last line of ${it(away, 'its log', 'their logs')} says why ${it(away, 'it', 'they')} stopped.`);
   }
   const waiting = members.filter((member) => member.state === 'starting');
   if (waiting.length > 0) {
-    look(`${names(waiting)} ${it(waiting, 'was', 'were')} added and ${it(waiting, 'has', 'have')} not started yet.`, 'Start it with the flags that adding it has printed, --initial-cluster-state=existing among them.');
+    look(`${names(waiting)} ${it(waiting, 'was', 'were')} added and ${it(waiting, 'has', 'have')} not started yet.`, 'Start it with the flags that were printed when it was added, including --initial-cluster-state=existing.');
   }
   const stalled = members.filter((member) => member.stalledMs > LONG_STALL);
   for (const member of stalled) {
-    look(`The disk of ${names([member])} has not answered for ${text(span(member.stalledMs))}.`, 'Look at that machine\'s disk and what else uses it.');
+    look(`The disk of ${names([member])} has not answered for ${text(span(member.stalledMs))}.`, 'Check that machine\'s disk and the other programs that use it.');
   }
   for (const member of members.filter((one) => one.syncP99Ms > SLOW_SYNC && !stalled.includes(one))) {
     look(`The disk of ${names([member])} is slow.`, `One sync in a hundred takes ${text(span(member.syncP99Ms))} or more. Give its data a faster disk, or find out what else uses this one.`);
   }
   for (const member of slowMembers(members)) {
-    const effect = member.id === overview.leader ? 'All writes wait for the leader: let another member lead (Care, Members).' : `The clients of ${names([member])} wait.`;
-    look(`${names([member])} answers slowly at times: up to ${text(span(member.roundTripMs))}.`, `${effect} Find out what holds it up: other programs on its machine, a limit on its CPU, too little memory, or the network.`);
+    const effect = member.id === overview.leader ? 'All writes wait for the leader: make another member the leader (Admin, Members).' : `The clients of ${names([member])} are delayed.`;
+    look(`${names([member])} answers slowly at times: up to ${text(span(member.roundTripMs))}.`, `${effect} Possible causes: other programs on its machine, a CPU limit, too little memory, or the network.`);
   }
   for (const member of members.filter((one) => one.diskFreeBytes !== null && one.diskFreeBytes < LOW_DISK)) {
-    look(`The disk of ${names([member])} has ${text(bytes(member.diskFreeBytes))} left.`, 'Make room: a member whose disk is full stops.');
+    look(`The disk of ${names([member])} has ${text(bytes(member.diskFreeBytes))} left.`, 'Free some space: a member whose disk is full stops.');
   }
   const behind = members.filter((member) => member.state === 'follower' && member.lag > FAR_BEHIND);
   if (behind.length > 0) {
-    look(`${names(behind)} ${it(behind, 'is', 'are')} behind by ${count(Math.max(...behind.map((member) => member.lag)))} entries.`, 'This passes after a start. If it grows, the member\'s disk, CPU or network is too slow.');
+    look(`${names(behind)} ${it(behind, 'is', 'are')} behind by ${count(Math.max(...behind.map((member) => member.lag)))} entries.`, 'This is normal shortly after a start. If it grows, the member\'s disk, CPU or network is too slow.');
   }
   const { quota, backup } = overview;
   if (quota.bytes > 0 && quota.used / quota.bytes > NEARLY_FULL && !alarms.some((alarm) => alarm.name === 'NOSPACE')) {
-    look(`The store has taken ${Math.floor((100 * quota.used) / quota.bytes)} % of its quota.`, 'At 100 % writes are refused. Compact the history (Care, Data), delete keys, or raise --quota-backend-bytes.');
+    look(`The store uses ${Math.floor((100 * quota.used) / quota.bytes)} % of its quota.`, 'At 100 % writes are refused. Compact the history (Admin, Data), delete keys, or raise --quota-backend-bytes.');
   }
   if (backup?.error) look('The last backup failed.', backup.error);
   return found;
 }
 
-/** What the top of the page says: { level, headline, todo, command, others }. */
+/** The content of the status banner: { level, headline, todo, command, others }. */
 export function verdict(overview, silence = null) {
   if (overview === null) {
     return silence === null
-      ? { level: 'wait', headline: 'Asking the member …', others: [] }
-      : { level: 'bad', headline: 'The member does not answer.', todo: `${silence.why}. This page tries again by itself.`, others: [] };
+      ? { level: 'wait', headline: 'Loading …', others: [] }
+      : { level: 'bad', headline: 'The member does not answer.', todo: `${silence.why}. This page retries automatically.`, others: [] };
   }
   const found = findings(overview);
   if (silence !== null) {
@@ -91,7 +90,7 @@ export function verdict(overview, silence = null) {
     return {
       level: 'bad',
       headline: `${host?.name ?? 'The member'} has not answered for ${text(span(silence.ms))}.`,
-      todo: `What you see is from ${ago(overview.now, overview.now + silence.age)}. This page goes on by itself when the member is back; another member's page works meanwhile.`,
+      todo: `The data shown is from ${ago(overview.now, overview.now + silence.age)}. This page updates when the member is back; until then, use another member's web UI.`,
       others: [],
     };
   }

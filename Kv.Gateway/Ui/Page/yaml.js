@@ -1,4 +1,4 @@
-// YAML: values that are, in colour; and JSON written as YAML, which reads better where strings hold whole files.
+// Highlights YAML values, and converts JSON to YAML, which is easier to read when strings hold whole files.
 import { visible } from './bytes.js';
 import { h } from './dom.js';
 import { readJson } from './json.js';
@@ -33,10 +33,10 @@ export function yamlView(text) {
   }, 'lines');
 }
 
-const PLAIN = /^[A-Za-z_/][\w ./@+-]*$/;                   // needs no quotes, unless it is a word that means something else
+const PLAIN = /^[A-Za-z_/][\w ./@+-]*$/;                   // needs no quotes, unless it is a reserved word
 const WORD = /^(true|false|null|yes|no|on|off|y|n)$/i;
 const NO_BLOCK = /^\s|\n\n$|[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/;
-const DEEPEST = 200;                                       // characters of indentation; what lies deeper stands as JSON, which is YAML too
+const MAX_INDENT = 200;                                       // characters of indentation; deeper levels stay JSON, which is valid YAML
 
 const scalar = (raw) => {
   if (raw[0] !== '"') return raw;
@@ -44,13 +44,13 @@ const scalar = (raw) => {
   return PLAIN.test(text) && !WORD.test(text) && !text.endsWith(' ') ? text : raw;             // a JSON string is a YAML string
 };
 
-/** Writes valid JSON as YAML. Strings of several lines stand as blocks. */
+/** Converts valid JSON to YAML. Multi-line strings become block scalars. */
 export function jsonToYaml(source) {
   const out = [];
   const walk = [{ node: readJson(source), indent: '', lead: '' }];
   while (walk.length > 0) {
     const { node, indent, lead } = walk.pop();
-    if (node.items?.length > 0 && indent.length < DEEPEST) {
+    if (node.items?.length > 0 && indent.length < MAX_INDENT) {
       if (lead.endsWith(':')) out.push(lead);
       const first = lead.endsWith('- ') ? lead : indent;
       const children = node.items.map((item, i) => ({

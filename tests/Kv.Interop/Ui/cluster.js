@@ -64,12 +64,12 @@ module.exports = {
 
   async 'shortcuts lead to all views, and the list of them can turn them off'(visitor) {
     const { page } = visitor;
-    for (const [key, name] of [['2', 'Keys'], ['3', 'Care'], ['1', 'Cluster']]) {
+    for (const [key, name] of [['2', 'Keys'], ['3', 'Admin'], ['1', 'Cluster']]) {
       await page.keyboard.press(key);
       await page.locator('nav').first().getByRole('link', { name, exact: true }).and(page.locator('[aria-current=page]')).waitFor();
     }
     await page.keyboard.press('?');
-    await visitor.field('Shortcuts of a single letter or digit', visitor.dialog).uncheck();
+    await visitor.field('Single-key shortcuts', visitor.dialog).uncheck();
     await page.keyboard.press('Escape');
     await page.keyboard.press('2');
     assert.ok(page.url().endsWith('#/'));

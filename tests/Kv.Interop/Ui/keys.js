@@ -12,7 +12,7 @@ module.exports = {
     assert.strictEqual(await border('New key …'), 'dashed');
     await visitor.button('New key …').click();
     await visitor.field('Name', visitor.dialog).fill('app/config');
-    await visitor.button('Type its value', visitor.dialog).click();
+    await visitor.button('Enter the value', visitor.dialog).click();
     await visitor.field('Value of app/config').fill('{"a":1,"b":[true]}');
     await page.keyboard.press('Control+Enter');
     await visitor.confirm('Create');
@@ -77,7 +77,7 @@ module.exports = {
     await visitor.button('Show it').click();
     await visitor.see('after');
     await visitor.open(`#/keys/app/time?rev=${header.revision}`);
-    await visitor.see('This is what it held at revision');
+    await visitor.see('This was its value at revision');
     await visitor.see('before');
     await visitor.link('History').click();
     await visitor.see('version 2', visitor.page.locator('.meta'));       // not of the time that was shown before
@@ -86,27 +86,27 @@ module.exports = {
     await visitor.see('after');
     await visitor.open('#/keys/app/time?at=never');
     await visitor.see('after');
-    await visitor.field('What it held').selectOption('an hour ago');
-    await visitor.see(/no note of the revision|did not exist/);        // the member is younger than that
+    await visitor.field('Value as of').selectOption('an hour ago');
+    await visitor.see(/no record of the revision|did not exist/);        // the member is younger than that
   },
 
   async 'a lease is given to a key, prolonged, and ends it'(visitor) {
     const { page } = visitor;
     await visitor.open('#/keys/app/leased?edit=');
     await visitor.field('Value of app/leased').fill('v');
-    await visitor.field('Lease').selectOption('a new one');
+    await visitor.field('Lease').selectOption('a new lease');
     await visitor.field('Seconds').fill('300');
     await visitor.button('See the difference …').click();
     await visitor.confirm('Create');
     await visitor.see(/lease [0-9a-f]+, \d+ (s|min) left/);
     await visitor.button('Lease …').click();
-    await visitor.confirm('Do it');
-    await visitor.hear('The lease has 300 seconds again.');
+    await visitor.confirm('Apply');
+    await visitor.hear('The lease was renewed for 300 seconds.');
     await visitor.button('Lease …').click();
-    await visitor.field('What to do', visitor.dialog).selectOption('revoke it now');
+    await visitor.field('Action', visitor.dialog).selectOption('revoke it now');
     await visitor.see('1 key will be deleted.', visitor.dialog);
-    await visitor.confirm('Do it');
-    await visitor.hear('The lease and its keys are gone.');
+    await visitor.confirm('Apply');
+    await visitor.hear('The lease was revoked and its keys were deleted.');
     await page.getByText('The key was deleted.').waitFor();
   },
 
@@ -138,7 +138,7 @@ module.exports = {
     await visitor.see('Delete 4 keys?', visitor.dialog);
     await visitor.put('shop/e', 'late');
     await visitor.confirm('Delete 4 keys');
-    await visitor.see(/^Something was changed here since you looked/, visitor.dialog);
+    await visitor.see(/^A key has changed since it was loaded/, visitor.dialog);
     await page.keyboard.press('Escape');
     await visitor.button('Delete the folder …').click();
     await visitor.confirm('Delete 5 keys');

@@ -1,7 +1,7 @@
 // Each view and some dialogs, on a desktop and a phone, light and dark: axe finds nothing, and nothing is wider than the screen.
 const sights = [
   ['#/', 'Largest folders'], ['#/keys/', /^\d[\d,]* keys?$/], ['#/keys/look/json', '"a"'], ['#/keys/look/json?history=', 'Changed at revision'], ['#/keys/?find=look&in=both', /^\d+ match/],
-  ['#/care/members', 'Add a member …'], ['#/care/data', 'There are no alarms.'], ['#/care/users', /^Users are/], ['#/care/roles', 'Add a role …'],
+  ['#/admin/members', 'Add a member …'], ['#/admin/data', 'There are no alarms.'], ['#/admin/users', /^Authentication is/], ['#/admin/roles', 'Add a role …'],
 ];
 
 module.exports = {
@@ -20,7 +20,7 @@ module.exports = {
       await visitor.button('Edit').click();
       await visitor.page.locator('textarea').fill('{"a":2');
       await visitor.button('See the difference …').click();
-      await visitor.see(/^The value was JSON and is none now/, visitor.dialog);
+      await visitor.see(/^The value is no longer valid JSON/, visitor.dialog);
       await visitor.isAccessible(`saving ${colorScheme} ${width}`);
       await page.keyboard.press('Escape');
       await visitor.button('Discard').click();

@@ -9,10 +9,10 @@ module.exports = {
     const [, second, third] = setting.members;
     process.kill(third.pid, 'SIGKILL');
     await page.getByRole('heading', { level: 1, name: `${third.name} cannot be reached.` }).waitFor();
-    await visitor.see(/without one more of them writes stop/);
+    await visitor.see(/writes stop if another member fails/);
     process.kill(second.pid, 'SIGKILL');
     await page.getByRole('heading', { level: 1, name: 'There is no leader, so writes wait.' }).waitFor();
-    await visitor.see(new RegExp(`^${second.name} and ${third.name} cannot be reached, and 2 of 3 members have to run`));
+    await visitor.see(new RegExp(`^${second.name} and ${third.name} cannot be reached, and 2 of 3 members must be running`));
     assert.match(await page.title(), /^! There is no leader/);
   },
 };

@@ -89,7 +89,7 @@ none: {}`);
       ['bad', 'There is no leader, so writes wait.'],
       ['look', 'b answers slowly at times: up to 58.4 ms.'],
       ['good', 'All is well. a leads 3 members.'],
-      ['look', 'The store has taken 81 % of its quota.', 'The last backup failed.'],
+      ['look', 'The store uses 81 % of its quota.', 'The last backup failed.'],
       ['bad', 'The data of b differs from the others\', so writes are refused.', 'The disk of a has 10 B left.'],
     ]);
   },

@@ -12,43 +12,43 @@ async function addUser(visitor, name, role) {
   await visitor.field('Name', visitor.dialog).fill(name);
   await visitor.field('Password', visitor.dialog).fill(name);
   await visitor.confirm('Add');
-  await visitor.button(`Give a role: ${name}`).click();
+  await visitor.button(`Grant a role: ${name}`).click();
   await visitor.field('Role', visitor.dialog).selectOption(role);
-  await visitor.confirm('Give');
+  await visitor.confirm('Grant');
   await visitor.page.getByRole('row', { name: new RegExp(`^${name} ${role}`) }).waitFor();
 }
 
 exports.on = {
   async 'roles and users are made, and users are turned on'(visitor) {
     const { page } = visitor;
-    await visitor.open('#/care/roles');
+    await visitor.open('#/admin/roles');
     await visitor.button('Add a role …').click();
     await visitor.field('Name', visitor.dialog).fill('app');
     await visitor.confirm('Add');
     for (const [scope, key, seen] of [['all that begin with', 'app/', 'read and write all below app/'], ['only the key', 'one', 'read and write only one']]) {
-      await visitor.button('Allow: app').click();
+      await visitor.button('Grant: app').click();
       await visitor.field('Which keys', visitor.dialog).selectOption(scope);
       await visitor.field('Key', visitor.dialog).fill(key);
-      await visitor.confirm('Allow');
+      await visitor.confirm('Grant');
       await page.getByRole('listitem').filter({ hasText: seen }).waitFor();
     }
-    await visitor.button('Take back …').last().click();
-    await visitor.confirm('Take back');
+    await visitor.button('Revoke …').last().click();
+    await visitor.confirm('Revoke');
     await page.getByRole('listitem').filter({ hasText: 'only one' }).waitFor({ state: 'detached' });
 
-    await visitor.open('#/care/users');
-    await visitor.button('Turn users on …').click();
-    await visitor.confirm('Turn users on');
+    await visitor.open('#/admin/users');
+    await visitor.button('Enable authentication …').click();
+    await visitor.confirm('Enable authentication');
     await visitor.see('root user does not exist', visitor.dialog);
     await page.keyboard.press('Escape');
     await addUser(visitor, 'alice', 'app');
     await addUser(visitor, 'root', 'root');
-    await visitor.button('Turn users on …').click();
-    await visitor.confirm('Turn users on');
+    await visitor.button('Enable authentication …').click();
+    await visitor.confirm('Enable authentication');
     await logIn(visitor, 'root', 'wrong');
     await visitor.see(/authentication failed/, visitor.dialog);
     await logIn(visitor, 'root');
-    await visitor.see(/^Users are on/);
+    await visitor.see(/^Authentication is enabled/);
     await visitor.button('Log out root').waitFor();
   },
 
@@ -59,7 +59,7 @@ exports.on = {
     await visitor.button('Log out root').click();
     await visitor.reopen('#/');
     await page.getByRole('heading', { level: 1, name: /^All is well/ }).waitFor();
-    await visitor.see('Which clients and keys are busy is shown to root only.');
+    await visitor.see('Only root can see which clients and keys are busy.');
     await visitor.button('Log in').click();
     await logIn(visitor, 'alice');
     await visitor.button('Log out alice').waitFor();
@@ -76,7 +76,7 @@ exports.on = {
     await visitor.hear(/^Saved as revision/);
     assert.strictEqual(String(await visitor.get('app/own')), 'mine too');
     await visitor.button('Log out alice').click();
-    await visitor.see('The member wants to know who asks.');
+    await visitor.see('Log in to continue.');
     await logIn(visitor, 'root');
     await visitor.button('Log out root').waitFor();
   },
@@ -85,24 +85,24 @@ exports.on = {
 exports.off = {
   async 'users and roles are deleted, and users are turned off'(visitor) {
     const { page } = visitor;
-    await visitor.open('#/care/users');
+    await visitor.open('#/admin/users');
     await visitor.button('Password: alice').click();
     await visitor.field('Password', visitor.dialog).fill('other');
     await visitor.confirm('Change');
     await visitor.hear('alice has a new password.');
-    await visitor.button('Take a role: alice').click();
-    await visitor.confirm('Take');
+    await visitor.button('Revoke a role: alice').click();
+    await visitor.confirm('Revoke');
     await page.getByRole('row', { name: /^alice none/ }).waitFor();
     await visitor.button('Delete: alice').click();
     await visitor.confirm('Delete');
     await page.getByRole('row', { name: /^alice/ }).waitFor({ state: 'detached' });
-    await visitor.open('#/care/roles');
+    await visitor.open('#/admin/roles');
     await visitor.button('Delete: app').click();
     await visitor.confirm('Delete');
     await page.getByRole('row', { name: /^app/ }).waitFor({ state: 'detached' });
-    await visitor.open('#/care/users');
-    await visitor.button('Turn users off …').click();
-    await visitor.confirm('Turn users off');
-    await visitor.see(/^Users are off/);
+    await visitor.open('#/admin/users');
+    await visitor.button('Disable authentication …').click();
+    await visitor.confirm('Disable authentication');
+    await visitor.see(/^Authentication is disabled/);
   },
 };

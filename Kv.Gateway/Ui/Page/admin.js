@@ -1,4 +1,4 @@
-// The third view: what an operator does to the cluster. Each part has its own address and is loaded when it is opened.
+// The Admin view: operations on the cluster. Each tab has its own address and is loaded on demand.
 import { fill, h } from './dom.js';
 
 const parts = {
@@ -8,16 +8,16 @@ const parts = {
   roles: ['Roles', async () => (await import('./roles.js')).rolesPart()],
 };
 
-export function careView() {
-  const links = Object.fromEntries(Object.entries(parts).map(([name, [label]]) => [name, h('a', { href: `#/care/${name}` }, label)]));
+export function adminView() {
+  const links = Object.fromEntries(Object.entries(parts).map(([name, [label]]) => [name, h('a', { href: `#/admin/${name}` }, label)]));
   const room = h('div.part');
   const title = h('h1.aside', { tabindex: -1 });
-  const element = h('div.view.care', h('div.inner', h('nav.tabs', { 'aria-label': 'Care' }, Object.values(links)), title, room));
+  const element = h('div.view.admin', h('div.inner', h('nav.tabs', { 'aria-label': 'Admin' }, Object.values(links)), title, room));
   const made = {};
   let current = null;
   return {
     element,
-    title: 'Care',
+    title: 'Admin',
     async show(path) {
       const name = Object.hasOwn(parts, path) ? path : 'members';
       for (const [one, link] of Object.entries(links)) {

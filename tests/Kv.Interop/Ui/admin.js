@@ -15,17 +15,23 @@ async function insist(visitor, button, said) {
 }
 
 module.exports = {
+  async 'the former addresses under #/care/ still open the Admin view'(visitor) {
+    await visitor.open('#/care/data');
+    await visitor.button('Compact …').waitFor();
+    await visitor.link('Admin').and(visitor.page.locator('[aria-current=page]')).waitFor();
+  },
+
   async 'the leader moves where one wants it'(visitor) {
     const { page, setting } = visitor;
     if (setting.members.length === 1) return;
     for (let i = 0; i < 2; i++) {                          // the second time the member that serves the page does not lead, or did not the first time
-      await visitor.open('#/care/members');
-      const lead = page.getByRole('button', { name: /^Let it lead: / }).first();
+      await visitor.open('#/admin/members');
+      const lead = page.getByRole('button', { name: /^Make leader: / }).first();
       const name = (await lead.getAttribute('aria-label')).split(': ')[1];
       await lead.click();
       assert.match(await visitor.dialog.locator('code').textContent(), /^etcdctl --endpoints=\S+ move-leader [0-9a-f]+$/);
       await visitor.confirm('Move the leader');
-      await visitor.hear(`${name} leads.`);
+      await visitor.hear(`${name} is now the leader.`);
       await visitor.open('#/');
       await page.getByRole('heading', { level: 1, name: `All is well. ${name} leads 3 members.` }).waitFor();
     }
@@ -33,13 +39,13 @@ module.exports = {
 
   async 'a member is added, started with what the page shows, promoted and removed'(visitor) {
     const { page, setting: { spare } } = visitor;
-    await visitor.open('#/care/members');
+    await visitor.open('#/admin/members');
     await visitor.button('Add a member …').click();
-    await visitor.field('Its name', visitor.dialog).fill('new');
-    await visitor.field('Its peer URLs', visitor.dialog).fill('nonsense');
+    await visitor.field('Name', visitor.dialog).fill('new');
+    await visitor.field('Peer URLs', visitor.dialog).fill('nonsense');
     await visitor.confirm('Add');
     await visitor.see(/member URLs are invalid|unhealthy cluster/, visitor.dialog);
-    await visitor.field('Its peer URLs', visitor.dialog).fill(spare.peerUrl);
+    await visitor.field('Peer URLs', visitor.dialog).fill(spare.peerUrl);
     await insist(visitor, 'Add', /^new is added/);
     const flags = await visitor.dialog.locator('code').textContent();
     const command = `exec ${spare.command} --data-dir=${path.join(spare.folder, 'new')} --listen-peer-urls=${spare.peerUrl} --listen-client-urls=${spare.clientUrl} --advertise-client-urls=${spare.clientUrl} ${flags}`;
@@ -47,7 +53,7 @@ module.exports = {
     try {
       await page.keyboard.press('Escape');
       await visitor.button('Promote: new').click();
-      await insist(visitor, 'Promote', 'new votes.');
+      await insist(visitor, 'Promote', 'new is now a voting member.');
       await visitor.button('URLs: new').click();
       await visitor.confirm('Change');
       await visitor.hear('The peer URLs of new are changed.');
@@ -61,7 +67,7 @@ module.exports = {
   },
 
   async 'a snapshot is downloaded whole'(visitor) {
-    await visitor.open('#/care/data');
+    await visitor.open('#/admin/data');
     await visitor.button('Download a snapshot …').click();
     const [download] = await Promise.all([visitor.page.waitForEvent('download'), visitor.button('Download', visitor.dialog).click()]);
     const file = path.join(visitor.setting.spare.folder, download.suggestedFilename());
@@ -71,7 +77,7 @@ module.exports = {
 
   async 'the history is compacted, and the page says where it ends'(visitor) {
     for (const value of ['1', '2', '3']) await visitor.put('app/old', value);
-    await visitor.open('#/care/data');
+    await visitor.open('#/admin/data');
     await visitor.button('Compact …').click();
     await visitor.field('Keep', visitor.dialog).selectOption('no history');
     await visitor.confirm('Compact');
@@ -79,7 +85,7 @@ module.exports = {
     await visitor.open('#/keys/app/old?history=');
     await visitor.see(/^Older versions were removed by a compaction at revision/);
     await visitor.open('#/keys/app/old?rev=1');
-    await visitor.see('A compaction has removed what was there at that time.');
+    await visitor.see('A compaction has removed the value from that time.');
   },
 
   async 'an alarm says what to do and is disarmed'(visitor) {
@@ -88,7 +94,7 @@ module.exports = {
     await visitor.reopen('#/');
     await visitor.page.getByRole('heading', { level: 1, name: 'The store is full, so writes are refused.' }).waitFor();
     await visitor.see(/^etcdctl .*alarm disarm$/);
-    await visitor.open('#/care/data');
+    await visitor.open('#/admin/data');
     await visitor.button('Disarm NOSPACE …').click();
     await visitor.confirm('Disarm');
     await visitor.see('There are no alarms.');
