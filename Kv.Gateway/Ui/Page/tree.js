@@ -25,11 +25,11 @@ function justBefore(key) {
 
 export class Tree {
   #rows = [];
-  # the row with the keyboard focus
+  #cursor = null;                                          // the row with the keyboard focus
   #chosen = null;                                          // the key whose panel is open
   #room = h('div.room', { role: 'presentation' });
   #height = 26;
-  # while the tree reloads, the old tree stays on the screen
+  #isQuiet = false;                                        // while the tree reloads, the old tree stays on the screen
   #loads = new Map();
   #failed;
 
