@@ -18,7 +18,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
     /// <summary>The backups among them that are not known to be damaged.</summary>
     public IEnumerable<StoredBackup> Usable => Entries.Where(static entry => entry.Problem is null).Select(static entry => entry.Backup!);
 
-    /// <summary>Lists the directory and describes the files that are new. Files with other names are ignored.</summary>
+    /// <summary>Lists the directory and reads the metadata of new files. Files with other names are ignored.</summary>
     /// <exception cref="IOException">The directory cannot be read.</exception>
     public void Refresh()
     {
@@ -34,7 +34,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         _entries = entries;
     }
 
-    /// <summary>Verifies a backup unless that was done before. A damaged one leaves <see cref="Usable"/>.</summary>
+    /// <summary>Verifies a backup unless it was verified before. A damaged backup is removed from <see cref="Usable"/>.</summary>
     /// <param name="backup">A backup of this catalog.</param>
     /// <param name="pause">See <see cref="BackupReader.Verify"/>.</param>
     /// <param name="again">Whether to read a file again that was good before.</param>
@@ -96,7 +96,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
     /// <param name="Modified">Changes when the file is written to.</param>
     internal sealed record Entry(string Path, BackupFile Name, long Modified)
     {
-        /// <summary>Its description; null if that cannot be read.</summary>
+        /// <summary>The backup's metadata; null if it cannot be read.</summary>
         public StoredBackup? Backup { get; init; }
 
         /// <summary>Number of live keys; null unless the file was verified and is good.</summary>
@@ -105,7 +105,7 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         /// <summary>Why it cannot be restored; null if no reason is known.</summary>
         public string? Problem { get; init; }
 
-        /// <summary>Whether the problem lies in its content. Otherwise the file could not be read, and may be good.</summary>
+        /// <summary>Whether the file's content is damaged. If false, the file could not be read and may still be good.</summary>
         public bool IsDamaged { get; init; }
 
         /// <summary>Whether this user may not read it.</summary>
@@ -114,10 +114,10 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
         /// <summary>The file name without the directory.</summary>
         public string FileName => System.IO.Path.GetFileName(Path);
 
-        /// <summary>Whether it is a backup of this member, as far as that can be told.</summary>
+        /// <summary>Whether it is a backup of this member, as far as that can be determined.</summary>
         public bool BelongsTo(BackupOwner owner) => Backup is null ? owner.Owns(Name) : owner.Owns(Backup);
 
-        /// <summary>Returns this entry after a read has failed.</summary>
+        /// <summary>Returns a copy of this entry that records a failed read.</summary>
         public Entry Failed(Exception failure) => this with
         {
             Keys = null,

@@ -12,9 +12,9 @@ namespace Kv.Actors.Backups;
 /// The content is that of <c>etcdctl snapshot save</c>. Single members with the same URLs, such as the default ones, have the same cluster id; their logs tell them apart.
 /// </remarks>
 /// <param name="Cluster">The cluster's id.</param>
-/// <param name="Taken">When it was begun, UTC, in whole seconds.</param>
+/// <param name="Taken">When the backup started, in UTC and whole seconds.</param>
 /// <param name="Revision">The store's revision in it.</param>
-/// <param name="Log">Which single member has written it; empty for a cluster.</param>
+/// <param name="Log">Identifies the single member that wrote it; empty for a cluster of several members.</param>
 internal readonly record struct BackupFile(ClusterId Cluster, DateTime Taken, long Revision, string Log = "")
 {
     /// <summary>Suffix of a file that is being written.</summary>
@@ -27,10 +27,10 @@ internal readonly record struct BackupFile(ClusterId Cluster, DateTime Taken, lo
     /// <summary>Name of the file.</summary>
     public string Name => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Cluster.Value:x16}-{Taken.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{Revision}{(Log.Length > 0 ? "-" : "")}{Log}{Suffix}");
 
-    /// <summary>Returns how a single member's backups name its log.</summary>
+    /// <summary>Returns the short form of a log id that appears in a single member's backup names.</summary>
     public static string LogOf(Guid? log) => log is { } id ? id.ToString("N")[..LogDigits] : "";
 
-    /// <summary>Reads a name; false for one of another file.</summary>
+    /// <summary>Parses a file name; returns false if it is not the name of a scheduled backup.</summary>
     public static bool TryParse(string name, out BackupFile file)
     {
         file = default;

@@ -4,12 +4,12 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>Keeps a member from bootstrapping an empty cluster in place of one whose data is lost, which its backups prove.</summary>
+/// <summary>Prevents a member from bootstrapping an empty cluster when its backups show that it has lost earlier data.</summary>
 internal static class BackupGuard
 {
     /// <summary>Returns the name of the member's newest backup; null if it has none. A damaged file counts too: it shows that the cluster has run.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="settings">Name the directory, which may be missing.</param>
+    /// <param name="settings">The backup settings. The directory may be missing.</param>
     /// <param name="owner">The member.</param>
     public static BackupFile? Find(IDisk disk, BackupSettings settings, BackupOwner owner)
     {
@@ -27,7 +27,7 @@ internal static class BackupGuard
 
     /// <summary>Refuses a bootstrap if the member has backups.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="settings">Name the directory; without one nothing is refused.</param>
+    /// <param name="settings">The backup settings. Without a directory, nothing is refused.</param>
     /// <param name="owner">The member, with the id of the cluster that it would bootstrap.</param>
     /// <exception cref="InvalidDataException">It has backups; the message names the newest and says what to do.</exception>
     public static void Check(IDisk disk, BackupSettings settings, BackupOwner owner)

@@ -21,11 +21,13 @@ internal sealed record BackupHistory(IReadOnlyList<StoredBackup> Backups)
             .OrderByDescending(static history => (history.Lineage.Ancestors.Length, history.Lineage.Id != 0, history.Newest.Revision)),
     ];
 
-    /// <summary>Whether revisions of two lineages can be compared: they are the same, or one is the lineage that an update gave to data without any.</summary>
+    /// <summary>
+    /// Whether the revisions of two lineages are comparable: the lineages are equal, or one was assigned to data without a lineage during an upgrade.
+    /// </summary>
     public static bool AreOne(Lineage a, Lineage b) =>
         a.Id == b.Id || ((a.Id == 0 || b.Id == 0) && a.Origin == LineageOrigin.Update && b.Origin == LineageOrigin.Update);
 
-    /// <summary>Whether this history has replaced another one, or continues it after an update.</summary>
+    /// <summary>Whether this history has replaced another one, or continues it after an upgrade.</summary>
     public bool Follows(BackupHistory other) =>
         Lineage.Id != other.Lineage.Id
         && (Lineage.Replaces(other.Lineage)

@@ -6,7 +6,7 @@ namespace Kv.Actors.Backups;
 /// <summary>The verified content of a backup directory, as <c>kvactors backups</c> prints it.</summary>
 /// <param name="Lineages">The good backups. A lineage comes before those that it has replaced.</param>
 /// <param name="Problems">The name of each backup that is damaged or cannot be read, with the reason.</param>
-/// <param name="Refusals">Why a restore from the directory would be refused, for each cluster for which it would.</param>
+/// <param name="Refusals">For each cluster whose restore from this directory would be refused, the reason.</param>
 /// <param name="Ignored">The names of entries that are not scheduled backups.</param>
 public sealed record BackupListing(
     IReadOnlyList<BackupListing.Group> Lineages, IReadOnlyList<(string Name, string Reason)> Problems, IReadOnlyList<string> Refusals,
@@ -76,10 +76,10 @@ public sealed record BackupListing(
     /// <summary>A good backup.</summary>
     /// <param name="Name">The file name.</param>
     /// <param name="Revision">The store's revision.</param>
-    /// <param name="Taken">When it was begun, by the writer's clock.</param>
+    /// <param name="Taken">When the backup started, by the writer's clock.</param>
     /// <param name="Bytes">Size of the file.</param>
     /// <param name="Keys">Number of live keys.</param>
     /// <param name="Members">The cluster's members at that time.</param>
-    /// <param name="IsChosen">Whether its cluster would take this file in a restore from the directory.</param>
+    /// <param name="IsChosen">Whether a restore of its cluster from the directory would choose this file.</param>
     public sealed record Item(string Name, long Revision, DateTimeOffset Taken, long Bytes, long Keys, IReadOnlyList<ClusterMember> Members, bool IsChosen);
 }

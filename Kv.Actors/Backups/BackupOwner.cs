@@ -3,7 +3,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>The member whose backups are looked for in a directory that several clusters may share.</summary>
+/// <summary>Identifies the member whose backups are searched for in a directory that several clusters may share.</summary>
 /// <remarks>The cluster id is not enough: a restore can change it, and the flags of a member that was added later give an id that never existed.</remarks>
 /// <param name="Cluster">The cluster's id; 0 if it is unknown.</param>
 /// <param name="PeerUrls">The member's peer URLs.</param>
@@ -12,7 +12,7 @@ internal sealed record BackupOwner(ClusterId Cluster, IReadOnlyList<string> Peer
     private const string DefaultToken = "etcd-cluster";
 
     /// <summary>
-    /// The member's cluster token. A new token is how an operator asks for a new cluster at the old URLs. The default token says nothing,
+    /// The member's cluster token. A new token is how an operator asks for a new cluster at the old URLs. The default token is ignored,
     /// because a member that was added later has no token in its flags.
     /// </summary>
     public string Token { get; init; } = DefaultToken;

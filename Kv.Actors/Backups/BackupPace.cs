@@ -1,6 +1,8 @@
 namespace Kv.Actors.Backups;
 
-/// <summary>Decides how long a backup rests, so that it takes a fifth of a processor and of the disk's time while the store is busy. Otherwise it does not rest.</summary>
+/// <summary>
+/// Throttles a backup with pauses, so that it uses a fifth of one CPU and of the disk's time while the store is busy. An idle store causes no pauses.
+/// </summary>
 /// <param name="clock">Measures the work.</param>
 /// <param name="appliedIndex">Returns the store's applied index.</param>
 internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
@@ -10,7 +12,7 @@ internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
 
     private (long Time, ulong Index) _began = (clock.GetTimestamp(), appliedIndex());
 
-    /// <summary>The rest that is due after the work since the last one; zero for none.</summary>
+    /// <summary>Returns the pause that is due for the work done since the last pause; zero for none.</summary>
     public TimeSpan Due()
     {
         var worked = clock.GetElapsedTime(_began.Time);
@@ -19,7 +21,7 @@ internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
             : TimeSpan.Zero;
     }
 
-    /// <summary>Blocks the calling thread for that long.</summary>
+    /// <summary>Blocks the calling thread for the pause that is due.</summary>
     public void Rest()
     {
         if (clock.GetElapsedTime(_began.Time) >= _shortestWork)

@@ -38,9 +38,9 @@ internal static class BackupReader
     /// <summary>Reads the whole file from the disk: its checksum, then every record.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The file.</param>
-    /// <param name="pause">Called after each record; it may block to leave the disk to others.</param>
+    /// <param name="pause">Called after each record; it may block to limit the load on the disk.</param>
     /// <returns>The number of records in all buckets, and of live keys.</returns>
-    /// <exception cref="DamagedFileException">The file is not what was written.</exception>
+    /// <exception cref="DamagedFileException">The file is damaged.</exception>
     public static (long Records, long Keys) Verify(IDisk disk, string path, Action? pause = null)
     {
         using (var cached = disk.Open(path, DiskOpen.Read))
@@ -137,7 +137,7 @@ internal static class BackupReader
         return value;
     }
 
-    /// <summary>Hides the buckets that grow with use.</summary>
+    /// <summary>Hides the buckets whose size depends on the amount of data.</summary>
     private sealed class SmallBuckets(BoltReader reader) : IBucketSource
     {
         private readonly BoltBucketSource _all = new(reader);

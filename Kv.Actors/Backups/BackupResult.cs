@@ -12,10 +12,10 @@ internal sealed record BackupResult
     /// <summary>The backup that was written now; null for none.</summary>
     public StoredBackup? Written { get; init; }
 
-    /// <summary>Why no backup could be written, or the directory not be read; null for no failure.</summary>
+    /// <summary>Why writing the backup or reading the directory failed; null if nothing failed.</summary>
     public string? Failure { get; init; }
 
-    /// <summary>Why outdated backups are still there after one was written; null if they are not.</summary>
+    /// <summary>Why outdated backups could not be deleted after a new one was written; null if they were deleted.</summary>
     public string? NotDeleted { get; init; }
 
     /// <summary>The histories of this cluster that the member does not descend from; null if the directory could not be read.</summary>

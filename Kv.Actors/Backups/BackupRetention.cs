@@ -9,7 +9,7 @@ namespace Kv.Actors.Backups;
 ///  replaced lineages   all stay until the own lineage's first backup expires; then the last good one of each stays
 ///  unrelated ones      all stay
 /// </code>
-/// In every history, the last backup from before a loss of nine tenths of the keys stays too.
+/// In every history, the last backup taken before 90% of the keys were lost is also kept.
 /// </remarks>
 /// <param name="settings">How many to keep, and for how long.</param>
 /// <param name="countKeys">Verifies a backup, possibly from a cache, and returns its number of keys; null if it is damaged.</param>
@@ -29,7 +29,7 @@ internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup
             return [];                                         // another directory was mounted here since
         }
 
-        // Two members that write the same state at once must not delete each other's files. Both keep the first of the survey, whatever their clocks say.
+        // Two members that write the same state at once must not delete each other's files. Both keep the survey's first backup, whatever their clocks say.
         var reached = survey.Own.Where(backup => backup.Position.CompareTo(written.Position) <= 0).ToList();
         var ranked = reached
             .OrderByDescending(backup => (backup.Path == written.Path, backup.Position, ReferenceEquals(backup, reached[0]), backup.Name.Taken <= now))
@@ -52,18 +52,18 @@ internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup
         return outdated;
     }
 
-    /// <summary>Counts the backups, from the newest on, that are within the limits.</summary>
+    /// <summary>Counts the backups, starting with the newest, that are within the retention limits.</summary>
     private int Unexpired(List<StoredBackup> ranked, DateTime now)
     {
         var count = settings.Keep > 0 ? Math.Min(settings.Keep, ranked.Count) : ranked.Count;
         var firstOld = settings.KeepFor > TimeSpan.Zero ? ranked.FindIndex(backup => now - backup.Name.Taken > settings.KeepFor) : -1;
 
-        // A clock that jumps ahead makes all backups look old. So age never leaves fewer than are written during that time.
-        // One that is dated in the future expires together with the backup that follows it.
+        // A clock that jumps ahead makes all backups look old, so the age limit always keeps at least as many backups as are written within that age. A backup
+        // that is dated in the future expires together with the backup that follows it.
         return firstOld < 0 ? count : (int)Math.Min(count, Math.Max(firstOld, Math.Ceiling(settings.KeepFor / settings.Interval)));
     }
 
-    /// <summary>Returns the backups of a history after its first <paramref name="kept"/>, without those from before a loss of keys.</summary>
+    /// <summary>Returns the backups of a history after the first <paramref name="kept"/>, except those taken just before a loss of keys.</summary>
     private List<StoredBackup> Thin(List<StoredBackup> ranked, int kept, bool isFirstVerified)
     {
         if (ranked.Count <= kept || countKeys(ranked[0]) is not { } keys)
@@ -86,7 +86,7 @@ internal sealed class BackupRetention(BackupSettings settings, Func<StoredBackup
             }
         }
 
-        // A needed file may have rotted since it was verified. Then the next round chooses another one.
+        // A needed file may have been corrupted since it was verified. In that case the next round chooses another one.
         return outdated.Count > 0 && needed.TrueForAll(backup => isStillGood(backup)) ? outdated : [];
     }
 }

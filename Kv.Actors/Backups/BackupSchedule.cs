@@ -2,10 +2,10 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>Decides when a backup is due, and knows the age of the newest one even if the date is wrong.</summary>
+/// <summary>Decides when a backup is due, and tracks the age of the newest backup even if the wall clock is wrong.</summary>
 /// <remarks>
-/// Members do not talk about backups: they poll the directory. The leader writes as soon as a backup is due, the others only if it has not done so for a while.
-/// So members that share a directory write one backup, and each member that has a directory of its own writes there.
+/// Members coordinate only by polling the directory. The leader writes as soon as a backup is due; the others write only if the leader has not done so after a
+/// delay. As a result, members that share a directory write one backup, and a member with its own directory writes its own backup.
 /// <code>
 ///  interval 24h   00:00 UTC        00:10
 ///                 leader writes    another member, if there is still none since 00:00
@@ -32,17 +32,17 @@ internal sealed class BackupSchedule(BackupSettings settings, TimeProvider clock
     /// <summary>Time between a failed attempt and the next one.</summary>
     public TimeSpan Retry => Delay > _shortDelay ? Delay : _shortDelay;
 
-    /// <summary>Time since the newest backup was begun; null if there is none, or only backups that are dated in the future.</summary>
+    /// <summary>Time since the newest backup started; null if there is none, or if all backups are dated in the future.</summary>
     public TimeSpan? Age => _recent is null ? null : _recent.Age + clock.GetElapsedTime(_recent.SeenAt);
 
-    /// <summary>Takes note of the directory's content.</summary>
+    /// <summary>Records the directory's content.</summary>
     /// <param name="backups">The good backups of the member's lineage.</param>
-    /// <param name="latest">Those of them that hold the latest state. The date of an older state says nothing: the clock may have been set back since.</param>
+    /// <param name="latest">Those backups that hold the latest state. The date of an older state is unreliable: the clock may have been set back since.</param>
     public void Observe(IReadOnlyList<StoredBackup> backups, IEnumerable<StoredBackup> latest)
     {
         if (_recent is { } recent && !backups.Any(backup => backup.Path == recent.Backup.Path))
         {
-            // If a member with another date has replaced the file, writing it again would start a loop between the two.
+            // If a member whose clock differs has replaced the file, writing it again would start a loop between the two.
             var successor = backups.FirstOrDefault(backup => !_seen.Contains(backup.Path) && backup.Position.CompareTo(recent.Backup.Position) >= 0);
             _recent = successor is null ? null : recent with { Backup = successor };
         }
@@ -79,9 +79,9 @@ internal sealed class BackupSchedule(BackupSettings settings, TimeProvider clock
             && _writes != (IntervalOf(now), MaxWritesPerInterval);
     }
 
-    /// <summary>Takes note of a backup that this member has written.</summary>
+    /// <summary>Records a backup that this member has written.</summary>
     /// <param name="backup">The backup.</param>
-    /// <param name="begun">When it was begun, UTC.</param>
+    /// <param name="begun">When the backup started, in UTC.</param>
     /// <param name="took">How long that took.</param>
     public void Written(StoredBackup backup, DateTime begun, TimeSpan took)
     {
@@ -92,7 +92,7 @@ internal sealed class BackupSchedule(BackupSettings settings, TimeProvider clock
         _seen.Add(backup.Path);
     }
 
-    /// <summary>Puts off the next attempt after one that failed.</summary>
+    /// <summary>Delays the next attempt after a failure.</summary>
     public void Failed() => _failedAt = clock.GetTimestamp();
 
     private long IntervalOf(DateTime time) => time.Ticks / settings.Interval.Ticks;

@@ -11,7 +11,8 @@ internal static class BackupSearch
     /// <summary>Finds and verifies the backup to restore.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="from">A file of any name, or a directory of scheduled backups.</param>
-    /// <param name="owner">The member. A directory without backups of it is used if all its backups have one cluster id.</param>
+    /// <param name="owner">The member. If the directory has no backups of this member, it is still used provided that all its backups have the same cluster
+    /// id.</param>
     /// <returns>The backup, and the names of damaged files that may be newer.</returns>
     /// <exception cref="InvalidDataException">There is no good backup, or the choice is ambiguous; the message says why.</exception>
     public static (StoredBackup Backup, IReadOnlyList<string> Damaged) Find(IDisk disk, string from, BackupOwner owner)
@@ -40,7 +41,7 @@ internal static class BackupSearch
         }
     }
 
-    /// <summary>Does what <see cref="Find"/> does for a directory that was listed.</summary>
+    /// <summary>Like <see cref="Find"/>, for a directory that has already been listed.</summary>
     public static (StoredBackup Backup, IReadOnlyList<string> Damaged) Choose(BackupCatalog catalog, BackupOwner owner)
     {
         var from = catalog.Directory;
@@ -78,7 +79,7 @@ internal static class BackupSearch
     /// or an unrelated history that has data. Reads each of them in full.
     /// </summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">The directory of scheduled backups; if it is empty text or missing, there are none.</param>
+    /// <param name="directory">The directory of scheduled backups; if it is an empty string or does not exist, there are none.</param>
     /// <param name="backup">The backup that is about to be restored.</param>
     /// <param name="owner">The member.</param>
     /// <returns>Newest first.</returns>
@@ -115,7 +116,7 @@ internal static class BackupSearch
             throw new InvalidDataException($"there is no backup to restore: {catalog.Directory} has no file that kv.backup has written. Name the file itself");
         }
 
-        // A file that is too damaged to list its members is known by the cluster id that it shares with the member's other backups.
+        // A file that is too damaged to list its members is recognized by the cluster id that it shares with the member's other backups.
         var clusters = all.Where(entry => entry.BelongsTo(owner)).Select(static entry => entry.Name.Cluster).ToHashSet();
         if (clusters.Count > 0)
         {
@@ -138,7 +139,7 @@ internal static class BackupSearch
         }
     }
 
-    /// <returns>Why no backup can be called the newest; null if one can.</returns>
+    /// <returns>Why the newest backup cannot be determined; null if it can.</returns>
     private static string? Ambiguity(List<BackupHistory> latest, List<StoredBackup> usable)
     {
         if (latest.Count > 1)
@@ -162,7 +163,7 @@ internal static class BackupSearch
             : null;
     }
 
-    /// <summary>Whether two single members wrote backups during the same period. One after the other, they are one member before and after a restore.</summary>
+    /// <summary>Whether two single members wrote backups in overlapping periods. Consecutive periods mean one member before and after a restore.</summary>
     private static bool HaveTwoWriters(List<StoredBackup> byDate)
     {
         if (byDate is not [{ Name.Log.Length: > 0 } last, ..])

@@ -23,7 +23,7 @@ internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyLi
         {
             if (backup.Lineage.Id == 0 && lineage.Origin == LineageOrigin.Update)
             {
-                // Without a lineage, only the name tells whose it is. A revision that this lineage has not reached is from before a restore.
+                // Without a lineage, only the file name identifies the owner. A revision that this lineage has not reached is from before a restore.
                 if (owner.Owns(backup.Name) && !HasOtherLog(backup))
                 {
                     (lineage.Id == 0 || backup.Revision <= revision ? own : rest).Add(backup);

@@ -88,7 +88,7 @@ internal sealed class BackupWriter
             return AlarmFailure;
         }
 
-        // A leader that is behind a backup has lost writes, because disks were rolled back. Its new writes need backups all the same.
+        // A leader that is behind a backup has lost writes, because disks were rolled back. Its new writes need backups anyway.
         return !isLeader && newest?.Revision > state.Kv.CurrentRevision
             ? string.Create(CultureInfo.InvariantCulture, $"this member is at revision {state.Kv.CurrentRevision}, behind the backup {newest.FileName}")
             : null;
@@ -105,7 +105,7 @@ internal sealed class BackupWriter
 
     private BackupSurvey Survey(StoreRoot state) => BackupSurvey.Of(_catalog.Usable, _owner, _log, state.Lineage, state.Kv.CurrentRevision, Now);
 
-    /// <summary>Finds the newest good backups, and tells the schedule. Each file that the result relies on is verified once.</summary>
+    /// <summary>Finds the newest good backups and reports them to the schedule. Each file that the result relies on is verified once.</summary>
     private BackupResult Inspect(StoreRoot state, bool isLeader, BackupPace pace)
     {
         var damaged = _catalog.Entries.Where(entry => entry.IsDamaged && entry.BelongsTo(_owner)).ToList();
@@ -126,12 +126,14 @@ internal sealed class BackupWriter
         }
     }
 
-    /// <summary>Returns a backup of the latest state. An idle cluster has many: then the last one that is not dated in the future.</summary>
+    /// <summary>
+    /// Returns a backup of the latest state. If there are several, as in an idle cluster, returns the last one that is not dated in the future.
+    /// </summary>
     private IEnumerable<StoredBackup> LatestOf(List<StoredBackup> newestFirst) =>
         newestFirst.TakeWhile(backup => backup.Position == newestFirst[0].Position).OrderBy(backup => backup.Name.Taken - Now > _schedule.Delay).Take(1);
 
-    /// <summary>Writes a backup, which gets its name once it has been read back.</summary>
-    /// <returns>Null if another member has begun the same file.</returns>
+    /// <summary>Writes a backup, and gives it its final name after reading it back.</summary>
+    /// <returns>Null if another member has started writing the same file.</returns>
     private StoredBackup? Write(StoreRoot state, Func<StoreRoot> root, BackupPace pace)
     {
         var (begun, start) = (Now, _clock.GetTimestamp());
@@ -181,7 +183,7 @@ internal sealed class BackupWriter
         }
         catch
         {
-            if (isCreated && _disk.FileExists(part))           // otherwise it is another member's, of the same second
+            if (isCreated && _disk.FileExists(part))           // otherwise another member created it in the same second
             {
                 _disk.Delete(part);
             }
@@ -190,7 +192,7 @@ internal sealed class BackupWriter
         }
     }
 
-    /// <summary>Names a new backup. Names do not contain the lineage, so a name that is taken may be that of another history.</summary>
+    /// <summary>Chooses the path of a new backup. Names do not contain the lineage, so a name may already be taken by another history.</summary>
     private string FreePath(StoreRoot state, DateTime now)
     {
         var second = now.AddTicks(-(now.Ticks % TimeSpan.TicksPerSecond));
@@ -203,7 +205,7 @@ internal sealed class BackupWriter
         return $"{_catalog.Directory}/{name.Name}";
     }
 
-    /// <returns>Why that failed, which takes nothing from the new backup; null if it did not.</returns>
+    /// <returns>Why the deletion failed; null if it succeeded. A failure does not affect the new backup.</returns>
     private string? DeleteOutdated(StoreRoot state, StoredBackup written, Func<StoreRoot> root, BackupPace pace)
     {
         try

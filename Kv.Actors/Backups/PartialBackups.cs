@@ -2,7 +2,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
 
-/// <summary>Tells the backups that other members are writing from those that a crash has left, and deletes the latter.</summary>
+/// <summary>Distinguishes backups that other members are writing from those left by a crash, and deletes the latter.</summary>
 /// <remarks>
 /// A member holds the lock of <c>NAME.db.part.lock</c> while it writes and verifies <c>NAME.db.part</c>. A file is deleted only if its lock is free.
 /// Some file systems do not share locks between machines, so the file must also be ten minutes old and unchanged since the last poll.
@@ -18,7 +18,7 @@ internal sealed class PartialBackups(IDisk disk, string directory, TimeProvider 
 
     private Dictionary<string, Sighting> _sightings = [];
 
-    /// <summary>Whether another member is writing a backup. Deletes abandoned files on the way.</summary>
+    /// <summary>Whether another member is writing a backup. Also deletes abandoned files.</summary>
     /// <param name="isOwn">Selects the names of this cluster.</param>
     /// <param name="patience">How long to wait for a file that does not change: its writer may hang.</param>
     public bool IsAnyInProgress(Func<BackupFile, bool> isOwn, TimeSpan patience)
@@ -48,7 +48,7 @@ internal sealed class PartialBackups(IDisk disk, string directory, TimeProvider 
     }
 
     /// <summary>Takes the lock of a partial file.</summary>
-    /// <returns>Releases the lock and deletes its file; null if another member holds it.</returns>
+    /// <returns>A handle that releases the lock and deletes the lock file; null if another member holds the lock.</returns>
     public IDisposable? TryClaim(string part)
     {
         try
@@ -74,7 +74,7 @@ internal sealed class PartialBackups(IDisk disk, string directory, TimeProvider 
         return claim is not null && TryDelete(disk, part);
     }
 
-    /// <summary>A file that stays only takes space, and is tried again before the next backup.</summary>
+    /// <summary>Deletes a file if possible. A leftover file only wastes space, and its deletion is retried before the next backup.</summary>
     private static bool TryDelete(IDisk disk, string path)
     {
         try

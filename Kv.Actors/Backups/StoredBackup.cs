@@ -24,7 +24,7 @@ internal sealed record StoredBackup(string Path, long Revision, Lineage Lineage,
     /// <summary>The file name without the directory.</summary>
     public string FileName => System.IO.Path.GetFileName(Path);
 
-    /// <summary>Its place in the history of its lineage: a later state has a higher position.</summary>
+    /// <summary>Its position in the history of its lineage: a later state has a higher position.</summary>
     public (long Revision, ulong Index) Position => (Revision, Index);
 
     /// <summary>Whether a key was ever written in its history.</summary>

@@ -2,27 +2,31 @@ using System.Buffers.Binary;
 
 namespace Kv.Actors.Events;
 
-/// <summary>Puts the writes of many persistent actors into few transactions: what arrives while some are under way goes into the next one. Thread-safe.</summary>
+/// <summary>
+/// Batches the writes of many persistent actors into few transactions. Writes that arrive while transactions are in flight go into the next one. Thread-safe.
+/// </summary>
 internal sealed class EventBatcher(IEventStore store)
 {
-    /// <summary>Transactions under way at once.</summary>
+    /// <summary>Maximum number of transactions in flight.</summary>
     private const int MaxUnderWay = 8;
 
-    /// <summary>Writes that must wait for each transaction under way before another one begins: a transaction costs as much as many events.</summary>
+    /// <summary>
+    /// Number of waiting writes, per transaction in flight, that justifies starting another transaction. A transaction costs as much as many events.
+    /// </summary>
     private const int WorthAnother = 32;
 
-    /// <summary>Bytes and operations of a transaction around each write.</summary>
+    /// <summary>The overhead in bytes and operations that each write adds to a transaction.</summary>
     private const int OverheadBytes = 64;
 
     private readonly Lock _gate = new();
     private readonly Queue<Waiting> _queue = new();
     private int _underWay;
 
-    /// <summary>Commits a write, among others.</summary>
-    /// <param name="write">What to write. It must not change any more.</param>
-    /// <param name="places">Values of four bytes that get the place of an event in the transaction, in order.</param>
+    /// <summary>Commits a write, possibly in one transaction with other writes.</summary>
+    /// <param name="write">The write. The caller must not modify it afterwards.</param>
+    /// <param name="places">Four-byte values that receive each event's position in the transaction, in order.</param>
     /// <returns>The revision of the transaction, and whether the conditions were true.</returns>
-    /// <exception cref="EventStoreException">It was not made, or nobody knows.</exception>
+    /// <exception cref="EventStoreException">The write failed, or its outcome is unknown.</exception>
     public Task<(long Revision, bool IsMade)> CommitAsync(EventStoreWrite write, IReadOnlyList<byte[]>? places = null)
     {
         var waiting = new Waiting(write, places ?? [], store.Promise<(long, bool)>());
@@ -41,7 +45,7 @@ internal sealed class EventBatcher(IEventStore store)
         return waiting.Done.Task;
     }
 
-    /// <summary>Sends one transaction after the other until nobody waits. It never fails: whoever waits gets the failure.</summary>
+    /// <summary>Sends transactions one after another until no write is waiting. Never throws: failures go to the waiting callers.</summary>
     private async Task SendAsync()
     {
         while (Take() is { Count: > 0 } batch)
@@ -68,13 +72,13 @@ internal sealed class EventBatcher(IEventStore store)
         }
         catch (EventStoreException refused) when (batch.Count > 1 && !refused.IsTemporary)
         {
-            // One of them is at fault, which is no reason to refuse the others.
+            // One of the writes caused the failure, so the others must not be refused with it.
             foreach (var waiting in batch)
             {
                 await SendAsync([waiting]).ConfigureAwait(false);
             }
         }
-#pragma warning disable CA1031 // whatever it is, those who wait are told, and nobody else
+#pragma warning disable CA1031 // every failure is passed to the waiting callers
         catch (Exception failure)
 #pragma warning restore CA1031
         {
@@ -86,7 +90,9 @@ internal sealed class EventBatcher(IEventStore store)
     }
 
     /// <summary>Commits writes, each with its own conditions.</summary>
-    /// <remarks>Nearly always all conditions are true. So it first asks for all or none, which costs less than as many transactions in one.</remarks>
+    /// <remarks>
+    /// The conditions are nearly always true, so the first attempt commits all writes or none. That is cheaper than one nested transaction per write.
+    /// </remarks>
     private async Task<EventStoreCommit> CommitAsync(EventStoreWrite[] writes)
     {
         if (writes.Length > 1 && TryJoin(writes) is { } all && await store.CommitAsync([all]).ConfigureAwait(false) is { Made: [true] } done)
@@ -99,7 +105,10 @@ internal sealed class EventBatcher(IEventStore store)
         return await store.CommitAsync(writes).ConfigureAwait(false);
     }
 
-    /// <summary>Makes one write of several; null if it would have too many operations, or deletes anything, which has to happen in order.</summary>
+    /// <summary>
+    /// Merges several writes into one. Returns null if the result would have too many operations, or if a write deletes keys, because deletions must stay in
+    /// order.
+    /// </summary>
     private EventStoreWrite? TryJoin(EventStoreWrite[] writes)
     {
         var (conditions, puts) = (0, 0);
@@ -124,7 +133,9 @@ internal sealed class EventBatcher(IEventStore store)
         return all;
     }
 
-    /// <summary>Takes as many as fit into a transaction; none when too few wait for another one, and then this sender has ended.</summary>
+    /// <summary>
+    /// Takes as many writes as fit into a transaction. Returns none, which ends this sender, if too few are waiting to justify another transaction.
+    /// </summary>
     private List<Waiting> Take()
     {
         var (batch, bytes, operations, places) = (new List<Waiting>(), 0, 0, 0);

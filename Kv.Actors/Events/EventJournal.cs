@@ -8,7 +8,9 @@ using Kv.Persistence.Plugins;
 
 namespace Kv.Actors.Events;
 
-/// <summary>Akka.Persistence's journal over the replicated store. The two sides derive from it, each with its way to the store.</summary>
+/// <summary>
+/// The Akka.Persistence journal on top of the replicated store. The member and the client each derive from it and supply their access to the store.
+/// </summary>
 internal abstract class EventJournal : PromptJournal
 {
     private readonly ConcurrentDictionary<string, (IActorRef Actor, EventOwner Owner, bool HasRecovered)> _writers = new(StringComparer.Ordinal);
@@ -21,7 +23,7 @@ internal abstract class EventJournal : PromptJournal
     private readonly Address _address;
 
     /// <summary>Creates the journal.</summary>
-    /// <param name="config">The plug-in's block.</param>
+    /// <param name="config">The plug-in's configuration section.</param>
     /// <param name="store">The store.</param>
     protected EventJournal(Config config, IEventStore store)
     {
@@ -102,8 +104,8 @@ internal abstract class EventJournal : PromptJournal
         return owner;
     }
 
-    /// <summary>Stores the writes of one actor: together as far as they fit into a transaction, each of them whole.</summary>
-    /// <returns>For each write why it was rejected, or null; null when all are stored.</returns>
+    /// <summary>Stores the writes of one actor, in as few transactions as possible. Each write is atomic.</summary>
+    /// <returns>For each write, the reason for its rejection or null; null instead of a list if all were stored.</returns>
     private Task<IImmutableList<Exception>?> StoreAsync(IActorRef actor, List<AtomicWrite> writes)
     {
         if (writes.Count == 0)
@@ -114,7 +116,7 @@ internal abstract class EventJournal : PromptJournal
         var id = writes[0].PersistenceId;
         if (!_writers.TryGetValue(id, out var writer) || (!writer.HasRecovered && !writer.Actor.Equals(actor)))
         {
-            writer = (actor, Own(id, actor, hasRecovered: false), false);      // the store judges who has not recovered
+            writer = (actor, Own(id, actor, hasRecovered: false), false);      // the store decides whether an actor that has not recovered may write
         }
 
         if (!writer.Actor.Equals(actor))
@@ -186,7 +188,10 @@ internal abstract class EventJournal : PromptJournal
         return Array.Exists(rejected, static one => one is not null) ? rejected.ToImmutableArray()! : null;
     }
 
-    /// <summary>Stores some writes together. What the store can never take is rejected: the actor goes on without it. Anything else is a failure, which ends the actor.</summary>
+    /// <summary>
+    /// Stores several writes together. A write that the store can never accept is rejected, and the actor continues. Any other error is a failure, which stops
+    /// the actor.
+    /// </summary>
     private async Task StoreAsync(EventOwner owner, List<NewEvent>[] writes, Exception?[] rejected, int first, int end, List<NewEvent> together)
     {
         try

@@ -7,8 +7,9 @@ namespace Kv.Actors.Events;
 
 /// <summary>The keys of one application's events. <see cref="PersistenceKeys"/> shows them all.</summary>
 /// <remarks>
-/// Ids and tags are readable in them. <c>/</c>, <c>%</c>, <c>@</c> at the start and control characters are written as <c>%2F</c> and so on, so that no id's keys lie among another's.
-/// An application with a name has <c>@NAME/</c> before them. Numbers have 16 digits, so that keys sort by them.
+/// Ids and tags appear in the keys as readable text. <c>/</c>, <c>%</c>, a leading <c>@</c> and control characters are escaped as <c>%2F</c> and so on, so that
+/// the key ranges of two ids never overlap. The keys of a named application have the prefix <c>@NAME/</c>. Numbers have 16 digits, so that keys sort
+/// numerically.
 /// </remarks>
 internal sealed class EventKeys
 {
@@ -21,7 +22,7 @@ internal sealed class EventKeys
     private static readonly UTF8Encoding _utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
     private readonly string _application;
 
-    /// <summary>Creates the keys of an application; empty for the one without a name.</summary>
+    /// <summary>Creates the keys of an application; the name is empty for the unnamed application.</summary>
     public EventKeys(string application)
     {
         _application = application.Length == 0 ? "" : $"@{Escape(application)}/";
@@ -29,22 +30,22 @@ internal sealed class EventKeys
             (Bytes(PersistenceKeys.Events + _application), Bytes(PersistenceKeys.Tags + _application), Bytes(PersistenceKeys.Ids + _application), Bytes($"{PersistenceKeys.Section}{_application}now"));
     }
 
-    /// <summary>Begins all events.</summary>
+    /// <summary>The prefix of all event keys.</summary>
     public byte[] EventRoot { get; }
 
-    /// <summary>Begins the index of tags.</summary>
+    /// <summary>The prefix of the tag index.</summary>
     public byte[] TagRoot { get; }
 
-    /// <summary>Begins the keys of persistence ids.</summary>
+    /// <summary>The prefix of the keys of persistence ids.</summary>
     public byte[] IdRoot { get; }
 
-    /// <summary>The key whose revision numbers the sections of the index.</summary>
+    /// <summary>The key whose revision is the number of the current section of the tag index.</summary>
     public byte[] Section { get; }
 
-    /// <summary>Begins the events of a persistence id.</summary>
+    /// <summary>The prefix of the events of a persistence id.</summary>
     public byte[] EventsOf(string id) => Bytes($"{PersistenceKeys.Events}{_application}{Escape(id)}/");
 
-    /// <summary>Begins the index of a tag.</summary>
+    /// <summary>The prefix of a tag's index.</summary>
     public byte[] TagOf(string tag) => Bytes($"{PersistenceKeys.Tags}{_application}{Escape(tag)}/");
 
     /// <summary>The key of a persistence id that has had events.</summary>
@@ -53,28 +54,30 @@ internal sealed class EventKeys
     /// <summary>The key that each recovery of a persistence id changes.</summary>
     public byte[] Writer(string id) => Bytes($"{PersistenceKeys.Writers}{_application}{Escape(id)}");
 
-    /// <summary>Begins the snapshots of a persistence id.</summary>
+    /// <summary>The prefix of the snapshots of a persistence id.</summary>
     public byte[] SnapshotsOf(string id) => Bytes($"{PersistenceKeys.Snapshots}{_application}{Escape(id)}/");
 
-    /// <summary>Begins the parts of a snapshot.</summary>
+    /// <summary>The prefix of a snapshot's parts.</summary>
     public byte[] PartsOf(string id, long sequenceNr) => [.. Numbered(Bytes($"{PersistenceKeys.SnapshotParts}{_application}{Escape(id)}/"), sequenceNr), (byte)'/'];
 
-    /// <summary>The key of an event in the index of a tag: <c>TAG/SECTION/</c> and its place among all events.</summary>
+    /// <summary>The key of an event in a tag's index: <c>TAG/SECTION/</c>, followed by the event's key relative to <see cref="EventRoot"/>.</summary>
     public byte[] Tagged(byte[] tag, long section, byte[] eventKey) => [.. Numbered(tag, section), (byte)'/', .. eventKey.AsSpan(EventRoot.Length)];
 
-    /// <summary>The key of the event that a key in the index of a tag stands for.</summary>
+    /// <summary>The key of the event that a tag index key refers to.</summary>
     public byte[] EventOf(byte[] tag, ReadOnlySpan<byte> tagged) => [.. EventRoot, .. tagged[(tag.Length + Digits + 1)..]];
 
-    /// <summary>The section that a key in the index of a tag lies in.</summary>
+    /// <summary>The section that a tag index key belongs to.</summary>
     public static long SectionOf(byte[] tag, ReadOnlySpan<byte> tagged) => ParseNumber(tagged[tag.Length..]);
 
-    /// <summary>The persistence id in the key of an event, whose number follows it.</summary>
+    /// <summary>The persistence id in an event's key, where it precedes the sequence number.</summary>
     public string IdOfEvent(ReadOnlySpan<byte> eventKey) => Unescape(eventKey[EventRoot.Length..^(Digits + 1)]);
 
-    /// <summary>The persistence id in its own key; null for one of an application with a name, whose keys lie among those without.</summary>
+    /// <summary>
+    /// The persistence id in an id key; null if the key belongs to a named application, whose keys lie within the unnamed application's range.
+    /// </summary>
     public string? IdOf(ReadOnlySpan<byte> idKey) => _application.Length == 0 && idKey[IdRoot.Length] == '@' ? null : Unescape(idKey[IdRoot.Length..]);
 
-    /// <summary>Adds a number to a prefix.</summary>
+    /// <summary>Appends a number to a prefix.</summary>
     public static byte[] Numbered(ReadOnlySpan<byte> prefix, long number)
     {
         var key = new byte[prefix.Length + Digits];
@@ -87,7 +90,7 @@ internal sealed class EventKeys
     /// <summary>The number at the end of a key.</summary>
     public static long NumberOf(ReadOnlySpan<byte> key) => key.Length < Digits ? throw Strange(key) : ParseNumber(key[^Digits..]);
 
-    /// <summary>The first key after all that begin with a prefix.</summary>
+    /// <summary>The first key after all keys with this prefix.</summary>
     public static byte[] After(ReadOnlySpan<byte> prefix)
     {
         var end = prefix.ToArray();
@@ -95,7 +98,7 @@ internal sealed class EventKeys
         return end;
     }
 
-    /// <summary>The key after another.</summary>
+    /// <summary>The key that immediately follows a key.</summary>
     public static byte[] Next(ReadOnlySpan<byte> key) => [.. key, 0];
 
     private static long ParseNumber(ReadOnlySpan<byte> text) =>

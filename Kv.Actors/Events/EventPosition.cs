@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace Kv.Actors.Events;
 
-/// <summary>The place of an event among all events with a tag: the revision of its transaction and its place in that. It is what a projection stores as its offset.</summary>
+/// <summary>
+/// The position of an event among all events with a tag: the revision of its transaction and its index within the transaction. A projection stores it as its
+/// offset.
+/// </summary>
 internal static class EventPosition
 {
     /// <summary>Largest number of tagged events in one transaction.</summary>
@@ -13,7 +16,7 @@ internal static class EventPosition
     /// <summary>The position as one number: <c>revision × 65536 + place</c>.</summary>
     /// <param name="revision">Revision of the key in the tag's index.</param>
     /// <param name="place">The key's value.</param>
-    /// <exception cref="InvalidDataException">The value is no place.</exception>
+    /// <exception cref="InvalidDataException">The value is not a valid index.</exception>
     public static long Of(long revision, ReadOnlySpan<byte> place) => place.Length == sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(place) is >= 0 and <= MaxPlace and var number
         ? (revision << PlaceBits) | (long)number
         : throw new InvalidDataException($"A key at revision {revision} is not a tag index entry: another client has written it.");

@@ -11,7 +11,7 @@ namespace Kv.Actors.Events;
 /// <summary>Akka.Persistence.Query over the replicated store.</summary>
 internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery
 {
-    /// <summary>Events read ahead of the consumer. With one at least a stream ends as soon as its last event is taken.</summary>
+    /// <summary>Number of events read ahead of the consumer. With at least one, a stream completes as soon as its last event is consumed.</summary>
     private const int Ahead = 16;
 
     private readonly EventReader _reader;
@@ -19,8 +19,8 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
     private readonly Lazy<EventAdapters> _adapters;
 
     /// <summary>Creates the queries.</summary>
-    /// <param name="system">Has the serializers.</param>
-    /// <param name="config">The plug-in's block.</param>
+    /// <param name="system">Provides the serializers.</param>
+    /// <param name="config">The plug-in's configuration section.</param>
     /// <param name="store">The store.</param>
     public EventReadJournal(ExtendedActorSystem system, Config config, IEventStore store)
     {
@@ -59,7 +59,7 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
         return Read(() => _reader.ByTagAsync(tag, after, isLive, CancellationToken.None), Adapt);
     }
 
-    /// <summary>Reads a sequence as a stream, which cancels it when it ends.</summary>
+    /// <summary>Turns an async sequence into a stream. The sequence is cancelled when the stream ends.</summary>
     private static Source<T, NotUsed> Read<T>(Func<IAsyncEnumerable<T>> read) => Source.From(read).Buffer(Ahead, OverflowStrategy.Backpressure);
 
     private static Source<TOut, NotUsed> Read<T, TOut>(Func<IAsyncEnumerable<T>> read, Func<T, IEnumerable<TOut>> select) => Source.From(read).SelectMany(select).Buffer(Ahead, OverflowStrategy.Backpressure);

@@ -5,12 +5,12 @@ namespace Kv.Actors.Events;
 /// <summary>An event as it is read.</summary>
 /// <param name="Id">The persistence id.</param>
 /// <param name="SequenceNr">The sequence number.</param>
-/// <param name="Offset">Its place in what was asked for: among the events with a tag, or the sequence number.</param>
+/// <param name="Offset">Its position in the query's result: the position among the events with a tag, or the sequence number.</param>
 /// <param name="Record">The event.</param>
 internal readonly record struct StoredEvent(string Id, long SequenceNr, long Offset, EventRecord Record);
 
-/// <summary>Reads events and persistence ids: those that are there, or also those to come. Thread-safe.</summary>
-/// <remarks>What is there is read in pages, and ends with what was there when the first was read. What comes is taken from the store's changes.</remarks>
+/// <summary>Reads events and persistence ids, either the current ones only or also future ones. Thread-safe.</summary>
+/// <remarks>Current data is read in pages, up to the revision of the first page. Later data comes from the store's change feed.</remarks>
 internal sealed class EventReader(IEventStore store, EventKeys keys)
 {
     private const int FirstPage = 64;
@@ -21,8 +21,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     /// <summary>Reads the events of a persistence id in order of their sequence numbers.</summary>
     /// <param name="id">The persistence id.</param>
     /// <param name="from">The first sequence number.</param>
-    /// <param name="to">The last one, with which a live read ends.</param>
-    /// <param name="isLive">Whether events to come are read too.</param>
+    /// <param name="to">The last sequence number; a live read also ends there.</param>
+    /// <param name="isLive">Whether future events are also read.</param>
     /// <param name="atLeast">A revision that the state must include; 0 for every write acknowledged before.</param>
     /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<StoredEvent> ByIdAsync(string id, long from, long to, bool isLive, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
@@ -52,7 +52,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
             {
                 if (changes.IsReset)
                 {
-                    break;                                     // read again from where this has come to
+                    break;                                     // read again from the current position
                 }
 
                 foreach (var entry in changes.Puts)
@@ -77,7 +77,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     /// <summary>Reads the events with a tag in the order in which they were stored.</summary>
     /// <param name="tag">The tag.</param>
     /// <param name="after">The offset of the last event that is known; 0 for all.</param>
-    /// <param name="isLive">Whether events to come are read too.</param>
+    /// <param name="isLive">Whether future events are also read.</param>
     /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<StoredEvent> ByTagAsync(string tag, long after, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
@@ -95,7 +95,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
 
                 var later = await store.ReadAsync(new EventStoreQuery(EventKeys.Numbered(index, section + 1), EventKeys.After(index)) { Limit = 1 }, cancel).ConfigureAwait(false);
                 section = later.Entries is [var entry] ? EventKeys.SectionOf(index, entry.Key.Span) : 0;
-                section = section < revision ? section : 0;    // a section has later revisions than its number
+                section = section < revision ? section : 0;    // the revisions in a section are higher than its number
             }
 
             if (!isLive)
@@ -124,7 +124,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     }
 
     /// <summary>Reads all persistence ids that have ever had an event, each once.</summary>
-    /// <param name="isLive">Whether new ones are read too, as they come.</param>
+    /// <param name="isLive">Whether future ids are also read.</param>
     /// <param name="cancel">Ends the read.</param>
     public async IAsyncEnumerable<string> IdsAsync(bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
@@ -180,7 +180,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
 
     private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) => (EventPosition.Of(entry.ModRevision, entry.Value.Span), entry.Key);
 
-    /// <summary>Reads a range page by page, without what is new since the first page.</summary>
+    /// <summary>Reads a range page by page, ignoring keys added after the first page.</summary>
     private async IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(byte[] from, byte[] end, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (limit, revision) = (FirstPage, 0L);
@@ -199,8 +199,11 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
         }
     }
 
-    /// <summary>Finds the section with the first events after a position: the last one that began before its revision, if that has any, or else the next.</summary>
-    /// <remarks>One that began at the same revision does not do: its beginning may share a transaction with events of the one before.</remarks>
+    /// <summary>
+    /// Finds the section with the first events after a position: the last section that started before the position's revision if it has any, otherwise the next
+    /// section.
+    /// </summary>
+    /// <remarks>A section that started at the same revision is not enough: its start may share a transaction with events of the previous section.</remarks>
     private async Task<(long Section, long Revision)> FirstSectionAsync(byte[] index, long after, CancellationToken cancel)
     {
         if (after > 0)
@@ -216,7 +219,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
         return (first.Entries is [var entry] ? EventKeys.SectionOf(index, entry.Key.Span) : 0, first.Revision);
     }
 
-    /// <summary>Reads a section of a tag's index and sorts it: its keys are in order of persistence ids.</summary>
+    /// <summary>Reads a section of a tag's index and sorts it, because its keys are ordered by persistence id.</summary>
     private async Task<List<(long Position, ReadOnlyMemory<byte> Key)>> ReadSectionAsync(byte[] index, long section, long after, long revision, CancellationToken cancel)
     {
         var found = new List<(long Position, ReadOnlyMemory<byte> Key)>();
@@ -230,7 +233,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
         return found;
     }
 
-    /// <summary>Reads the events that keys of a tag's index stand for. Those that were deleted meanwhile are left out.</summary>
+    /// <summary>Reads the events that tag index keys refer to. Events that were deleted in the meantime are skipped.</summary>
     private async IAsyncEnumerable<StoredEvent> FetchAsync(byte[] index, List<(long Position, ReadOnlyMemory<byte> Key)> found, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var some in found.Chunk(EventsAtOnce))

@@ -5,9 +5,9 @@ namespace Kv.Actors.Events;
 /// <summary>An event or a snapshot as it is stored: the payload's bytes, and what is needed to read them again.</summary>
 /// <param name="WriterGuid">The incarnation of the persistent actor that wrote it.</param>
 /// <param name="Timestamp">Time of the write, in ticks of UTC.</param>
-/// <param name="SerializerId">Akka's number of the payload's serializer.</param>
+/// <param name="SerializerId">Akka's id of the payload's serializer.</param>
 /// <param name="PayloadManifest">The payload's type, as the serializer names it.</param>
-/// <param name="Manifest">The event adapter's.</param>
+/// <param name="Manifest">The event adapter's manifest.</param>
 /// <param name="Tags">The tags by which it is found.</param>
 /// <param name="Payload">The payload.</param>
 /// <remarks><code>
@@ -21,7 +21,7 @@ namespace Kv.Actors.Events;
 ///  manifest          1 + n
 ///  tags              1 + …   their number, then each with its length
 ///  payload           rest
-/// </code>Numbers of variable size have seven bits a byte, the lowest first.</remarks>
+/// </code>Variable-length numbers use seven bits per byte, least significant first.</remarks>
 internal sealed record EventRecord(string WriterGuid, long Timestamp, int SerializerId, string PayloadManifest, string Manifest, IReadOnlyList<string> Tags, ReadOnlyMemory<byte> Payload)
 {
     private const byte Version = 1;
@@ -69,9 +69,9 @@ internal sealed record EventRecord(string WriterGuid, long Timestamp, int Serial
     }
 
     /// <summary>Decodes a record.</summary>
-    /// <param name="value">The key's value; the payload remains a part of it.</param>
-    /// <param name="key">For messages.</param>
-    /// <exception cref="InvalidDataException">It is none, or a later release wrote it.</exception>
+    /// <param name="value">The key's value. The payload is a slice of it, not a copy.</param>
+    /// <param name="key">The key, for error messages.</param>
+    /// <exception cref="InvalidDataException">The value is not a record, or a later release wrote it.</exception>
     public static EventRecord Decode(ReadOnlyMemory<byte> value, ReadOnlySpan<byte> key)
     {
         try

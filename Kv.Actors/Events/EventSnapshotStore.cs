@@ -5,14 +5,16 @@ using Akka.Persistence.Snapshot;
 
 namespace Kv.Actors.Events;
 
-/// <summary>Akka.Persistence's snapshot store over the replicated store. The two sides derive from it, each with its way to the store.</summary>
+/// <summary>
+/// The Akka.Persistence snapshot store on top of the replicated store. The member and the client each derive from it and supply their access to the store.
+/// </summary>
 internal abstract class EventSnapshotStore : SnapshotStore
 {
     private readonly SnapshotRecords _records;
     private readonly PayloadSerializer _payloads;
 
     /// <summary>Creates the snapshot store.</summary>
-    /// <param name="config">The plug-in's block.</param>
+    /// <param name="config">The plug-in's configuration section.</param>
     /// <param name="store">The store.</param>
     protected EventSnapshotStore(Config config, IEventStore store) =>
         (_records, _payloads) = (new SnapshotRecords(store, new EventKeys(config.GetString("application", ""))), new PayloadSerializer((ExtendedActorSystem)Context.System));

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Kv.Actors.Events;
 
-/// <summary>An event on its way into the store.</summary>
+/// <summary>An event that is about to be stored.</summary>
 internal readonly record struct NewEvent(long SequenceNr, EventRecord Record)
 {
     /// <summary>Number of keys that it has: its own, and one for each tag.</summary>
@@ -12,26 +12,27 @@ internal readonly record struct NewEvent(long SequenceNr, EventRecord Record)
 
 /// <summary>Writes and deletes the events of persistent actors. Thread-safe.</summary>
 /// <remarks>
-/// Each recovery changes a key of the persistence id, its writer's. Every later write has the condition that this key is as the actor's own recovery left it:
+/// Each recovery updates the writer key of the persistence id. Every later write is conditional on that key being unchanged since the actor's own recovery:
 /// <code>
 ///  A recovers          writers/cart = A at revision 10
-///  A writes event 1    if writers/cart is of 10, put events/cart/1                              made
+///  A writes event 1    if writers/cart is at 10, put events/cart/1                              applied
 ///  B recovers          writers/cart = B at revision 12, and reads event 1
-///  A writes event 2    if writers/cart is of 10 …                                               refused, whatever A believes
+///  A writes event 2    if writers/cart is at 10 …                                               refused, whatever A believes
 /// </code>
-/// A write whose answer was lost is sent again, with one more condition: that its first event is missing. It is made once: either its event is found there, or its conditions still
-/// hold, or they never will again. Should the first attempt arrive after that, it puts the same event once more. Where this could be noticed, that condition is there from the start:
-/// readers by tag go by revisions, and the first event of all puts the key of its persistence id, which a deletion changes.
+/// A write whose response was lost is resent with the additional condition that its first event is missing. It is applied once: either its event is found, or
+/// its conditions still hold, or they never will again. If the first attempt arrives after that, it puts the same event a second time. Where that would be
+/// observable, the first attempt already has the additional condition: for tagged events, because tag readers follow revisions, and for an id's very first
+/// event, because it puts the id's key, which a deletion changes.
 /// </remarks>
 internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan patience, int eventsPerSection = EventWriter.EventsPerSection)
 {
-    /// <summary>Most events that can be written at once, each with a tag or none. The server reads no transaction with more than 10,000 parts.</summary>
+    /// <summary>Maximum number of events in an atomic write, with at most one tag each. The server rejects transactions with more than 10,000 parts.</summary>
     public const int MaxAtomicEvents = 4000;
 
-    /// <summary>Most keys that can be written at once.</summary>
+    /// <summary>Maximum number of keys in an atomic write.</summary>
     public const int MaxAtomicKeys = 2 * MaxAtomicEvents;
 
-    /// <summary>Tagged events of this writer after which a new section of the tag index begins. A reader that continues has to look at one section.</summary>
+    /// <summary>Number of tagged events after which this writer starts a new section of the tag index. A reader that resumes has to scan one section.</summary>
     private const int EventsPerSection = 1000;
 
     private const int DeletedAtOnce = 100;
@@ -43,14 +44,14 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     private long _section;
     private int _inSection;
 
-    /// <summary>Takes the right to write from whoever has it, and finds the highest sequence number.</summary>
+    /// <summary>Takes over the right to write from the previous owner, and finds the highest sequence number.</summary>
     /// <param name="owner">The new owner.</param>
-    /// <param name="token">A text that no other owner ever has; people read it to find out who it is.</param>
+    /// <param name="token">A string that is unique to this owner. It is human-readable, so that an operator can identify the owner.</param>
     /// <param name="cancel">Cancels the wait for a store that does not answer.</param>
     public async Task<long> RecoverAsync(EventOwner owner, string token, CancellationToken cancel)
     {
         var claim = new EventStoreWrite { Puts = { (owner.Writer, Encoding.UTF8.GetBytes(token)) } };
-        // If two of these are made, the write that follows finds the later one.
+        // If this write is applied twice, the next write detects the later revision.
         var revision = await RepeatAsync(async () => (await _batcher.CommitAsync(claim).ConfigureAwait(false)).Revision, cancel).ConfigureAwait(false);
         var last = await store.ReadAsync(new EventStoreQuery(owner.Events, EventKeys.After(owner.Events)) { Limit = 1, Descending = true, AtLeast = revision }, cancel).ConfigureAwait(false);
         (owner.Revision, owner.Token) = (revision, token);
@@ -66,7 +67,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     }
 
     /// <summary>Writes events of an actor, all of them or none.</summary>
-    /// <exception cref="EventStoreException">They are not stored, or nobody knows; the message says which and why.</exception>
+    /// <exception cref="EventStoreException">The events were not stored, or the outcome is unknown; the message says which and why.</exception>
     public async Task WriteAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
     {
         var (began, hasTags) = (store.Clock.GetTimestamp(), events.Any(static one => one.Record.Tags.Count > 0));
@@ -138,7 +139,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         }
     }
 
-    /// <summary>Notes the highest sequence number before the last event goes. A larger number that another deletion left stays.</summary>
+    /// <summary>Records the highest sequence number before the last event is deleted. A higher number from another deletion is kept.</summary>
     private async Task<bool> RememberAsync(string id, long highest, CancellationToken cancel)
     {
         var key = keys.Id(id);
@@ -158,7 +159,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
 
     /// <param name="owner">The actor.</param>
     /// <param name="events">Its events.</param>
-    /// <param name="mayBeThere">Whether an earlier attempt, or somebody without the right to write, may have put them there already.</param>
+    /// <param name="mayBeThere">Whether the events may already exist, from an earlier attempt or from a writer without the right to write.</param>
     private async Task<(long Revision, bool IsMade)> SendAsync(EventOwner owner, IReadOnlyList<NewEvent> events, bool mayBeThere)
     {
         var write = new EventStoreWrite { Conditions = { (owner.Writer, owner.Revision) } };
@@ -199,8 +200,8 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     }
 
     /// <summary>Finds out why the conditions of a write were not true.</summary>
-    /// <returns>True if its events are there, from an attempt whose answer was lost; false if it is to be sent again.</returns>
-    /// <exception cref="EventStoreException">Another actor has the right to write, and these events never will be there.</exception>
+    /// <returns>True if its events exist, from an attempt whose response was lost; false if it must be resent.</returns>
+    /// <exception cref="EventStoreException">Another actor has the right to write, so these events will never be stored.</exception>
     private async Task<bool> IsThereAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
     {
         var (number, record) = events[0];
@@ -222,14 +223,14 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         var writer = found[1] is { } claimed ? Encoding.UTF8.GetString(claimed.Value.Span) : "unknown, because the writer's key was deleted";
         if (writer == owner.Token && found[1] is { } own)
         {
-            owner.Revision = own.ModRevision;                  // the recovery was made twice, as its first answer was lost
+            owner.Revision = own.ModRevision;                  // the recovery was applied twice because its first response was lost
             return false;
         }
 
         throw new EventStoreException(EventStoreFailure.Refused, $"Event {number} of {owner.Id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is {writer}.");
     }
 
-    /// <summary>Returns the current section of the tag index, and begins the first.</summary>
+    /// <summary>Returns the current section of the tag index, and starts the first section if there is none.</summary>
     private async Task<long> SectionAsync()
     {
         if (Volatile.Read(ref _section) is > 0 and var known)
@@ -248,7 +249,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         return section.ModRevision;
     }
 
-    /// <summary>Begins a new section after enough events, behind the back of whoever writes. If that fails, the next write tries again.</summary>
+    /// <summary>Starts a new section in the background after enough events. If that fails, the next write tries again.</summary>
     private void BeginSection(long revision, int events)
     {
         if (Interlocked.Add(ref _inSection, events) >= eventsPerSection && Volatile.Read(ref _section) is > 0 and var section && section < revision)
@@ -257,7 +258,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             _ = _batcher.CommitAsync(SectionAfter(section)).ContinueWith(
                 begun =>
                 {
-                    // Writers of the old section find out by themselves.
+                    // Writers that still use the old section detect the change themselves.
                     _ = begun.Exception;
                     Interlocked.CompareExchange(ref _section, begun.IsCompletedSuccessfully && begun.Result.IsMade ? begun.Result.Revision : section, section);
                 },
@@ -267,7 +268,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
 
     private EventStoreWrite SectionAfter(long section) => new() { Conditions = { (keys.Section, section) }, Puts = { (keys.Section, ReadOnlyMemory<byte>.Empty) } };
 
-    /// <summary>Repeats what may be done twice until it has an answer.</summary>
+    /// <summary>Retries an idempotent operation until it gets a response.</summary>
     private async Task<T> RepeatAsync<T>(Func<Task<T>> call, CancellationToken cancel)
     {
         var began = store.Clock.GetTimestamp();

@@ -9,8 +9,8 @@ internal interface IEventStore
     /// <summary>Limits of one transaction.</summary>
     EventStoreLimits Limits { get; }
 
-    /// <summary>Commits writes in one transaction. Each of them is made if its own conditions are true, whatever becomes of the others.</summary>
-    /// <exception cref="EventStoreException">None was made, or nobody knows; see <see cref="EventStoreException.Failure"/>.</exception>
+    /// <summary>Commits writes in one transaction. Each write is applied if its own conditions are true, independently of the others.</summary>
+    /// <exception cref="EventStoreException">No write was applied, or the outcome is unknown; see <see cref="EventStoreException.Failure"/>.</exception>
     Task<EventStoreCommit> CommitAsync(IReadOnlyList<EventStoreWrite> writes);
 
     /// <summary>Reads keys in order.</summary>
@@ -22,22 +22,22 @@ internal interface IEventStore
     /// <exception cref="EventStoreException">There was no answer.</exception>
     Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel);
 
-    /// <summary>Reports what is put under a prefix from a revision on, until it is cancelled.</summary>
+    /// <summary>Streams the puts under a prefix, starting at a revision, until it is cancelled.</summary>
     IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel);
 
-    /// <summary>Creates the promise of an answer, whose continuations run elsewhere.</summary>
+    /// <summary>Creates a completion source whose continuations run asynchronously.</summary>
     TaskCompletionSource<T> Promise<T>();
 
-    /// <summary>Waits before a repetition.</summary>
+    /// <summary>Waits before a retry.</summary>
     Task PauseAsync(TimeSpan span, CancellationToken cancel);
 }
 
 /// <summary>Limits of one transaction.</summary>
-/// <param name="Bytes">Bytes from which no further write joins others in one.</param>
-/// <param name="Operations">Writes in it and operations of the largest of these, together.</param>
+/// <param name="Bytes">The size at which no further write is added to a transaction.</param>
+/// <param name="Operations">Limit on the number of writes plus the number of operations of the largest write.</param>
 internal readonly record struct EventStoreLimits(int Bytes, int Operations);
 
-/// <summary>A part of a transaction that is made as a whole or not at all.</summary>
+/// <summary>A part of a transaction that is applied atomically.</summary>
 internal sealed class EventStoreWrite
 {
     /// <summary>Keys with the revision of their last change, 0 for a key that must not exist. All must be as stated.</summary>
@@ -46,7 +46,7 @@ internal sealed class EventStoreWrite
     /// <summary>Keys to set.</summary>
     public List<(byte[] Key, ReadOnlyMemory<byte> Value)> Puts { get; } = [];
 
-    /// <summary>Ranges to delete, without their ends; a single key where there is none.</summary>
+    /// <summary>Ranges to delete, with exclusive ends. An entry without an end is a single key.</summary>
     public List<(byte[] From, byte[]? End)> Deletes { get; } = [];
 }
 
@@ -55,7 +55,7 @@ internal sealed class EventStoreWrite
 /// <param name="Made">For each write, whether its conditions were true.</param>
 internal readonly record struct EventStoreCommit(long Revision, bool[] Made);
 
-/// <summary>A read of the keys from <paramref name="From"/> to before <paramref name="End"/>.</summary>
+/// <summary>A read of the keys from <paramref name="From"/> (inclusive) to <paramref name="End"/> (exclusive).</summary>
 internal readonly record struct EventStoreQuery(byte[] From, byte[] End)
 {
     /// <summary>Largest number of entries; 0 is no limit.</summary>
@@ -80,10 +80,10 @@ internal readonly record struct EventStoreEntry(ReadOnlyMemory<byte> Key, ReadOn
 /// <param name="IsReset">Whether changes are missing, so that the range must be read again.</param>
 internal readonly record struct EventStoreChanges(long Revision, IReadOnlyList<EventStoreEntry> Puts, bool IsReset);
 
-/// <summary>Kinds of failures, by what may be done next.</summary>
+/// <summary>The kinds of failure, which determine what the caller may do next.</summary>
 internal enum EventStoreFailure
 {
-    /// <summary>Nothing was written, and a repetition would end the same.</summary>
+    /// <summary>Nothing was written, and a retry would fail in the same way.</summary>
     Refused,
 
     /// <summary>Nothing was written: the request is too large.</summary>
@@ -92,19 +92,19 @@ internal enum EventStoreFailure
     /// <summary>Nothing was written: the events' quota is used up.</summary>
     Full,
 
-    /// <summary>Nothing was written; a repetition may succeed.</summary>
+    /// <summary>Nothing was written; a retry may succeed.</summary>
     NotDone,
 
-    /// <summary>The answer is missing: it may have been written, or be written yet.</summary>
+    /// <summary>No response arrived: the write may have been applied, or may still be.</summary>
     Unknown,
 }
 
-/// <summary>The store did not do what it was asked for.</summary>
+/// <summary>A request to the store failed.</summary>
 internal sealed class EventStoreException(EventStoreFailure failure, string message, Exception? cause = null) : Exception(message, cause)
 {
     /// <summary>The kind of failure, which says what may be done next.</summary>
     public EventStoreFailure Failure => failure;
 
-    /// <summary>Whether a repetition may succeed.</summary>
+    /// <summary>Whether a retry may succeed.</summary>
     public bool IsTemporary => failure is EventStoreFailure.NotDone or EventStoreFailure.Unknown;
 }

@@ -11,11 +11,14 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system)
 {
     private readonly ConcurrentDictionary<Type, bool> _readable = new();
 
-    /// <summary>The mark in JSON of the types that C# makes of <c>[…]</c>, some of which cannot be created again.</summary>
+    /// <summary>Identifies, in JSON, the types that the C# compiler generates for <c>[…]</c>. Some of them cannot be deserialized.</summary>
     private static ReadOnlySpan<byte> CompilersList => "<>z__"u8;
 
     /// <summary>Serializes an event, which may be <see cref="Tagged"/>, or a snapshot.</summary>
-    /// <remarks>The first of each type is read back, and each with a list of the compiler's: one that cannot be read would keep its actor from ever recovering.</remarks>
+    /// <remarks>
+    /// The first payload of each type, and every payload with a compiler-generated list, is deserialized as a check: an unreadable event would keep its actor
+    /// from ever recovering.
+    /// </remarks>
     /// <exception cref="SerializationException">It cannot be read back.</exception>
     public EventRecord Write(object payload, string manifest, string writerGuid, long timestamp)
     {

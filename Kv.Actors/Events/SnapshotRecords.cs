@@ -3,33 +3,36 @@ using System.Text;
 
 namespace Kv.Actors.Events;
 
-/// <summary>Keeps snapshots of persistent actors in the store. One that is too large for a request lies in parts, which are written before the key that names them. Thread-safe.</summary>
-/// <remarks>The saves and deletions of one persistence id are made in the order of the calls.</remarks>
+/// <summary>
+/// Stores snapshots of persistent actors. A snapshot that is too large for one request is split into parts, which are written before the key that refers to
+/// them. Thread-safe.
+/// </summary>
+/// <remarks>The saves and deletions of one persistence id are applied in the order of the calls.</remarks>
 internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
 {
     private const int PartBytes = 512 * 1024;
     private const int Page = 10;
 
-    /// <summary>The manifest's place for the name of the parts; empty where the snapshot is in one piece.</summary>
+    /// <summary>Separates the name of the parts in the manifest. The name is empty if the snapshot is not split.</summary>
     private const char PartsMark = ':';
 
-    private readonly Dictionary<string, Task> _lastChanges = new(StringComparer.Ordinal);       // by persistence id, while one is under way
+    private readonly Dictionary<string, Task> _lastChanges = new(StringComparer.Ordinal);       // by persistence id, while one is in flight
 
-    /// <summary>Saves a snapshot, in place of one with the same sequence number.</summary>
+    /// <summary>Saves a snapshot, replacing any snapshot with the same sequence number.</summary>
     /// <param name="id">The persistence id.</param>
-    /// <param name="sequenceNr">The last event that is in it.</param>
+    /// <param name="sequenceNr">The last event that the snapshot includes.</param>
     /// <param name="snapshot">The snapshot.</param>
-    /// <param name="name">A text that no other save has, for the parts.</param>
-    /// <exception cref="EventStoreException">It was not saved, or nobody knows.</exception>
+    /// <param name="name">A name for the parts that is unique to this save.</param>
+    /// <exception cref="EventStoreException">The snapshot was not saved, or the outcome is unknown.</exception>
     public Task SaveAsync(string id, long sequenceNr, EventRecord snapshot, string name) => InOrderAsync(id, () => WriteAsync(id, sequenceNr, snapshot, name));
 
     /// <summary>Loads the newest snapshot within bounds; null if there is none.</summary>
     /// <param name="id">The persistence id.</param>
     /// <param name="from">The lowest sequence number.</param>
     /// <param name="to">The highest.</param>
-    /// <param name="isWanted">Looks at its time.</param>
+    /// <param name="isWanted">Filters snapshots by their timestamp.</param>
     /// <param name="cancel">Cancels the read.</param>
-    /// <exception cref="InvalidDataException">Parts of it are gone.</exception>
+    /// <exception cref="InvalidDataException">Parts of the snapshot are missing.</exception>
     public async Task<(long SequenceNr, EventRecord Record)?> LoadAsync(string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel)
     {
         string? incomplete = null;
@@ -40,7 +43,7 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
                 return (number, whole);
             }
 
-            // Another one may have been saved in its place meanwhile, with parts of another name.
+            // Another snapshot may have replaced it in the meantime, with differently named parts.
             incomplete = record.Manifest != incomplete ? record.Manifest : throw new InvalidDataException($"parts of snapshot {number} of {id} are missing in the store: delete that snapshot");
         }
 
@@ -110,7 +113,7 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
         var head = snapshot with { Payload = default, Manifest = string.Create(CultureInfo.InvariantCulture, $"{count}{PartsMark}{name}") };
         var last = new EventStoreWrite
         {
-            Conditions = { (EventKeys.Numbered(own, 0), begun) },      // whoever deletes parts deletes this one too
+            Conditions = { (EventKeys.Numbered(own, 0), begun) },      // a deletion of the parts also deletes this key
             Puts = { (key, head.Encode()) },
             Deletes = { (parts, own), (EventKeys.After(own), EventKeys.After(parts)) },
         };
@@ -127,7 +130,7 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     {
         var snapshots = keys.SnapshotsOf(id);
         var (first, end) = (EventKeys.Numbered(snapshots, Math.Clamp(from, 0, EventKeys.MaxNumber)), EventKeys.Next(EventKeys.Numbered(snapshots, Math.Clamp(to, 0, EventKeys.MaxNumber))));
-        for (var limit = 1; ; limit = Page)                    // the newest is the one, nearly always
+        for (var limit = 1; ; limit = Page)                    // the newest one nearly always matches
         {
             var page = await store.ReadAsync(new EventStoreQuery(first, end) { Limit = limit, Descending = true }, cancel).ConfigureAwait(false);
             foreach (var entry in page.Entries)

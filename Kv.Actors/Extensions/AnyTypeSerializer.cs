@@ -6,7 +6,9 @@ using Kv.Actors.Events;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Akka's own JSON serializer, for messages in an Akka cluster. A message that cannot be written costs one line in the log, and not the connection.</summary>
+/// <summary>
+/// Akka's JSON serializer, for messages in an Akka cluster. A message that cannot be serialized is logged in one line and does not close the connection.
+/// </summary>
 internal sealed class AnyTypeSerializer : NewtonSoftJsonSerializer
 {
     /// <summary>Created by Akka.</summary>

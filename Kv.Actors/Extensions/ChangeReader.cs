@@ -6,14 +6,14 @@ namespace Kv.Actors.Extensions;
 /// <summary>Reads the changes of a range from the history of published states, one revision at a time.</summary>
 internal static class ChangeReader
 {
-    /// <summary>Changes looked at in one call, beyond which no further revision is begun, so that others get their turn.</summary>
+    /// <summary>Number of changes after which a call stops at the next revision boundary, so that other work can run.</summary>
     private const int MaxScan = 20_000;
 
     /// <summary>Finds the first revision from <paramref name="next"/> on that changed the range.</summary>
     /// <param name="root">The state.</param>
     /// <param name="range">The keys of interest.</param>
     /// <param name="next">The first revision wanted; may be later than the state's.</param>
-    /// <returns>What was found, or null; and the revision to go on from: past the state's when it has nothing more.</returns>
+    /// <returns>The update, or null; and the revision to continue from, which is past the state's revision if the state has no more changes.</returns>
     public static (KvUpdate? Found, long Next) Read(MvccRoot root, KeyRange range, long next)
     {
         if (next > root.CurrentRevision)
@@ -42,8 +42,8 @@ internal static class ChangeReader
 
     /// <summary>Whether the history holds all changes from a revision on.</summary>
     /// <remarks>
-    /// Complete from the compact revision on. Below it, changes remain until the compaction has finished, so that a reader that keeps up misses none. After a restore
-    /// it counts as finished.
+    /// The history is complete from the compact revision on. Earlier changes remain until the compaction has finished, so that a reader that keeps up misses
+    /// none. After a restore, the compaction counts as finished.
     /// </remarks>
     private static bool IsComplete(MvccRoot root, int index, long next) =>
         next >= root.CompactRevision || (next > root.FinishedCompactRevision && index > 0 && root.History[index].ModRevision == next);

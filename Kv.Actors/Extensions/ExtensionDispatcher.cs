@@ -10,7 +10,7 @@ internal static class ExtensionDispatcher
     /// <summary>The path of its configuration.</summary>
     public static string IdOf(string extension) => $"kv.extension-dispatcher.{extension}";
 
-    /// <summary>Creates the configuration of the extensions' dispatchers; the operator's own may replace each.</summary>
+    /// <summary>Creates the default configuration of the extensions' dispatchers. The operator's configuration can override each.</summary>
     public static Config Defaults(IEnumerable<ExtensionType> extensions) => ConfigurationFactory.ParseString(string.Join('\n', extensions.Select(static extension => $$"""
         {{IdOf(extension.Name)}} {
           executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
@@ -20,7 +20,10 @@ internal static class ExtensionDispatcher
         """)));
 
     /// <summary>Creates a materializer for an extension's streams: on its dispatcher, unless the operator's settings name one for all streams.</summary>
-    /// <remarks>Their supervisor is a child of <paramref name="parent"/>. A stream would wait for a top-level one to start, on the very thread that the supervisor needs.</remarks>
+    /// <remarks>
+    /// The streams' supervisor is a child of <paramref name="parent"/>. With a top-level supervisor, a stream would wait for it to start while blocking the
+    /// thread that it needs.
+    /// </remarks>
     public static ActorMaterializer Materializer(IActorContext parent, string extension)
     {
         var system = parent.System;

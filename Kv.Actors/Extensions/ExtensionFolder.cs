@@ -6,10 +6,10 @@ using System.Runtime.Loader;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>A folder in which the process finds assemblies that it does not have itself: extensions and what they need.</summary>
+/// <summary>A folder from which the process loads extensions and their dependencies.</summary>
 /// <remarks>
-/// Each extension may lie in a folder of its own, as <c>dotnet publish</c> fills it. What the service has too (Akka, this assembly) is taken from the service, so that both mean the same types;
-/// what two extensions bring is loaded once.
+/// Each extension may have its own subfolder with the output of <c>dotnet publish</c>. Assemblies that the service also has (Akka, this assembly) are taken
+/// from the service, so that both use the same types. An assembly that two extensions bring is loaded once.
 /// </remarks>
 internal sealed class ExtensionFolder
 {
@@ -28,7 +28,7 @@ internal sealed class ExtensionFolder
         AssemblyLoadContext.Default.ResolvingUnmanagedDll += ResolveNative;
     }
 
-    /// <summary>Finds assemblies in a folder from now on, for the life of the process.</summary>
+    /// <summary>Resolves assemblies from a folder for the rest of the process's life.</summary>
     [RequiresUnreferencedCode("Loads assemblies that are unknown at build time.")]
     public static void Open(string path) => _open.GetOrAdd(Path.GetFullPath(path), static full => new ExtensionFolder(full));
 

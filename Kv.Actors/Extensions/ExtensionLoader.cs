@@ -9,7 +9,7 @@ namespace Kv.Actors.Extensions;
 /// <param name="TakesContext">Whether its constructor takes a <see cref="KvContext"/>, rather than nothing.</param>
 internal sealed record ExtensionType(Type Actor, bool TakesContext)
 {
-    /// <summary>Name of the actor, in logs and metrics too: the class's.</summary>
+    /// <summary>The class name, which is also the actor's name and its name in logs and metrics.</summary>
     public string Name => Actor.Name;
 
     /// <summary>Whether it runs on the leader only.</summary>
@@ -21,8 +21,8 @@ internal static class ExtensionLoader
 {
     /// <summary>Loads the classes.</summary>
     /// <param name="names">Each <c>"Namespace.Class, Assembly"</c>.</param>
-    /// <param name="folder">Where assemblies lie that the service itself does not have, each perhaps in a folder of its own.</param>
-    /// <exception cref="InvalidDataException">One cannot be used. The message names it and says what to do.</exception>
+    /// <param name="folder">The folder with the assemblies that the service does not have, directly or in subfolders.</param>
+    /// <exception cref="InvalidDataException">A class cannot be used. The message names it and says what to do.</exception>
     public static IReadOnlyList<ExtensionType> Load(IReadOnlyList<string> names, string folder) =>
         names.Count == 0 ? []
         : RuntimeBuild.LoadsCode ? LoadFiles(names, folder)

@@ -10,16 +10,16 @@ namespace Kv.Actors.Extensions;
 
 /// <summary>The parts of a node that extensions reach through a <see cref="KvContext"/>.</summary>
 /// <param name="PublishedState">The published state.</param>
-/// <param name="Status">Tells who leads.</param>
+/// <param name="Status">Reports the current leader.</param>
 /// <param name="Clock">Wall and monotonic time.</param>
-/// <param name="Executor">Runs what must not hold up the caller.</param>
-/// <param name="Metrics">Count what extensions do.</param>
+/// <param name="Executor">Runs work that must not block the caller.</param>
+/// <param name="Metrics">The extensions' metrics.</param>
 internal sealed record ExtensionServices(PublishedState PublishedState, NodeStatus Status, TimeProvider Clock, BackgroundExecutor Executor, ExtensionMetrics Metrics)
 {
-    /// <summary>Those who wait for the next change without a word, and must be told at once.</summary>
+    /// <summary>Registers subscribers that wait passively for the next change and must be notified at once.</summary>
     public required ChangeAudience Audience { get; init; }
 
-    /// <summary>Largest number of writes that an extension may have under way.</summary>
+    /// <summary>Maximum number of writes that an extension may have in flight.</summary>
     public required int MaxRequests { get; init; }
 
     /// <summary>Finds the extension that takes too much memory.</summary>
@@ -31,12 +31,12 @@ internal sealed record ExtensionServices(PublishedState PublishedState, NodeStat
     /// <summary>Replicates a transaction.</summary>
     public required Func<TxnRequest, Task<Outcome<TxnResponse>>> Commit { get; init; }
 
-    /// <summary>Grants a lease of so many seconds.</summary>
+    /// <summary>Grants a lease with a TTL in seconds.</summary>
     public required Func<long, Task<Outcome<LeaseGrantResponse>>> Grant { get; init; }
 
     /// <summary>Renews a lease.</summary>
     public required Func<LeaseId, ValueTask<KeepAliveReply>> KeepAlive { get; init; }
 
-    /// <summary>Revokes a lease. How that ends does not matter: unless renewed it expires.</summary>
+    /// <summary>Revokes a lease. The result does not matter, because a lease that is not renewed expires.</summary>
     public required Func<LeaseId, Task> Revoke { get; init; }
 }

@@ -2,10 +2,10 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Tells for how long an extension's thread has been blocked, and how much it has allocated: by a question that it answers when it gets to it.</summary>
+/// <summary>Measures how long an extension's thread has been blocked and how much it has allocated, by queuing a probe on that thread.</summary>
 internal sealed class ExtensionThread
 {
-    /// <summary>Time without an answer from which a thread counts as blocked.</summary>
+    /// <summary>How long a probe may be pending before the thread counts as blocked.</summary>
     private static readonly TimeSpan _warnAfter = TimeSpan.FromSeconds(10);
 
     private long _blockedTicks;
@@ -14,14 +14,14 @@ internal sealed class ExtensionThread
     private MonotonicTime _askedAt;
     private TimeSpan _nextWarning = _warnAfter;
 
-    /// <summary>Time since a question that is not answered yet; zero when all are.</summary>
+    /// <summary>How long the current probe has been pending; zero if there is none.</summary>
     public TimeSpan Blocked => new(Interlocked.Read(ref _blockedTicks));
 
-    /// <summary>Bytes allocated since the thread began, as of its last answer.</summary>
+    /// <summary>Bytes allocated since the thread started, as of the last probe.</summary>
     public long AllocatedBytes => Interlocked.Read(ref _allocatedBytes);
 
-    /// <summary>Looks whether the last question was answered.</summary>
-    /// <returns>For how long the thread has been blocked, when that is worth another warning: after 10 s, 20 s, 40 s and so on.</returns>
+    /// <summary>Checks whether the last probe has run.</summary>
+    /// <returns>How long the thread has been blocked, if another warning is due: after 10 s, 20 s, 40 s and so on.</returns>
     public TimeSpan? Check(MonotonicTime now)
     {
         var blocked = _waits ? now.Since(_askedAt) : TimeSpan.Zero;
@@ -36,8 +36,8 @@ internal sealed class ExtensionThread
         return blocked;
     }
 
-    /// <summary>Begins a question unless one waits.</summary>
-    /// <returns>Work for the thread, which is the answer; null when there is nothing to ask.</returns>
+    /// <summary>Starts a probe unless one is pending.</summary>
+    /// <returns>The probe, to be run on the thread; null if one is already pending.</returns>
     public Action? TryAsk(MonotonicTime now)
     {
         if (_waits)

@@ -7,10 +7,10 @@ using Kv.Actors.Replication;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Starts the operator's actors and starts them again when they fail, apart from the node: nothing here can end it.</summary>
+/// <summary>Starts the operator's actors and restarts them when they fail. It is isolated from the node: no failure here can stop the node.</summary>
 /// <remarks>
-/// Each has a dispatcher with a thread of its own, so that one that blocks holds up only itself; which one it is, is logged and counted
-/// (<see cref="Metrics.ExtensionMetrics"/>). One that ends by its own will is done until the node starts again.
+/// Each extension has a dispatcher with its own thread, so a blocking extension delays only itself. Blocking is logged and reported in
+/// <see cref="Metrics.ExtensionMetrics"/>. An extension that stops itself stays stopped until the node restarts.
 /// </remarks>
 internal sealed class ExtensionsActor : HandlerActor, IWithTimers
 {
@@ -26,7 +26,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
 
     /// <summary>Starts the extensions.</summary>
     /// <param name="services">Parts of the node, for their contexts.</param>
-    /// <param name="types">The extensions; may be none, for contexts of a host.</param>
+    /// <param name="types">The extensions; may be empty if only a host needs contexts.</param>
     public ExtensionsActor(ExtensionServices services, IReadOnlyList<ExtensionType> types)
     {
         _services = services;
@@ -103,7 +103,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         }
 
         return Directive.Stop;
-    }, loggingEnabled: false);                                 // each failure is logged once, with what follows from it
+    }, loggingEnabled: false);                                 // each failure is logged once, with its consequence
 
     private static KvLeadership LeadershipOf(RaftView view) => new(view.IsLeader, (long)view.Term);
 
@@ -127,7 +127,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         _leadership = leadership;
         if (!hasChanged && !leadership.IsLeader)
         {
-            return;                                            // others had an election
+            return;                                            // the election did not affect this member
         }
 
         foreach (var subscriber in _leadershipSubscribers)
@@ -141,7 +141,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Brings an extension to where it should be, if it is not on its way there.</summary>
+    /// <summary>Starts or stops an extension as required, unless that is already in progress.</summary>
     private void StartOrStop(RunningExtension extension)
     {
         var shouldRun = !extension.IsDone && _stopping is null && (_leadership.IsLeader || !extension.Type.RunsOnLeader);
@@ -229,7 +229,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         _stopping?.TrySetResult(false);
     }
 
-    /// <summary>Looks for extensions that ask for too much: of their thread, of the log, or of the memory.</summary>
+    /// <summary>Checks for extensions that block their thread, flood the log with writes, or use too much memory.</summary>
     private void Check()
     {
         var running = _extensions.Values.Where(static extension => extension.Actor is not null).ToList();
@@ -249,7 +249,7 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Gives each extension's thread a moment's work. While that waits, the thread is blocked.</summary>
+    /// <summary>Queues a probe on each extension's thread. A probe that stays pending means that the thread is blocked.</summary>
     private void CheckThreads(List<RunningExtension> running)
     {
         var now = MonotonicTime.Now(_services.Clock);

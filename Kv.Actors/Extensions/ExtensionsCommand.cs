@@ -13,12 +13,12 @@ internal abstract record ExtensionsCommand
     /// <summary>Send changes to an actor.</summary>
     public sealed record Subscribe(IActorRef Subscriber, KeyRange Range, long From) : ExtensionsCommand;
 
-    /// <summary>Tell an actor who leads.</summary>
+    /// <summary>Notify an actor of leadership changes.</summary>
     public sealed record SubscribeToLeadership(IActorRef Subscriber) : ExtensionsCommand;
 
-    /// <summary>Something of an extension has failed beside its actor: a stream, or a thread.</summary>
+    /// <summary>A stream or a thread of an extension has failed, outside its actor.</summary>
     /// <param name="Name">The extension.</param>
-    /// <param name="Start">Which of its starts: a later one has nothing to do with it. 0 for whichever runs.</param>
+    /// <param name="Start">The number of the start that the failure belongs to; later starts are not affected. 0 means the current one.</param>
     /// <param name="Failure">The cause.</param>
     public sealed record Failed(string Name, int Start, Exception Failure) : ExtensionsCommand;
 
@@ -28,17 +28,17 @@ internal abstract record ExtensionsCommand
     public sealed record Missed(string Reader, long From) : ExtensionsCommand;
 
     /// <summary>Stop all extensions for good.</summary>
-    /// <param name="Done">Gets whether all have ended in time.</param>
-    /// <param name="IsLast">Whether those that have not are left behind.</param>
+    /// <param name="Done">Receives whether all extensions stopped in time.</param>
+    /// <param name="IsLast">Whether extensions that do not stop in time are abandoned.</param>
     public sealed record Stop(TaskCompletionSource<bool> Done, bool IsLast) : ExtensionsCommand;
 
-    /// <summary>By timer: do not wait any longer for extensions that were told to stop.</summary>
+    /// <summary>Timer: stop waiting for extensions that were told to stop.</summary>
     public sealed record GiveUp(bool IsLast) : ExtensionsCommand;
 
-    /// <summary>By timer: start an extension again.</summary>
+    /// <summary>Timer: restart an extension.</summary>
     public sealed record Retry(string Name) : ExtensionsCommand;
 
-    /// <summary>By timer: see whether the extensions' threads answer.</summary>
+    /// <summary>Timer: check whether the extensions' threads respond.</summary>
     public sealed record Check : ExtensionsCommand
     {
         /// <summary>The only instance.</summary>

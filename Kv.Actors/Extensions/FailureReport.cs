@@ -3,7 +3,7 @@ using Akka.Streams.Stage;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Passes elements on, and reports when a later stage has failed. Otherwise a stream whose result nobody awaits would end in silence.</summary>
+/// <summary>Passes elements on, and reports when a later stage has failed. Otherwise a stream whose result nobody awaits would fail silently.</summary>
 internal sealed class FailureReport<T>(Action<Exception> report) : GraphStage<FlowShape<T, T>>
 {
     private readonly Inlet<T> _in = new("report.in");

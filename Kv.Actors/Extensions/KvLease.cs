@@ -24,7 +24,7 @@ public sealed class KvLease : IAsyncDisposable
     /// <param name="services">Renew and revoke it.</param>
     /// <param name="id">The lease.</param>
     /// <param name="ttl">Its time to live.</param>
-    /// <param name="asked">The moment when it was asked for.</param>
+    /// <param name="asked">The time at which the lease was requested.</param>
     /// <param name="ended">Canceled when the extension ends.</param>
     internal KvLease(ExtensionServices services, LeaseId id, TimeSpan ttl, MonotonicTime asked, CancellationToken ended)
     {
@@ -57,7 +57,7 @@ public sealed class KvLease : IAsyncDisposable
         {
             _ended.Unregister();
 
-            // Not here: the callbacks of the holder can do anything.
+            // Cancel on the executor, because the holder's callbacks can do anything.
             _ = _services.Executor.Run("lease lost", _lost.Cancel);
         }
 
@@ -90,7 +90,7 @@ public sealed class KvLease : IAsyncDisposable
             var kept = await renewal.ConfigureAwait(false);
             if (kept.Error != KvError.None)
             {
-                continue;                                      // no leader for the moment, perhaps
+                continue;                                      // there may be no leader at the moment
             }
 
             if (kept.TtlSeconds <= 0)

@@ -2,19 +2,21 @@ using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Finds the extension to stop when the process runs short of memory: the one that has allocated most.</summary>
+/// <summary>Chooses the extension to stop when the process is low on memory: the extension that has allocated the most.</summary>
 /// <remarks>
-/// .NET does not tell who keeps an object. But what an extension keeps it has allocated, so the one that allocated most is the likeliest, and stopping it frees what it kept.
-/// Nobody is blamed before a full collection has shown that the memory is not just garbage.
+/// .NET does not report which code retains an object. But an extension can only retain what it has allocated, so the largest allocator is the most likely
+/// cause, and stopping it frees what it retained. No extension is stopped until a full collection has shown that the memory is not just garbage.
 /// </remarks>
-/// <param name="limit">Bytes of live objects from which on memory is short.</param>
+/// <param name="limit">The size of the live objects, in bytes, at which memory counts as low.</param>
 /// <param name="heap">The process's heap.</param>
 internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
 {
-    /// <summary>Share of the memory that the process may have.</summary>
+    /// <summary>The limit, as a share of the memory available to the process.</summary>
     private const double Share = 0.75;
 
-    /// <summary>Part of the limit that an extension must have allocated to be held responsible, and by which a heap that was found to be in order must have grown to be looked at again.</summary>
+    /// <summary>
+    /// Divisor of the limit. An extension must have allocated this fraction to be stopped, and a heap that passed a check must grow by it to be checked again.
+    /// </summary>
     private const int SmallestPart = 8;
 
     private long? _asked;
@@ -31,10 +33,10 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
         },
         FullCollection.Begin));
 
-    /// <summary>Looks whether memory is short. To be called about once a second.</summary>
-    /// <typeparam name="T">What stands for an extension.</typeparam>
-    /// <param name="extensions">Those that run, with the bytes that each has allocated since it started.</param>
-    /// <returns>The one to stop; null when there is enough memory, or none has allocated much.</returns>
+    /// <summary>Checks whether memory is low. Call it about once a second.</summary>
+    /// <typeparam name="T">The type that represents an extension.</typeparam>
+    /// <param name="extensions">The running extensions, with the bytes that each has allocated since it started.</param>
+    /// <returns>The extension to stop; null if there is enough memory, or none has allocated much.</returns>
     public T? Check<T>(IEnumerable<(T Extension, long Allocated)> extensions)
         where T : class
     {
@@ -59,7 +61,7 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
         var (number, live) = heap.LastCollection();
         if (number == asked)
         {
-            return null;                                       // it is under way
+            return null;                                       // the collection is still running
         }
 
         (_asked, _inOrder) = (null, live < limit ? live : 0);
@@ -68,7 +70,7 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
 
     /// <summary>A garbage-collected heap.</summary>
     /// <param name="Used">Returns its size in bytes, garbage included.</param>
-    /// <param name="LastCollection">Returns a number for the last full collection, and the bytes that were live after it.</param>
+    /// <param name="LastCollection">Returns the index of the last full collection, and the bytes that were live after it.</param>
     /// <param name="Collect">Begins a full collection.</param>
     internal sealed record Heap(Func<long> Used, Func<(long Number, long Live)> LastCollection, Action Collect);
 }

@@ -13,23 +13,24 @@ namespace Kv.Actors.Extensions;
 
 /// <summary>Writes and reads the messages that extensions mark with <see cref="IKvMessage"/>, and refuses every other type that has no serializer.</summary>
 /// <remarks>
-/// It has the place and the number of Akka's JSON serializer, which makes whatever type the bytes name. This one makes marked types only, of assemblies that are loaded.
-/// A member that knows no such messages, or not this type, takes them for <see cref="PeerMessage.Unreadable"/>, which no actor handles: an exception would cost the connection.
+/// It replaces Akka's JSON serializer and has the same id. That serializer instantiates any type that the bytes name; this one instantiates only marked types
+/// from loaded assemblies. A member that does not know a type deserializes it as <see cref="PeerMessage.Unreadable"/>, which no actor handles, because an
+/// exception would close the connection.
 /// </remarks>
 internal sealed class MessageSerializer : SerializerWithStringManifest
 {
-    /// <summary>Types that need no mark. Akka.Remote has its own serializer for them; a journal meets them without it, too.</summary>
+    /// <summary>Types that need no marker interface. Akka.Remote has its own serializer for them, but a journal may also run without Akka.Remote.</summary>
     private static readonly Type[] _plain = [typeof(string), typeof(int), typeof(long)];
 
     private readonly ConcurrentDictionary<string, Type> _known = new(_plain.Select(static type => KeyValuePair.Create(type.FullName!, type)), StringComparer.Ordinal);
     private readonly JsonSerializerOptions _json;
-    private readonly Lazy<ILoggingAdapter> _log;                  // the system is not there yet when it makes its serializers
+    private readonly Lazy<ILoggingAdapter> _log;                  // the system is not ready yet when it creates its serializers
 
-    /// <summary>Called by Akka, with settings that are the JSON serializer's, or name another number.</summary>
+    /// <summary>Called by Akka, with the JSON serializer's settings or with settings that specify another id.</summary>
     public MessageSerializer(ExtendedActorSystem system, Config settings)
         : this(system) => Identifier = settings.GetInt("identifier", 1);
 
-    /// <summary>Creates one for a system.</summary>
+    /// <summary>Creates the serializer for an actor system.</summary>
     public MessageSerializer(ExtendedActorSystem system)
         : base(system) => (_json, _log) =
             (new JsonSerializerOptions { Converters = { new ActorRefs(system), new Bytes() } }, new Lazy<ILoggingAdapter>(() => Logging.GetLogger(system, typeof(MessageSerializer))));
@@ -74,7 +75,7 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
 
     private static bool IsPlain(object? o) => o is not null && Array.IndexOf(_plain, o.GetType()) >= 0;
 
-    /// <summary>Finds a marked type by <c>Namespace.Class, Assembly</c>. Nothing is loaded for it.</summary>
+    /// <summary>Finds a marked type by <c>Namespace.Class, Assembly</c>. Does not load assemblies.</summary>
     [RequiresUnreferencedCode("The message types of extensions are unknown at build time.")]
     private static Type? Find(string manifest) =>
         manifest.Split(", ") is [var name, var assembly]
@@ -85,7 +86,7 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
         $"{o?.GetType()} cannot be stored or sent. To send it to an extension on another member, implement {typeof(IKvMessage)}, "
         + "or bind a serializer to it in akka.actor.serialization-bindings.");
 
-    /// <summary>Actors as their full paths.</summary>
+    /// <summary>Serializes actor references as their full paths.</summary>
     private sealed class ActorRefs(ExtendedActorSystem system) : JsonConverter<IActorRef>
     {
         public override bool CanConvert(Type typeToConvert) => typeToConvert == typeof(IActorRef);
@@ -95,7 +96,7 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
         public override void Write(Utf8JsonWriter writer, IActorRef value, JsonSerializerOptions options) => writer.WriteStringValue(Akka.Serialization.Serialization.SerializedActorPath(value));
     }
 
-    /// <summary>Keys and values in base 64.</summary>
+    /// <summary>Serializes keys and values as base64.</summary>
     private sealed class Bytes : JsonConverter<KvBytes>
     {
         public override KvBytes Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetBytesFromBase64();

@@ -1,6 +1,6 @@
 namespace Kv.Actors.Extensions;
 
-/// <summary>Limits the requests that an extension has under way at once, and counts them. Thread-safe.</summary>
+/// <summary>Limits the requests that an extension has in flight, and counts them. Thread-safe.</summary>
 internal sealed class RequestLimiter(int limit)
 {
     private int _underWay;
@@ -8,7 +8,7 @@ internal sealed class RequestLimiter(int limit)
     private long _refused;
     private long _nextWarning = 1;
 
-    /// <summary>Largest number of requests under way.</summary>
+    /// <summary>Maximum number of requests in flight.</summary>
     public int Limit => limit;
 
     /// <summary>Number of requests accepted since the start.</summary>
@@ -31,7 +31,9 @@ internal sealed class RequestLimiter(int limit)
     /// <summary>Ends a request that was begun.</summary>
     public void End() => Interlocked.Decrement(ref _underWay);
 
-    /// <summary>Returns the number of refused requests when that is worth a warning: at the first one, and whenever they have doubled. Called by one thread.</summary>
+    /// <summary>
+    /// Returns the number of refused requests if a warning is due: at the first refusal, and each time the number has doubled. Called by one thread only.
+    /// </summary>
     public long? TakeWarning()
     {
         var refused = Interlocked.Read(ref _refused);

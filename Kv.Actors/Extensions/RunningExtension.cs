@@ -16,7 +16,7 @@ internal sealed class RunningExtension
     private MonotonicTime _startedAt;
     private long _allocatedBefore;
 
-    /// <summary>Registers the extension's series.</summary>
+    /// <summary>Registers the extension's metric series.</summary>
     public RunningExtension(ExtensionType type, ExtensionServices services)
     {
         var metrics = services.Metrics;
@@ -35,7 +35,7 @@ internal sealed class RunningExtension
     /// <summary>Tells whether the thread is blocked.</summary>
     public ExtensionThread Thread { get; }
 
-    /// <summary>Its writes under way, those of earlier starts included.</summary>
+    /// <summary>Its writes in flight, including those of earlier starts.</summary>
     public RequestLimiter Requests { get; }
 
     /// <summary>Bytes that the thread has allocated since the actor started.</summary>
@@ -59,7 +59,7 @@ internal sealed class RunningExtension
     /// <summary>Whether the extension has stopped itself.</summary>
     public bool IsDone { get; set; }
 
-    /// <summary>Notes a start.</summary>
+    /// <summary>Records a start.</summary>
     public void Started(IActorRef actor, KvContext context, MonotonicTime now)
     {
         (Actor, Context, _startedAt, _allocatedBefore) = (actor, context, now, Thread.AllocatedBytes);
@@ -68,7 +68,7 @@ internal sealed class RunningExtension
     }
 
     /// <summary>Counts a failure.</summary>
-    /// <returns>The pause before the next start: it doubles, up to a minute, until one runs for longer than that.</returns>
+    /// <returns>The delay before the next start. It doubles up to a minute, and is reset when the extension runs for longer than that.</returns>
     public TimeSpan Failed(MonotonicTime now)
     {
         _failures.Add();
@@ -77,7 +77,7 @@ internal sealed class RunningExtension
         return pause;
     }
 
-    /// <summary>Notes that the actor has ended, and ends what it took through its context.</summary>
+    /// <summary>Records that the actor has stopped, and releases the resources of its context.</summary>
     public void Ended()
     {
         Context?.End();

@@ -3,14 +3,16 @@ using System.Text;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>UTF-8 that refuses what is no text. .NET's own writes a replacement for it, so that two texts became one key.</summary>
-/// <remarks>The client has this file in its own assembly, too.</remarks>
+/// <summary>
+/// UTF-8 encoding that rejects invalid strings. The default encoding substitutes a replacement character, so two different strings could become the same key.
+/// </summary>
+/// <remarks>This file is also compiled into the client assembly.</remarks>
 internal static class StrictUtf8
 {
     private static readonly UTF8Encoding _encoding = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Encodes a text.</summary>
-    /// <exception cref="ArgumentException">It has half a surrogate pair.</exception>
+    /// <exception cref="ArgumentException">The string has an unpaired surrogate.</exception>
     public static byte[] GetBytes(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -26,8 +28,8 @@ internal static class StrictUtf8
         }
     }
 
-    /// <summary>Returns a text that the protocol carries as text, if it is valid.</summary>
-    /// <exception cref="ArgumentException">It has half a surrogate pair.</exception>
+    /// <summary>Validates a string that the protocol carries as a string field, and returns it.</summary>
+    /// <exception cref="ArgumentException">The string has an unpaired surrogate.</exception>
     public static string Check(string text)
     {
         _ = GetBytes(text);

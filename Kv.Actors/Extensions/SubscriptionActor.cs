@@ -5,10 +5,10 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Sends an actor the changes of a range, the next one when it has dealt with the last.</summary>
+/// <summary>Sends an actor the changes of a range one at a time, each after the actor has processed the previous one.</summary>
 /// <remarks>
-/// An actor answers <see cref="Identify"/> by itself, after the messages before it, asynchronous handlers included: that is its demand. Nothing is queued for an actor
-/// that is slow; only its position is kept.
+/// An actor replies to <see cref="Identify"/> automatically once it has processed all earlier messages, including asynchronous handlers. That reply serves as
+/// demand. Nothing is queued for a slow actor; only its position is kept.
 /// </remarks>
 internal sealed class SubscriptionActor : HandlerActor
 {
@@ -18,7 +18,7 @@ internal sealed class SubscriptionActor : HandlerActor
     private long _next;
     private bool _hasRead;
 
-    /// <summary>Begins at a revision; ends with the subscriber.</summary>
+    /// <summary>Starts at a revision, and stops when the subscriber stops.</summary>
     public SubscriptionActor(PublishedState published, IActorRef subscriber, KeyRange range, long next)
     {
         (_published, _subscriber, _range, _next) = (published, subscriber, range, next);
@@ -56,7 +56,7 @@ internal sealed class SubscriptionActor : HandlerActor
         }
         else
         {
-            Self.Tell(root);                                   // more to look at, after others had a turn
+            Self.Tell(root);                                   // continue after other messages have been processed
         }
     }
 }

@@ -2,7 +2,10 @@ using System.Runtime.Serialization;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>A message or an event that no serializer takes. Akka logs exceptions whole; this one is a line, as where the message was sent from is not in the stack trace anyway.</summary>
+/// <summary>
+/// Thrown for a message or an event that no serializer accepts. Akka logs exceptions in full, so this one prints as a single line: its stack trace would not
+/// show the sender anyway.
+/// </summary>
 internal sealed class UnsendableException(string message, Exception? cause = null) : SerializationException(message, cause)
 {
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 namespace Kv.Actors.Membership;
 
 /// <summary>The active alarms by member and kind. Immutable: raising or clearing one gives a new set.</summary>
-/// <remarks>Source: docs/reference/semantics/membership.md §6. The member id is free, 0 included; an alarm is never cleared by itself.</remarks>
+/// <remarks>Source: docs/reference/semantics/membership.md §6. Any member id is allowed, including 0. Alarms are never cleared automatically.</remarks>
 public sealed class AlarmSet
 {
     /// <summary>No alarm.</summary>

@@ -3,13 +3,13 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Membership;
 
-/// <summary>Which version a cluster may be prepared to go back to: the minor version before its own, as in etcd.</summary>
+/// <summary>Decides which version a cluster may be downgraded to: the previous minor version, as in etcd.</summary>
 public static class DowngradeRules
 {
     /// <summary>Checks a downgrade to a version.</summary>
-    /// <param name="version"><c>major.minor</c>, or with a patch version, which does not matter.</param>
+    /// <param name="version"><c>major.minor</c>; a patch version is allowed and ignored.</param>
     /// <param name="clusterVersion">The agreed version; null before there is one.</param>
-    /// <param name="running">The version of a downgrade that is enabled; null without.</param>
+    /// <param name="running">The target of the downgrade that is already enabled; null if there is none.</param>
     /// <param name="target">The version as <c>major.minor.0</c>.</param>
     public static KvError Check(string version, string? clusterVersion, string? running, out string target)
     {

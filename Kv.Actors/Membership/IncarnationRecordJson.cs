@@ -11,7 +11,8 @@ namespace Kv.Actors.Membership;
 ///  {"file":[1765990512123456789,0],"runs":[1765990512000,1765990513000],"directory":639015873130000000,"log":1765990513000,"log-file":[1765990512123450000,0],
 ///   "doubt":"…","least-log-for-vote":[3,120],"lossy-term":4,"peers":{"8211f1d0f64f3269":[1765990500000]}}
 /// </code>
-/// <c>file</c> is the identity of the file that the record was written into, and <c>log-file</c> that of the one beside the log: born, inode. Earlier releases know neither, and leave both out.
+/// <c>file</c> identifies the file that the record was written to, and <c>log-file</c> the file next to the log, each by creation time and inode. Earlier
+/// releases omit both fields.
 /// </remarks>
 public static class IncarnationRecordJson
 {
@@ -59,13 +60,13 @@ public static class IncarnationRecordJson
     }
 
     /// <summary>Reads a record from JSON.</summary>
-    /// <exception cref="JsonException">It is not such a file's content.</exception>
+    /// <exception cref="JsonException">The JSON is not a valid record.</exception>
     public static IncarnationRecord FromJson(ReadOnlySpan<byte> json) => FromJson(json, out _);
 
     /// <summary>Reads a record from JSON.</summary>
     /// <param name="json">A file's content.</param>
-    /// <param name="file">The file that it was written into; nothing if the record does not say.</param>
-    /// <exception cref="JsonException">It is not such a file's content.</exception>
+    /// <param name="file">The identity of the file that it was written to; the default value if the record has none.</param>
+    /// <exception cref="JsonException">The JSON is not a valid record.</exception>
     public static IncarnationRecord FromJson(ReadOnlySpan<byte> json, out FileIdentity file)
     {
         var read = MemberJson.Parse(json);

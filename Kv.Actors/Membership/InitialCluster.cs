@@ -3,15 +3,15 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Membership;
 
-/// <summary>A member as the settings of a first start list it: name and peer URLs.</summary>
+/// <summary>A member as listed in the settings of a first start: its name and peer URLs.</summary>
 public sealed record InitialMember(string Name, ImmutableArray<string> PeerUrls);
 
-/// <summary>Rules for the member list of a first start: founding a cluster with it, or finding a joining member in it.</summary>
+/// <summary>Rules for the member list of a first start: bootstrapping a cluster from it, or finding a joining member in it.</summary>
 /// <remarks>Source: docs/reference/semantics/membership.md §5.</remarks>
 public static class InitialCluster
 {
-    /// <summary>Reads <c>name=url</c> pairs; a name that comes again has several URLs.</summary>
-    /// <exception cref="FormatException">A pair is not one, or a URL comes twice.</exception>
+    /// <summary>Parses <c>name=url</c> pairs. A repeated name gives that member several URLs.</summary>
+    /// <exception cref="FormatException">A pair is malformed, or a URL occurs twice.</exception>
     public static IReadOnlyList<InitialMember> Parse(IEnumerable<string> pairs)
     {
         ArgumentNullException.ThrowIfNull(pairs);
@@ -45,24 +45,24 @@ public static class InitialCluster
         return members;
     }
 
-    /// <summary>Computes the founders' ids and returns them in ascending order. Every founder begins with this list.</summary>
+    /// <summary>Computes the ids of the initial members and returns the members in ascending order. Every initial member starts with this list.</summary>
     public static ImmutableArray<ClusterMember> CreateMembers(IEnumerable<InitialMember> members, string token) =>
     [
         .. members.Select(member => new ClusterMember(MemberIds.Founding(member.PeerUrls, token), member.Name, member.PeerUrls, [], IsLearner: false))
             .OrderBy(static member => member.Id.Value),
     ];
 
-    /// <summary>Finds a joining member among those that the cluster has, by comparing the URLs of all of them.</summary>
+    /// <summary>Finds a joining member among the cluster's members, by comparing the URLs of all members.</summary>
     /// <remarks>
-    /// Whoever answers may not have heard yet that the member which was at these URLs before was removed, and another added in its
-    /// place. That one has served, so it is told by its client URLs: its id is not for a member that begins with nothing, which would
-    /// vote and acknowledge again what the id has voted and acknowledged. etcd checks this of founders only; asking once more helps.
+    /// The responding member may not know yet that the previous member at these URLs was removed and replaced. The previous member has served, which its client
+    /// URLs show. A member without data must not take that id, or it would repeat the id's votes and acknowledgements. etcd makes this check for initial
+    /// members only. Asking again resolves the error.
     /// </remarks>
     /// <param name="listed">The members in the settings.</param>
     /// <param name="existing">The members of the cluster.</param>
-    /// <param name="name">The name of the one that joins.</param>
+    /// <param name="name">The name of the joining member.</param>
     /// <param name="self">The joining member's id.</param>
-    /// <returns>Null, or why the two do not fit: etcd's words.</returns>
+    /// <returns>Null, or etcd's error text if the two lists do not match.</returns>
     public static string? FindSelf(IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> existing, string name, out NodeId self)
     {
         ArgumentNullException.ThrowIfNull(listed);
@@ -106,11 +106,11 @@ public static class InitialCluster
     /// <summary>etcd's error for a member without data that was in the cluster before.</summary>
     public static string AlreadyBootstrapped(NodeId member) => $"member {member} has already been bootstrapped";
 
-    /// <summary>Checks whether this list may found a new cluster; asked at a first start only. Null if it may, else the reason.</summary>
+    /// <summary>Checks whether this list may bootstrap a new cluster. Called on a first start only.</summary>
     /// <param name="members">The list.</param>
     /// <param name="name">This member's name.</param>
-    /// <param name="advertised">The peer URLs it tells others: those that the list has for it.</param>
-    /// <returns>Null, or why not: etcd's words.</returns>
+    /// <param name="advertised">Its advertised peer URLs, which must equal its URLs in the list.</param>
+    /// <returns>Null, or etcd's error text.</returns>
     public static string? CheckFounding(IReadOnlyList<InitialMember> members, string name, IReadOnlyCollection<string> advertised)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -129,7 +129,7 @@ public static class InitialCluster
             : null;
     }
 
-    /// <summary>Formats the list as the flag has it: <c>a=http://…,b=http://…</c>.</summary>
+    /// <summary>Formats the list in the flag's syntax: <c>a=http://…,b=http://…</c>.</summary>
     public static string Text(IEnumerable<InitialMember> members)
     {
         ArgumentNullException.ThrowIfNull(members);

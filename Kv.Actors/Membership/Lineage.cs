@@ -6,7 +6,7 @@ namespace Kv.Actors.Membership;
 /// <summary>The event that began a lineage. The numbers are stored and never change.</summary>
 internal enum LineageOrigin
 {
-    /// <summary>Data of a release without lineages, which gets one when all members are updated.</summary>
+    /// <summary>The data comes from a release without lineages, and gets a lineage once all members are upgraded.</summary>
     Update = 0,
 
     /// <summary>An empty cluster was bootstrapped.</summary>
@@ -39,7 +39,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Number of ancestors that a lineage remembers.</summary>
     public const int MaxAncestors = 64;
 
-    /// <summary>Number of revisions that are skipped if the clock is of no use.</summary>
+    /// <summary>Number of revisions that are skipped if the clock is unusable.</summary>
     public const long RevisionMargin = 1_000_000_000;
 
     /// <summary>The lineage of data that has none yet: that of releases up to 0.1.0, and of etcd.</summary>
@@ -57,7 +57,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>The cluster's id, which a restore on the same machines keeps; 0 while the lineage is pending.</summary>
     public ClusterId Cluster { get; init; }
 
-    /// <summary>When the id was drawn, in Unix milliseconds by that member's clock, which may have been wrong.</summary>
+    /// <summary>When the id was generated, in Unix milliseconds by that member's clock, which may have been wrong.</summary>
     public long CreatedAt { get; init; }
 
     /// <summary>The cluster token that the member ids were computed with; empty if unknown. Members that were added later do not have it in their flags.</summary>
@@ -69,7 +69,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Whether this is a new lineage whose members have not agreed on an id yet.</summary>
     public bool IsPending => Id == 0 && Origin != LineageOrigin.Update;
 
-    /// <summary>Whether it began on empty data directories, without a command of an operator.</summary>
+    /// <summary>Whether it began on empty data directories, without an operator's command.</summary>
     public bool StartedEmpty => Origin is LineageOrigin.Bootstrap or LineageOrigin.RestoreAtStart;
 
     /// <summary>The id and the origin, for messages.</summary>
@@ -82,16 +82,16 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
         _ => $"{this} (forced from one member)",
     };
 
-    /// <summary>Computes a first revision above all that earlier lineages can have had, even if their data is gone.</summary>
+    /// <summary>Computes a first revision that is higher than any revision of earlier lineages, even if their data is gone.</summary>
     /// <remarks>
-    /// It follows the clock: 100 for each millisecond since 2026, which no cluster's writes keep up with. If the clock is or was wrong, and that number
-    /// is too low, it is a billion above the highest revision known.
+    /// It is derived from the clock: 100 revisions per millisecond since 2026, which is faster than any cluster writes. If a wrong clock makes that number too
+    /// low, the result is the highest known revision plus one billion.
     /// </remarks>
     /// <param name="highest">The highest revision known.</param>
     /// <param name="now">Unix milliseconds.</param>
     public static long RevisionAbove(long highest, long now)
     {
-        const long Epoch = 1_767_225_600_000, MaxAge = 200 * 31_557_600_000;       // JavaScript's numbers stay exact
+        const long Epoch = 1_767_225_600_000, MaxAge = 200 * 31_557_600_000;       // keeps revisions exact as JavaScript numbers
         var byClock = 100 * Math.Clamp(now - Epoch, 0, MaxAge);
         return byClock > highest ? byClock : highest + RevisionMargin;
     }
@@ -100,7 +100,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public bool Replaces(Lineage other) =>
         other.Id == 0 ? !other.IsPending && Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap) : Ancestors.Contains(other.Id);
 
-    /// <summary>Returns this lineage with others, and their ancestors, among its ancestors.</summary>
+    /// <summary>Returns a copy of this lineage whose ancestors also include the given lineages and their ancestors.</summary>
     public Lineage Replacing(params IReadOnlyList<Lineage> others) => this with
     {
         Ancestors =
@@ -118,7 +118,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
             return Id == other.Id;
         }
 
-        // Members of a release without lineages may take part in a bootstrap. Such a cluster gets its lineage when they are updated.
+        // Members of a release without lineages may take part in a bootstrap. Such a cluster gets its lineage when they are upgraded.
         var isMixedBootstrap = (Tag == Empty.Tag && other.Basis == LineageTag.ReleasedBasis) || (other == Empty.Tag && Basis == LineageTag.ReleasedBasis);
         return isMixedBootstrap || (Basis == other.Basis && !Ancestors.Contains(other.Id));
     }

@@ -1,12 +1,15 @@
 namespace Kv.Actors.Membership;
 
-/// <summary>One of two members of different lineages that have met.</summary>
+/// <summary>One side of a conflict between two members of different lineages.</summary>
 /// <param name="Lineage">Its lineage.</param>
 /// <param name="Self">The member, with the peer URLs that its process advertises.</param>
 /// <param name="Members">Its member list.</param>
 internal sealed record LineageSide(Lineage Lineage, ClusterMember Self, IReadOnlyList<ClusterMember> Members)
 {
-    /// <summary>Whether this side has another member at the address of a process. Its own record does not count: a copy on other ports still has the original's.</summary>
+    /// <summary>
+    /// Whether this side lists another member at the address of a process. Its own record is ignored, because a copy on other ports still has the original's
+    /// record.
+    /// </summary>
     public bool Lists(ClusterMember process) => Members.Any(member => member.Id != Self.Id && member.IsAt(process.PeerUrls));
 
     /// <summary>Whether a member at this address has served in this lineage.</summary>
@@ -22,7 +25,7 @@ internal sealed record LineageSide(Lineage Lineage, ClusterMember Self, IReadOnl
 ///  an empty bootstrap                                  the newer
 ///  anything else, such as a flag left in place         the newer, if the older can still have a majority; otherwise the older
 /// </code>
-/// An old volume that returns to an address which has served in the newer lineage always stops. A pending lineage stops nobody.
+/// An old volume always stops if its address has already served in the newer lineage. A pending lineage never stops another member.
 /// </remarks>
 internal static class LineageConflict
 {
@@ -51,7 +54,7 @@ internal static class LineageConflict
         return newer.Lineage.Origin == LineageOrigin.Bootstrap || voters.Count(voter => !newer.HasServed(voter)) > voters.Count / 2;
     }
 
-    /// <summary>Orders two lineages by descent, then by which has taken over the other's address. The clocks decide only if both have.</summary>
+    /// <summary>Orders two lineages by ancestry, then by which has taken over the other's address. The clocks decide only if both have.</summary>
     private static bool IsNewer(LineageSide a, LineageSide b)
     {
         if (a.Lineage.Replaces(b.Lineage) != b.Lineage.Replaces(a.Lineage))

@@ -12,10 +12,10 @@ namespace Kv.Actors.Membership;
 /// </code></remarks>
 internal static class LineageJson
 {
-    /// <summary>Writes a lineage; <see cref="Lineage.None"/> is the empty text.</summary>
+    /// <summary>Serializes a lineage; <see cref="Lineage.None"/> becomes the empty string.</summary>
     public static string ToJson(this Lineage lineage) => lineage == Lineage.None ? "" : Encoding.UTF8.GetString(MemberJson.Bytes(json => Write(json, lineage)));
 
-    /// <summary>Reads the text of <see cref="ToJson"/>.</summary>
+    /// <summary>Parses the output of <see cref="ToJson"/>.</summary>
     /// <exception cref="JsonException">It is not a lineage.</exception>
     public static Lineage Parse(string json) => json.Length == 0 ? Lineage.None : Read(MemberJson.Parse(Encoding.UTF8.GetBytes(json)));
 

@@ -5,34 +5,37 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Membership;
 
 /// <summary>One proposed change of the membership. <c>Apply/ConfChangeMapper.cs</c> converts it to a log entry.</summary>
-/// <param name="Id">The member that it is about.</param>
+/// <param name="Id">The member that the change applies to.</param>
 internal abstract record MemberChange(NodeId Id)
 {
     /// <summary>Default limit of learners, as in etcd's flag.</summary>
     public const int DefaultMaxLearners = 1;
 
     /// <summary>Adds a member.</summary>
-    /// <param name="Member">As it is to be listed; its name is empty unless it founds the cluster.</param>
+    /// <param name="Member">The member's record; its name is empty unless it is an initial member.</param>
     /// <param name="MaxLearners">
-    /// The limit of the member that proposed it. It travels in the entry, so that members whose flags differ come to one verdict;
-    /// etcd looks at each member's own flag and asks operators to keep them equal.
+    /// The learner limit of the proposing member. It is stored in the entry, so that members with different flags reach the same result. etcd uses each
+    /// member's own flag and asks operators to keep them equal.
     /// </param>
     public sealed record Add(ClusterMember Member, int MaxLearners = DefaultMaxLearners) : MemberChange(Member.Id);
 
-    /// <summary>Gives a learner its vote.</summary>
+    /// <summary>Promotes a learner to a voter.</summary>
     public sealed record Promote(NodeId Id) : MemberChange(Id);
 
-    /// <summary>Removes a member for ever.</summary>
+    /// <summary>Removes a member permanently.</summary>
     public sealed record Remove(NodeId Id) : MemberChange(Id)
     {
-        /// <summary>Whether none may join by itself at the member's URLs until somebody adds one there. Since <see cref="Apply.DataVersion.RemembersRemovals"/>.</summary>
+        /// <summary>
+        /// Whether automatic joins at the member's URLs are blocked until a member is added there explicitly. Since
+        /// <see cref="Apply.DataVersion.RemembersRemovals"/>.
+        /// </summary>
         public bool StaysOut { get; init; }
     }
 
     /// <summary>Changes a member's peer URLs.</summary>
     public sealed record Update(NodeId Id, ImmutableArray<string> PeerUrls) : MemberChange(Id);
 
-    /// <summary>An entry whose bytes describe no change; it is refused.</summary>
+    /// <summary>An entry that cannot be decoded as a change; it is refused.</summary>
     public sealed record Unreadable(NodeId Id) : MemberChange(Id);
 
     /// <summary>
@@ -66,7 +69,7 @@ internal abstract record MemberChange(NodeId Id)
             : new Add(ClusterMember.From(read) with { Id = id, IsLearner = isLearner }, read.MaxLearners ?? DefaultMaxLearners);
     }
 
-    /// <summary>Reads a removal. The context may be that of a member that takes the place of this one.</summary>
+    /// <summary>Reads a removal. The context may be that of a member that replaces this one.</summary>
     public static MemberChange ReadRemove(NodeId id, ReadOnlySpan<byte> context) => new Remove(id) { StaysOut = !context.IsEmpty && Parse(context) is { StaysOut: true } };
 
     /// <summary>Reads a change of peer URLs.</summary>
@@ -83,7 +86,7 @@ internal abstract record MemberChange(NodeId Id)
         }
         catch (JsonException)
         {
-            return null;                                       // every member reads the same bytes and refuses them alike
+            return null;                                       // every member reads the same bytes and refuses them in the same way
         }
     }
 }

@@ -6,8 +6,8 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Membership;
 
 /// <summary>
-/// The identity of the member that owns a data directory. Written once its log exists, so that later starts need none of the first
-/// one's flags and know which log to expect.
+/// The identity of the member that owns a data directory. It is written once the log exists, so that later starts do not need the flags of the first start and
+/// know which log to expect.
 /// </summary>
 /// <remarks><code>
 ///  {"member":"8211f1d0f64f3269","cluster":"ef37ad9dc622a7c4","log":"0b3c…-…","logAfter":1,"founders":[{"id":…,"peerURLs":[…],"name":"a"}],"known":[…],
@@ -15,8 +15,8 @@ namespace Kv.Actors.Membership;
 /// </code></remarks>
 /// <param name="Member">The member's id.</param>
 /// <param name="Cluster">The cluster's id.</param>
-/// <param name="Founders">The members a new cluster's log begins with; empty for a member that joined.</param>
-/// <param name="Known">The members that one that joined was told of, or that a removed one knew last.</param>
+/// <param name="Founders">The initial members of a new cluster; empty for a member that joined.</param>
+/// <param name="Known">The members that this member was told about when it joined or, if it was removed, the last members that it knew.</param>
 /// <param name="Removed">Whether the member was removed from its cluster, and may not start again.</param>
 internal sealed record MemberIdentity(
     NodeId Member, ClusterId Cluster, ImmutableArray<ClusterMember> Founders, ImmutableArray<ClusterMember> Known, bool Removed = false)
@@ -25,15 +25,15 @@ internal sealed record MemberIdentity(
     public Guid? Log { get; init; }
 
     /// <summary>
-    /// Sequence number of the journal's last event before this log began; a checkpoint held the events up to it. 0 for a log from
-    /// the beginning.
+    /// The sequence number of the journal's last event before this log started; a checkpoint held the events up to it. 0 for a log that starts at the
+    /// beginning.
     /// </summary>
     public long LogAfter { get; init; }
 
-    /// <summary>Whether the member was taken in again without its data, and asks for its vote by itself.</summary>
+    /// <summary>Whether the member was readmitted without its data, and requests its own promotion to voter.</summary>
     public bool Rejoined { get; init; }
 
-    /// <summary>Whether such a member was a learner before, and stays one until somebody promotes it.</summary>
+    /// <summary>Whether the readmitted member was a learner before, and remains one until it is promoted explicitly.</summary>
     public bool StaysLearner { get; init; }
 
     /// <summary>The history that the data belongs to.</summary>
@@ -89,7 +89,7 @@ internal sealed record MemberIdentity(
     });
 
     /// <summary>Reads an identity from JSON.</summary>
-    /// <exception cref="JsonException">It is not such a file's content.</exception>
+    /// <exception cref="JsonException">The JSON is not a valid identity.</exception>
     public static MemberIdentity FromJson(ReadOnlySpan<byte> json)
     {
         var read = MemberJson.Parse(json);

@@ -10,16 +10,16 @@ namespace Kv.Actors.Membership;
 public static class MemberIds
 {
     /// <summary>
-    /// Id of a member that founds a cluster: the first 8 bytes, big-endian, of SHA-1 over its sorted peer URLs, joined without
+    /// Id of an initial member: the first 8 bytes, big-endian, of SHA-1 over its sorted peer URLs, joined without
     /// a separator, and the cluster's token.
     /// </summary>
     public static NodeId Founding(IEnumerable<string> peerUrls, string token) => new(FirstBytes(Joined(peerUrls) + token));
 
-    /// <summary>Id of a member added later: SHA-1 over its sorted peer URLs and the time in Unix seconds where the call was answered.</summary>
+    /// <summary>Id of a member added later: SHA-1 over its sorted peer URLs and the time in Unix seconds on the member that handled the request.</summary>
     public static NodeId Added(IEnumerable<string> peerUrls, long unixSeconds) =>
         new(FirstBytes(Joined(peerUrls) + unixSeconds.ToString(System.Globalization.CultureInfo.InvariantCulture)));
 
-    /// <summary>Id of a cluster: SHA-1 over its founders' ids in ascending order, 8 bytes big-endian each. Fixed for the cluster's life.</summary>
+    /// <summary>Id of a cluster: SHA-1 over its initial members' ids in ascending order, 8 bytes big-endian each. Fixed for the cluster's life.</summary>
     public static ClusterId Cluster(IEnumerable<NodeId> founders)
     {
         ArgumentNullException.ThrowIfNull(founders);

@@ -7,8 +7,8 @@ namespace Kv.Actors.Membership;
 /// <remarks><code>
 ///  {"id":9,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"],"isPromote":true,"maxLearners":1,"dataVersion":2,"staysOut":true}
 /// </code>
-/// All but <c>id</c> and <c>peerURLs</c> are left out where they say nothing. Read and written field by field: a serializer's metadata for
-/// these few fields would cost every start more than all its records.
+/// All fields except <c>id</c> and <c>peerURLs</c> are omitted when empty. They are read and written by hand, because building a serializer's metadata would
+/// take longer at each start than processing all the records.
 /// </remarks>
 internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? PeerUrls)
 {
@@ -20,13 +20,13 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
 
     public bool? IsPromote { get; init; }
 
-    /// <summary>The newest version of data that the member knows; a field of this service, not of etcd's.</summary>
+    /// <summary>The newest data version that the member supports. etcd does not have this field.</summary>
     public int? DataVersion { get; init; }
 
-    /// <summary>Limit of learners; a field of this service, not of etcd's.</summary>
+    /// <summary>The learner limit. etcd does not have this field.</summary>
     public int? MaxLearners { get; init; }
 
-    /// <summary>Whether a removed member's URLs stay out; a field of this service, not of etcd's.</summary>
+    /// <summary>Whether automatic joins at a removed member's URLs are blocked. etcd does not have this field.</summary>
     public bool? StaysOut { get; init; }
 
     /// <summary>Returns the JSON that <paramref name="write"/> writes.</summary>
@@ -42,7 +42,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
     }
 
     /// <summary>Parses one JSON value, with nothing after it.</summary>
-    /// <exception cref="JsonException">It is none.</exception>
+    /// <exception cref="JsonException">The input is not a single JSON value.</exception>
     public static JsonElement Parse(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);
@@ -50,8 +50,8 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         return !reader.Read() ? element : throw new JsonException($"Unexpected {reader.TokenType} after the value.");
     }
 
-    /// <summary>Finds a field; null where it is missing or the JSON value null.</summary>
-    /// <exception cref="JsonException">It is of another kind, or <paramref name="json"/> is no object.</exception>
+    /// <summary>Finds a field; returns null if it is missing or is JSON null.</summary>
+    /// <exception cref="JsonException">The field has another type, or <paramref name="json"/> is not an object.</exception>
     public static JsonElement? Field(JsonElement json, string name, params ReadOnlySpan<JsonValueKind> kinds) =>
         json.ValueKind != JsonValueKind.Object ? throw new JsonException($"Expected an object, found {json.ValueKind}.")
         : !json.TryGetProperty(name, out var field) || field.ValueKind == JsonValueKind.Null ? null
@@ -59,7 +59,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         : throw new JsonException($"{name} is {field.ValueKind}.");
 
     /// <summary>Reads a record.</summary>
-    /// <exception cref="JsonException">It is none.</exception>
+    /// <exception cref="JsonException">The JSON is not a valid record.</exception>
     public static MemberJson Read(JsonElement json)
     {
         var id = 0UL;
@@ -163,8 +163,8 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         return texts;
     }
 
-    /// <summary>Reads a text; null for none.</summary>
-    /// <exception cref="JsonException">It is no Unicode.</exception>
+    /// <summary>Reads a string; null if there is none.</summary>
+    /// <exception cref="JsonException">The string is not valid Unicode.</exception>
     public static string? Text(JsonElement? text)
     {
         try
@@ -173,7 +173,7 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
         }
         catch (InvalidOperationException invalid)
         {
-            throw new JsonException("A string is not valid Unicode.", invalid);     // half a surrogate pair
+            throw new JsonException("A string is not valid Unicode.", invalid);     // an unpaired surrogate
         }
     }
 }

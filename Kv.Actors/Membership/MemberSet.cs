@@ -17,7 +17,7 @@ public sealed record ClusterMember(
     ImmutableArray<string> ClientUrls,
     bool IsLearner)
 {
-    /// <summary>The newest version of data that the member's program knows: <see cref="Apply.DataVersion"/>.</summary>
+    /// <summary>The newest data version that the member's program supports: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
     /// <summary>Names the member in messages: <c>kv-1 (http://10.0.0.1:2380, id 8211f1d0f64f3269)</c>.</summary>
@@ -45,7 +45,7 @@ public sealed record ClusterMember(
     };
 }
 
-/// <summary>The members of the cluster and the ids that were removed for ever. Immutable: every change gives a new set.</summary>
+/// <summary>The members of the cluster and the ids of removed members. Immutable: every change gives a new set.</summary>
 /// <remarks>Source: docs/reference/semantics/membership.md §2. Members are listed by ascending id.</remarks>
 public sealed class MemberSet
 {
@@ -54,7 +54,7 @@ public sealed class MemberSet
         new(ImmutableSortedDictionary<ulong, ClusterMember>.Empty, ImmutableSortedDictionary<ulong, ImmutableArray<string>>.Empty);
 
     private readonly ImmutableSortedDictionary<ulong, ClusterMember> _members;
-    private readonly ImmutableSortedDictionary<ulong, ImmutableArray<string>> _removed;       // with the peer URLs that stay out
+    private readonly ImmutableSortedDictionary<ulong, ImmutableArray<string>> _removed;       // with the peer URLs at which automatic joins are blocked
 
     private MemberSet(ImmutableSortedDictionary<ulong, ClusterMember> members, ImmutableSortedDictionary<ulong, ImmutableArray<string>> removed)
     {
@@ -80,10 +80,12 @@ public sealed class MemberSet
     /// <summary>Whether this id belonged to a member that was removed.</summary>
     public bool WasRemoved(NodeId id) => _removed.ContainsKey(id.Value);
 
-    /// <summary>Whether an operator removed the member at one of these URLs, and nobody has added another there since: none joins by itself.</summary>
+    /// <summary>
+    /// Whether automatic joins at one of these URLs are blocked: an operator removed the member there, and no member has been added there since.
+    /// </summary>
     public bool IsLeftOut(IEnumerable<string> peerUrls) => _removed.Values.Any(left => left.Intersect(peerUrls).Any());
 
-    /// <summary>The peer URLs of a removed member at which none joins by itself; empty where one may.</summary>
+    /// <summary>The peer URLs of a removed member at which automatic joins are blocked; empty if they are allowed.</summary>
     public ImmutableArray<string> LeftOutUrls(NodeId removed) => _removed.GetValueOrDefault(removed.Value, []);
 
     /// <summary>Adds a member, or replaces the one with the same id.</summary>
@@ -103,7 +105,7 @@ public sealed class MemberSet
 
     /// <summary>Removes a member and remembers its id.</summary>
     /// <param name="id">The member.</param>
-    /// <param name="staysOut">Whether none may join by itself at its URLs.</param>
+    /// <param name="staysOut">Whether to block automatic joins at its URLs.</param>
     public MemberSet Without(NodeId id, bool staysOut = false) => new(_members.Remove(id.Value), _removed.SetItem(id.Value, staysOut && Find(id) is { } leaving ? leaving.PeerUrls : []));
 
     /// <summary>Remembers an id as removed, as a checkpoint lists it.</summary>

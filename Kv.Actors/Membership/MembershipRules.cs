@@ -3,8 +3,8 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Membership;
 
 /// <summary>The result of a committed membership change: the new members, or the error.</summary>
-/// <param name="Members">The members from here on; those of before when it is refused.</param>
-/// <param name="Error">None, or why it is refused: nobody's configuration changes then, Raft's neither.</param>
+/// <param name="Members">The members after the change; unchanged if it is refused.</param>
+/// <param name="Error">None, or why the change is refused. A refused change alters no configuration, including Raft's.</param>
 internal readonly record struct MembershipResult(MemberSet Members, KvError Error)
 {
     /// <summary>Whether the change takes effect.</summary>
@@ -13,9 +13,9 @@ internal readonly record struct MembershipResult(MemberSet Members, KvError Erro
 
 /// <summary>Applies a committed membership change to the members, with the same result on every member.</summary>
 /// <remarks>
-/// <para>Source: docs/reference/semantics/membership.md §3. The Raft actor and the state machine each keep a set and each ask at the same entry;
-/// they agree because the result depends on nothing but ids, peer URLs and who is a learner, which only such entries change.
-/// Names and client URLs, which a member publishes by another kind of entry, play no part.</para>
+/// <para>Source: docs/reference/semantics/membership.md §3. The Raft actor and the state machine each keep a member set and apply the same entries to it. They
+/// agree because the result depends only on ids, peer URLs and learner status, which only these entries change. Names and client URLs, which a member publishes
+/// with another kind of entry, are ignored.</para>
 /// <code>
 ///  members (1 2 3)   removed ()     add 4 at a URL of 2     Peer URLs already exists
 ///  members (1 2 3)   removed ()     add learner 4           members (1 2 3 4*)
@@ -51,7 +51,7 @@ internal static class MembershipRules
     {
         if (add.Id.Value == 0)
         {
-            return new MembershipResult(members, KvError.MemberNotFound);   // Raft takes 0 for nobody
+            return new MembershipResult(members, KvError.MemberNotFound);   // Raft uses id 0 to mean no node
         }
 
         if (members.Find(add.Id) is not null)
@@ -85,8 +85,8 @@ internal static class MembershipRules
         {
             return new MembershipResult(members, KvError.MemberNotFound);
         }
-        // Without a voter nobody could ever change anything again. With the strict check on it does not come this far; with it off
-        // etcd's members crash here, all of them.
+        // Without a voter, the cluster could never change again. The strict check refuses this earlier. With that check off, all members of an etcd cluster
+        // crash here.
         return !leaving.IsLearner && members.All.Count(static member => !member.IsLearner) == 1
             ? new MembershipResult(members, KvError.MemberNotEnoughStarted)
             : new MembershipResult(members.Without(remove.Id, remove.StaysOut), KvError.None);

@@ -1,15 +1,19 @@
 namespace Kv.Actors.Membership;
 
-/// <summary>The pods of a StatefulSet that have told the first one that they have no data. It founds a cluster only when all have: a silent one may hold the only copy of an existing cluster.</summary>
+/// <summary>
+/// Tracks which pods of a StatefulSet have told the first pod that they have no data. The first pod bootstraps a cluster only when all have, because a silent
+/// pod may hold the only copy of an existing cluster.
+/// </summary>
 /// <param name="self">Name of the first pod.</param>
-/// <param name="founders">Names of the members that a new cluster begins with.</param>
+/// <param name="founders">The names of the initial members.</param>
 internal sealed class PodRollCall(string self, IReadOnlyCollection<string> founders)
 {
     private readonly HashSet<string> _empty = new(StringComparer.Ordinal) { self };
 
-    /// <summary>Notes a pod that asks for the member list.</summary>
-    /// <param name="name">Its name; empty from one that has data.</param>
-    /// <param name="rejoins">Whether it asks to be taken in. Other pods than the founders always do; a founder does only if it knows that the cluster exists.</param>
+    /// <summary>Records a pod that requests the member list.</summary>
+    /// <param name="name">The pod's name; empty if the pod has data.</param>
+    /// <param name="rejoins">Whether it asks to be admitted. Pods that are not initial members always do; an initial member does only if it knows that the
+    /// cluster exists.</param>
     public void Note(string name, bool rejoins)
     {
         if (!rejoins || !founders.Contains(name))
@@ -18,6 +22,6 @@ internal sealed class PodRollCall(string self, IReadOnlyCollection<string> found
         }
     }
 
-    /// <summary>Returns the wanted pods that have not said so.</summary>
+    /// <summary>Returns the expected pods that have not yet reported that they have no data.</summary>
     public IReadOnlyList<string> Silent(WantedMembers wanted) => [.. wanted.Names().Where(name => !_empty.Contains(name))];
 }

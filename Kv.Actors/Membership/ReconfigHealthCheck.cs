@@ -4,8 +4,8 @@ namespace Kv.Actors.Membership;
 
 /// <summary>Health checks that the answering member makes before it proposes a membership change, unless strict-reconfig-check is off.</summary>
 /// <remarks>
-/// Source: docs/reference/semantics/membership.md §3; the connectivity rule is that of etcd 3.6.11. These are about health, so they can only be
-/// asked where the call is answered; <see cref="MembershipRules"/> has the last word when the entry is applied.
+/// Source: docs/reference/semantics/membership.md §3; the connectivity rule is that of etcd 3.6.11. These checks depend on connectivity, so only the member
+/// that handles the request can make them. <see cref="MembershipRules"/> makes the final decision when the entry is applied.
 /// </remarks>
 /// <param name="members">The members as this member knows them.</param>
 /// <param name="self">This member.</param>
@@ -15,7 +15,7 @@ internal sealed class ReconfigHealthCheck(MemberSet members, NodeId self, Func<N
     /// <summary>Time for which a member must have been connected to count as healthy.</summary>
     public static readonly TimeSpan Settled = TimeSpan.FromSeconds(5);
 
-    /// <summary>Checks that a member may be added: until a new voter has started, the started ones must be a quorum without it.</summary>
+    /// <summary>Checks that a member may be added: the started voters must form a quorum without the new voter until it starts.</summary>
     public KvError MayAdd(bool isLearner)
     {
         var voters = Voters();
@@ -29,7 +29,7 @@ internal sealed class ReconfigHealthCheck(MemberSet members, NodeId self, Func<N
         return voters.Count == 1 || voters.Count(IsSettled) >= QuorumOf(voters.Count + 1) ? KvError.None : KvError.Unhealthy;
     }
 
-    /// <summary>Checks that a member may be removed: a learner always; a voter that is down takes nothing from the quorum that is up.</summary>
+    /// <summary>Checks that a member may be removed. A learner always may, and removing a voter that is down does not weaken the active quorum.</summary>
     public KvError MayRemove(NodeId id)
     {
         if (members.Find(id) is { IsLearner: true })
@@ -59,14 +59,16 @@ internal sealed class ReconfigHealthCheck(MemberSet members, NodeId self, Func<N
         return voters.Count(IsStarted) + 1 < QuorumOf(voters.Count + 1) ? KvError.MemberNotEnoughStarted : KvError.None;
     }
 
-    /// <summary>Checks that a member may be replaced which has lost its data: the others are a majority without it.</summary>
+    /// <summary>Checks that a member that has lost its data may be replaced: the others must be a majority without it.</summary>
     public KvError MayReplace(NodeId id)
     {
         var voters = Voters();
         return voters.Count(voter => voter.Id != id && IsSettled(voter)) >= QuorumOf(voters.Count) ? KvError.None : KvError.Unhealthy;
     }
 
-    /// <summary>Checks that a surplus member may leave: the rest is a healthy majority without it. <see cref="MayRemove"/> does not ask that of a member which is down.</summary>
+    /// <summary>
+    /// Checks that a surplus member may leave: the rest must be a healthy majority. <see cref="MayRemove"/> skips that check for a member that is down.
+    /// </summary>
     public KvError MayLeave(NodeId id)
     {
         var remaining = Voters().Where(voter => voter.Id != id).ToList();

@@ -4,10 +4,10 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Membership;
 
-/// <summary>Finds the members that have to leave a cluster which has more than it shall have.</summary>
+/// <summary>Finds the members to remove from a cluster that is larger than its configured size.</summary>
 /// <remarks>
-/// A StatefulSet's go by their ordinals. Otherwise those go first that are gone anyway, then the highest names, as in a StatefulSet. While a member may only be slow, none is chosen then: it might be
-/// taken for one that is gone.
+/// Members of a StatefulSet are chosen by their ordinals. Otherwise, members that are already gone leave first, then those with the highest names, as in a
+/// StatefulSet. In that case no member is chosen while one is silent but may only be slow, because it could be mistaken for one that is gone.
 /// <code>
 ///  a b c d   2 wanted                      d c
 ///  a b c d   3 wanted, a gone              a
@@ -16,13 +16,13 @@ namespace Kv.Actors.Membership;
 /// </code></remarks>
 internal static class SurplusMembers
 {
-    /// <summary>Time without a word from a member after which it counts as gone.</summary>
+    /// <summary>How long a member must be silent to count as gone.</summary>
     public static readonly TimeSpan Gone = TimeSpan.FromMinutes(1);
 
-    /// <summary>Lists them in the order in which they are to leave.</summary>
+    /// <summary>Lists the surplus members in the order in which they should leave.</summary>
     /// <param name="members">The members.</param>
-    /// <param name="wanted">Those that the cluster shall have.</param>
-    /// <param name="silentFor">Returns the time since a member was last heard; zero for this one.</param>
+    /// <param name="wanted">The members that the cluster should have.</param>
+    /// <param name="silentFor">Returns the time since a member was last heard from; zero for this one.</param>
     public static ImmutableArray<ClusterMember> Find(MemberSet members, WantedMembers wanted, Func<NodeId, TimeSpan> silentFor)
     {
         if (wanted.HasNames)

@@ -2,37 +2,37 @@ using System.Globalization;
 
 namespace Kv.Actors.Membership;
 
-/// <summary>The members that a cluster shall have: any, up to a number, or the pods of a StatefulSet, which have names.</summary>
+/// <summary>The members that a cluster should have: a number of arbitrary members, or the named pods of a StatefulSet.</summary>
 /// <remarks><code>
 ///  3                      any three members
-///  3, prefix kvactors-    kvactors-0, kvactors-1, kvactors-2; members with other names are their operator's business
+///  3, prefix kvactors-    kvactors-0, kvactors-1, kvactors-2; members with other names are left to the operator
 ///  0                      the members are all stopped, and none of them leaves
 /// </code></remarks>
 /// <param name="Count">Their number.</param>
 public sealed record WantedMembers(int Count)
 {
-    /// <summary>The beginning of their names, before an ordinal number; empty where any name will do.</summary>
+    /// <summary>The name prefix, which an ordinal number follows; empty if any name is allowed.</summary>
     public string Prefix { get; init; } = "";
 
     /// <summary>The lowest ordinal number.</summary>
     public int First { get; init; }
 
-    /// <summary>Number of pods that exist, those among them that are about to end.</summary>
+    /// <summary>Number of pods that exist, including terminating ones.</summary>
     public int Pods { get; init; }
 
-    /// <summary>Whether it is decided by name who stays.</summary>
+    /// <summary>Whether names determine which members stay.</summary>
     public bool HasNames => Prefix.Length > 0;
 
     /// <summary>Whether a member of this name is wanted.</summary>
     public bool Includes(string name) => !HasNames || (OrdinalOf(name) is { } ordinal && !IsBeyond(ordinal));
 
-    /// <summary>Whether a name is that of a pod which the StatefulSet has no more.</summary>
+    /// <summary>Whether a name belongs to a pod that the StatefulSet no longer has.</summary>
     public bool IsSurplus(string name) => HasNames && OrdinalOf(name) is { } ordinal && IsBeyond(ordinal);
 
     /// <summary>The names of the wanted pods.</summary>
     internal IEnumerable<string> Names() => Enumerable.Range(First, Count).Select(ordinal => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{ordinal}"));
 
-    /// <summary>The name of a member. One that has not started yet is called after its host, as pods are.</summary>
+    /// <summary>The name of a member. A member that has not started yet is named after its host, as pods are.</summary>
     public static string NameOf(ClusterMember member)
     {
         ArgumentNullException.ThrowIfNull(member);

@@ -2,11 +2,11 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Drops repeated forwards of one member's proposals. Raft tolerates a repeated append, but a repeated proposal would be a second write.</summary>
 /// <remarks>
-/// A member numbers its forwards to another, from 1 on in each incarnation. They come in order, so only the highest has to be remembered; one
-/// that was overtaken is refused, which is as if it had been lost.
+/// A member numbers its forwarded proposals, starting at 1 in each incarnation. They arrive in order, so only the highest number is remembered. A proposal that
+/// arrives out of order is refused, which is equivalent to losing it.
 /// <code>
-///  incarnation 7 number 1   through      incarnation 7 number 1   refused
-///  incarnation 7 number 2   through      incarnation 9 number 1   through: it was restarted
+///  incarnation 7 number 1   accepted     incarnation 7 number 1   refused
+///  incarnation 7 number 2   accepted     incarnation 9 number 1   accepted: it was restarted
 ///                                        incarnation 7 number 3   refused: that incarnation is over
 /// </code>
 /// </remarks>

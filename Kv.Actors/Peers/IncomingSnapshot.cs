@@ -14,7 +14,7 @@ internal enum IncomingStage
     /// <summary>Chunks are missing.</summary>
     Receiving,
 
-    /// <summary>All chunks are there; the file is being verified, synced and renamed.</summary>
+    /// <summary>All chunks have arrived; the file is being verified, synced and renamed.</summary>
     Storing,
 
     /// <summary>The snapshot is complete and durable, under its final name.</summary>
@@ -30,10 +30,10 @@ internal enum IncomingStage
 ///                     WriteAsync        StoreAsync        whole
 ///  OpenAsync ──► Receiving ──► Receiving ──► Storing ──────────► Stored
 ///                  │    ▲                      │ │
-///                  │    └─── damaged: anew ────┘ └─ damaged for the third time ──► Closed
-///                  └─ Dispose: the file stays, OpenAsync goes on with it ──► Closed
+///                  │    └─── damaged: retry ───┘ └─ damaged for the third time ──► Closed
+///                  └─ Dispose: the file stays, OpenAsync can resume it   ──► Closed
 /// </code>
-/// Syncing and loading run beside the writing of further chunks. One call at a time.
+/// Syncing and loading run concurrently with the writing of further chunks. Callers make one call at a time.
 /// </remarks>
 internal sealed class IncomingSnapshot : IDisposable
 {
@@ -47,10 +47,10 @@ internal sealed class IncomingSnapshot : IDisposable
     private readonly long _aboutBytes;
     private readonly NoGcScope? _noGc;
     private IncomingSnapshotFile _file;
-    private IncrementalSnapshotLoader? _loader;                // null when part of it came earlier
+    private IncrementalSnapshotLoader? _loader;                // null if the transfer was resumed
     private List<ReadOnlyMemory<byte>> _unloaded = [];
     private Task _loading = Task.CompletedTask;
-    private Task _syncing = Task.CompletedTask;                // awaited when all chunks are there, which reports its failure
+    private Task _syncing = Task.CompletedTask;                // awaited after the last chunk, which reports any failure
     private long _syncedTo;
     private int _failures;
 
@@ -83,7 +83,7 @@ internal sealed class IncomingSnapshot : IDisposable
     /// <summary>Whether chunks are being loaded into memory.</summary>
     public bool IsLoading => _loader is not null;
 
-    /// <summary>Continues an interrupted transfer or begins a new one, and removes the parts of other snapshots.</summary>
+    /// <summary>Resumes an interrupted transfer or starts a new one, and removes partial files of other snapshots.</summary>
     /// <param name="snapshots">The directory of received snapshots.</param>
     /// <param name="executor">Runs file operations and loading.</param>
     /// <param name="offer">The leader's offer.</param>
@@ -116,7 +116,7 @@ internal sealed class IncomingSnapshot : IDisposable
         await _executor.Run("snapshot write", () => _file.Append(chunk.Span)).ConfigureAwait(true);
         if (_syncing.IsCompletedSuccessfully && Offset - _syncedTo >= SyncBytes)
         {
-            _syncedTo = Offset;                                // so that little is left to be synced at the end
+            _syncedTo = Offset;                                // so that little remains to sync at the end
             _syncing = _executor.Run("snapshot sync", _file.Sync);
         }
 
@@ -128,7 +128,8 @@ internal sealed class IncomingSnapshot : IDisposable
     }
 
     /// <summary>Writes the last chunk, then verifies, syncs and renames the file.</summary>
-    /// <returns>The message for Raft, at <see cref="IncomingStage.Stored"/>; null when the checksum is wrong. The transfer then begins anew, or is <see cref="IncomingStage.Closed"/> when that happened too often.</returns>
+    /// <returns>The message for Raft, at <see cref="IncomingStage.Stored"/>; null if the checksum is wrong. The transfer then restarts or, after too many
+    /// failures, is <see cref="IncomingStage.Closed"/>.</returns>
     /// <exception cref="IOException">The disk is full or failing.</exception>
     public async Task<RaftCommand.SnapshotArrived?> StoreAsync(ReadOnlyMemory<byte> tail)
     {
@@ -165,7 +166,7 @@ internal sealed class IncomingSnapshot : IDisposable
 
     private static string NameOf(ReadOnlyMemory<byte> id) => Convert.ToHexStringLower(id.Span) + SnapshotFile.PartSuffix;
 
-    /// <summary>Loads received chunks in the background, one batch at a time, until at most so many are left.</summary>
+    /// <summary>Loads received chunks in the background, one batch at a time, until at most the given number remain.</summary>
     private async Task LoadAsync(int atMost)
     {
         while (_unloaded.Count > 0 && (_loading.IsCompleted || _unloaded.Count > atMost))

@@ -4,11 +4,11 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Tracks whether this member may have missed that another one has joined and served.</summary>
 /// <remarks>
-/// A member without data takes its id from a member list that says it has never served. If that list is outdated, the id has acknowledged writes which the member
-/// no longer has. A list is current while there is a leader. It stays so without one if this process has run without a pause since, and the members that it has
-/// lost have closed their connections: then no majority can have been at work unseen.
+/// A member without data takes its id from a member list that shows the id as never having served. If that list is outdated, the id has acknowledged writes
+/// that the member no longer has. A list is current while there is a leader. Without a leader it stays current if this process has not been paused since, and
+/// all members that it lost contact with have closed their connections: in that case no majority can have made progress unnoticed.
 /// </remarks>
-/// <param name="settle">Time after a pause in which the leader that Raft remembers proves nothing. A longer gap between two checks is a pause.</param>
+/// <param name="settle">How long after a process pause Raft's known leader is not trusted. A longer gap between two checks counts as a pause.</param>
 internal sealed class MemberListFreshness(TimeSpan settle)
 {
     private readonly HashSet<ulong> _silent = [];
@@ -33,7 +33,7 @@ internal sealed class MemberListFreshness(TimeSpan settle)
     /// <summary>Records that a member has fallen silent with its connections open: it may still run behind a partition.</summary>
     public void Silent(NodeId member) => _silent.Add(member.Value);
 
-    /// <summary>Records that a member is heard again, or was removed.</summary>
+    /// <summary>Records that a member is heard from again, or was removed.</summary>
     public void Forget(NodeId member) => _silent.Remove(member.Value);
 
     /// <summary>Whether the member list may be outdated.</summary>

@@ -13,7 +13,7 @@ internal enum OutgoingStage
     /// <summary>The snapshot is offered and sent, as fast as the member acknowledges it.</summary>
     Sending,
 
-    /// <summary>The member has stored it, or needs none any more.</summary>
+    /// <summary>The member has stored it, or no longer needs a snapshot.</summary>
     Delivered,
 
     /// <summary>The transfer has failed.</summary>
@@ -47,7 +47,7 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     /// <summary>Time of the last offer to the member; null before the first.</summary>
     public MonotonicTime? OfferedAt { get; private set; }
 
-    /// <summary>The last entry in the snapshot; while waiting, the lowest one that will do.</summary>
+    /// <summary>The index of the snapshot's last entry; while waiting, the lowest acceptable index.</summary>
     public ulong Index => (Source?.Meta ?? Wanted.Meta).Index;
 
     /// <summary>Bytes sent, once delivered.</summary>
@@ -56,7 +56,7 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     /// <summary>Duration of the transfer, once delivered.</summary>
     public TimeSpan Took { get; private set; }
 
-    /// <summary>The reason of the failure.</summary>
+    /// <summary>The reason for the failure.</summary>
     public string Failure { get; private set; } = "";
 
     /// <summary>Whether a state is new enough and lists the member.</summary>

@@ -7,10 +7,11 @@ namespace Kv.Actors.Peers;
 
 /// <summary>All snapshot transfers to members, and the files that they are sent from.</summary>
 /// <remarks>
-/// One file serves all members that need a snapshot at the time. Files are written one at a time: a member that needs a newer one waits. The newest file is kept for a while after its delivery, so that a member that lost contact continues where it stopped.
+/// One file serves all members that need a snapshot at the same time. Files are written one at a time, so a member that needs a newer one waits. The newest
+/// file is kept for a while after delivery, so that a member that lost contact can resume its transfer.
 /// </remarks>
 /// <param name="limits">Sizes and time-outs.</param>
-/// <param name="metrics">Counts what was done.</param>
+/// <param name="metrics">The transfer metrics.</param>
 /// <param name="self">This member.</param>
 /// <param name="incarnation">This incarnation of its process.</param>
 internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, NodeId self, Incarnation incarnation) : IDisposable
@@ -24,20 +25,20 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     /// <summary>Whether there is neither a transfer nor a file.</summary>
     public bool IsIdle => _snapshots.Count == 0 && _sources.Count == 0 && !_opening;
 
-    /// <summary>Index from which the log must be kept, so that members which are sent a snapshot need no second one; 0 for none.</summary>
+    /// <summary>The index from which the log must be kept, so that members that are receiving a snapshot do not need a second one; 0 for none.</summary>
     public ulong HeldIndex => _sources.Count == 0 ? 0 : _sources.Min(static source => source.Meta.Index);
 
     private IEnumerable<OutgoingSnapshot> Waiting => _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Waiting);
 
     /// <summary>Adds Raft's request for a snapshot to a member.</summary>
-    /// <returns>The transfer, which is to be offered at <see cref="OutgoingStage.Sending"/>.</returns>
+    /// <returns>The transfer, which the caller offers if it is at <see cref="OutgoingStage.Sending"/>.</returns>
     public OutgoingSnapshot Want(RaftMessage.InstallSnapshot wanted, MonotonicTime now)
     {
         if (_snapshots.TryGetValue(wanted.To, out var snapshot))
         {
             if (snapshot.Source is null || snapshot.Index >= wanted.Meta.Index)
             {
-                snapshot.Wanted = wanted;                      // the same leader in a later term: what is on its way will do
+                snapshot.Wanted = wanted;                      // the same leader in a later term: the current transfer is sufficient
                 return snapshot;
             }
 
@@ -54,9 +55,10 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
         return snapshot;
     }
 
-    /// <summary>Returns the id for a new file if one has to be written now; <see cref="Add"/> or <see cref="GiveUp"/> follows.</summary>
-    /// <param name="published">Index of the state that would be written: a leader that is still loading a snapshot has none that is new enough.</param>
-    /// <returns>The same for no two files of any member in any incarnation; null when that state serves nobody who waits, or a file is still being written.</returns>
+    /// <summary>Returns the id for a new file if one must be written now. The caller then calls <see cref="Add"/> or <see cref="GiveUp"/>.</summary>
+    /// <param name="published">The index of the state that would be written. A leader that is still loading a snapshot has no state that is new enough.</param>
+    /// <returns>An id that is unique across members and incarnations; null if that state serves no waiting transfer, or a file is still being
+    /// written.</returns>
     public byte[]? TakeNextId(ulong published)
     {
         if (_opening || _sources.Exists(static source => !source.Body.IsWhole) || !Waiting.Any(snapshot => snapshot.Index <= published))
@@ -73,7 +75,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     }
 
     /// <summary>Adds a new file.</summary>
-    /// <returns>The transfers that it serves, to be offered, and the failed ones of members that were removed meanwhile.</returns>
+    /// <returns>The transfers that the file serves, which the caller offers, and the failed transfers of members that were removed in the meantime.</returns>
     public IReadOnlyList<OutgoingSnapshot> Add(SnapshotSource source, MonotonicTime now)
     {
         (_opening, source.UnusedSince) = (false, now);
@@ -117,7 +119,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     }
 
     /// <summary>Handles a member's acknowledgement.</summary>
-    /// <returns>The transfer, which continues, is delivered or has failed; null for one that was given up before.</returns>
+    /// <returns>The transfer, which continues, is delivered or has failed; null if it was abandoned earlier.</returns>
     public OutgoingSnapshot? Acknowledge(PeerMessage.SnapshotAck ack, MonotonicTime now)
     {
         if (!_snapshots.TryGetValue(ack.From.Value, out var snapshot) || snapshot.Source is not { } source || !ack.Id.Span.SequenceEqual(source.Id))
@@ -145,7 +147,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     }
 
     /// <summary>Fails transfers without progress and removes files that are no longer needed.</summary>
-    /// <returns>The failed transfers, and those to offer again because their members are silent; the answer says where to continue.</returns>
+    /// <returns>The failed transfers, and those to offer again because their members are silent. The member's response says where to resume.</returns>
     public IReadOnlyList<OutgoingSnapshot> CheckTimeouts(MonotonicTime now)
     {
         var sending = _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Sending).ToLookup(snapshot => now.Since(snapshot.Transfer!.ProgressAt) >= limits.SnapshotTimeout);

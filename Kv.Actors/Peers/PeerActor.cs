@@ -22,7 +22,7 @@ internal sealed class PeerActor : HandlerActor, IWithTimers
     private bool _flushing;
 
     /// <summary>Starts pinging at once.</summary>
-    /// <param name="setup">Shared by all of them.</param>
+    /// <param name="setup">Shared by all peer actors.</param>
     /// <param name="member">The other member.</param>
     /// <param name="connection">The connection to it; closed when this actor stops.</param>
     public PeerActor(PeersSetup setup, NodeId member, IPeerConnection connection)
@@ -95,17 +95,17 @@ internal sealed class PeerActor : HandlerActor, IWithTimers
         _sentBytes.Add(PeerWire.RoughSize(message));
         if (_setup.Member.Connected.ConnectedSince(_member) is null)
         {
-            _sentFailures.Add();                               // nobody is heard there: the usual alert for a member that is down reads this
+            _sentFailures.Add();                               // the member is silent: the usual alert for a member that is down uses this metric
         }
 
         if (!_flushing)
         {
             _flushing = true;
-            Self.Tell(PeerCommand.Flush.Instance);             // behind all that wait in the mailbox now: they go in one write
+            Self.Tell(PeerCommand.Flush.Instance);             // queued after the messages now in the mailbox, so that they go in one write
         }
     }
 
-    /// <summary>Logs that a member that is there takes messages too slowly, every ten seconds at most.</summary>
+    /// <summary>Logs, at most every ten seconds, that a reachable member receives messages too slowly.</summary>
     private void LogDropped(PeerMessage message)
     {
         var now = MonotonicTime.Now(_setup.Shared.Clock);

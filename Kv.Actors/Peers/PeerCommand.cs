@@ -16,10 +16,10 @@ internal abstract record PeerCommand
     public sealed record Send(NodeId To, PeerMessage Message) : PeerCommand;
 
     /// <summary>Ask another member to execute a call.</summary>
-    /// <param name="To">Id of the member; 0 is the leader, whichever member that is until the call's time is up.</param>
+    /// <param name="To">Id of the member; 0 means the current leader, which may change until the call times out.</param>
     /// <param name="Kind">The kind of the call.</param>
     /// <param name="Body">The encoded request.</param>
-    /// <param name="Reply">Gets the result, or an error when the time is up.</param>
+    /// <param name="Reply">Receives the result, or an error on timeout.</param>
     public sealed record Call(NodeId To, PeerRpc Kind, ReadOnlyMemory<byte> Body, TaskCompletionSource<PeerReply> Reply) : PeerCommand;
 
     /// <summary>Send everything queued before this.</summary>
@@ -32,18 +32,18 @@ internal abstract record PeerCommand
     /// <summary>The member's process has ended: its connections were closed, and it refuses new ones.</summary>
     public sealed record Disconnected(NodeId Member) : PeerCommand;
 
-    /// <summary>A member does not listen to this process, as it hears another one of the same member.</summary>
+    /// <summary>A member refuses this process, because it is connected to another process with the same member id.</summary>
     /// <param name="By">The member that refuses.</param>
-    /// <param name="Instead">The process that it hears.</param>
+    /// <param name="Instead">The process that it accepts instead.</param>
     public sealed record Refused(NodeId By, RunningMember Instead) : PeerCommand;
 
-    /// <summary>A member with another id runs at the URL of one that was called. It may be an old volume of that machine.</summary>
+    /// <summary>A member with another id runs at the URL of the member that was called. It may be running on an old volume of that machine.</summary>
     public sealed record OtherMemberAt(string Url) : PeerCommand;
 
-    /// <summary>Completes the promise when everything that was told before this has been processed.</summary>
+    /// <summary>Completes the promise when all earlier messages have been processed.</summary>
     public sealed record Barrier(TaskCompletionSource Passed) : PeerCommand;
 
-    /// <summary>The member is no longer heard.</summary>
+    /// <summary>The member has become unreachable.</summary>
     public sealed record Lost : PeerCommand
     {
         /// <summary>The only instance.</summary>

@@ -21,12 +21,12 @@ public sealed record PeerLimits
     /// <summary>Bytes in one chunk of a snapshot.</summary>
     public int SnapshotChunkBytes { get; init; } = 128 * 1024;
 
-    /// <summary>Number of chunks of a snapshot that may be without an acknowledgement.</summary>
+    /// <summary>Maximum number of unacknowledged snapshot chunks.</summary>
     public int SnapshotWindowChunks { get; init; } = 4;
 
-    /// <summary>Time without progress after which a snapshot transfer is given up.</summary>
+    /// <summary>Time without progress after which a snapshot transfer is abandoned.</summary>
     public TimeSpan SnapshotTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Number of members that are answered although this member's list does not have them yet, as it lags.</summary>
+    /// <summary>Maximum number of members that get responses although this member's lagging member list does not contain them yet.</summary>
     public int MaxUnknownMembers { get; init; } = 16;
 }

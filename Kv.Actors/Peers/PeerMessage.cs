@@ -26,11 +26,11 @@ public abstract record PeerMessage
 
     /// <summary>A message of the consensus core.</summary>
     /// <param name="Message">The message; its own sender and receiver are the envelope's.</param>
-    /// <param name="Incarnation">Names the sender's incarnation, where a forwarded proposal is numbered.</param>
-    /// <param name="Number">Number of a forward; 0 for all other messages.</param>
+    /// <param name="Incarnation">The sender's incarnation, within which forwarded proposals are numbered.</param>
+    /// <param name="Number">The number of a forwarded proposal; 0 for all other messages.</param>
     public sealed record Consensus(RaftMessage Message, ulong Incarnation = 0, ulong Number = 0) : PeerMessage;
 
-    /// <summary>Asks whether a member is there.</summary>
+    /// <summary>Asks whether a member is alive.</summary>
     /// <param name="SentAt">The sender's own monotonic clock.</param>
     /// <param name="PeerUrls">Peer URLs of the sender.</param>
     public sealed record Ping(MonotonicTime SentAt, ImmutableArray<string> PeerUrls) : PeerMessage;
@@ -50,43 +50,43 @@ public abstract record PeerMessage
     /// <summary>Offers a snapshot.</summary>
     /// <param name="Meta">Metadata of the snapshot.</param>
     /// <param name="Term">The leader's term.</param>
-    /// <param name="Id">The sender's id for the snapshot, different from that of any other.</param>
+    /// <param name="Id">The sender's unique id for the snapshot.</param>
     /// <param name="AboutBytes">Approximate size.</param>
     public sealed record SnapshotOffer(SnapshotMeta Meta, ulong Term, ReadOnlyMemory<byte> Id, long AboutBytes = 0) : PeerMessage;
 
     /// <summary>A chunk of a snapshot, in the format of <see cref="Kv.Persistence.Checkpoint.SnapshotFile"/>.</summary>
-    /// <param name="Id">Which one.</param>
+    /// <param name="Id">The snapshot's id.</param>
     /// <param name="Offset">Offset in the body.</param>
     /// <param name="Data">The bytes of the chunk.</param>
     /// <param name="IsTail">Whether this is the tail, which follows the body.</param>
     public sealed record SnapshotChunk(ReadOnlyMemory<byte> Id, long Offset, ReadOnlyMemory<byte> Data, bool IsTail = false) : PeerMessage;
 
     /// <summary>Acknowledges a snapshot up to an offset.</summary>
-    /// <param name="Id">Which one.</param>
-    /// <param name="Offset">Bytes of the body up to here are there.</param>
+    /// <param name="Id">The snapshot's id.</param>
+    /// <param name="Offset">The number of body bytes received.</param>
     /// <param name="State">Whether more is wanted.</param>
     /// <param name="Reason">Why it is refused.</param>
     public sealed record SnapshotAck(ReadOnlyMemory<byte> Id, long Offset, SnapshotState State, string Reason = "") : PeerMessage;
 
-    /// <summary>Asks for the members of the cluster, from a member that joins it.</summary>
+    /// <summary>A joining member's request for the cluster's member list.</summary>
     /// <param name="PeerUrls">URLs for the answer.</param>
-    /// <param name="Number">Which question it is: the incarnation that asks.</param>
+    /// <param name="Number">Identifies the request: the incarnation of the requesting member.</param>
     public sealed record MemberListRequest(ImmutableArray<string> PeerUrls, ulong Number) : PeerMessage
     {
-        /// <summary>Whether the member at these URLs has no data, or none that it can use, and asks to be taken in again under a new id.</summary>
+        /// <summary>Whether the member at these URLs has no usable data and asks to be readmitted under a new id.</summary>
         public bool Rejoins { get; init; }
 
-        /// <summary>The name of a member without usable data: one that asks to be taken in, or a pod at its first start.</summary>
+        /// <summary>The name of a member without usable data: one that asks to be readmitted, or a pod on its first start.</summary>
         public string Name { get; init; } = "";
     }
 
     /// <summary>The members of the cluster; the envelope has the cluster's id.</summary>
-    /// <param name="Members">As far as the member that answers has heard.</param>
+    /// <param name="Members">The members, as far as the responding member knows.</param>
     /// <param name="RemovedIds">Ids of removed members.</param>
-    /// <param name="Number">The question's.</param>
+    /// <param name="Number">The number of the request.</param>
     public sealed record MemberListResponse(ImmutableArray<ClusterMember> Members, ImmutableArray<ulong> RemovedIds, ulong Number) : PeerMessage
     {
-        /// <summary>Why a member that rejoins has to wait; empty from a member that does not decide it.</summary>
+        /// <summary>Why a rejoining member has to wait; empty if the sender does not make that decision.</summary>
         public string Wait { get; init; } = "";
 
         /// <summary>The sender's lineage in full.</summary>
@@ -96,7 +96,7 @@ public abstract record PeerMessage
         internal bool MayBeBehind { get; init; }
     }
 
-    /// <summary>Bytes that are no valid message: counted and refused, whoever sent them.</summary>
+    /// <summary>Bytes that are not a valid message. They are counted and refused, regardless of the sender.</summary>
     public sealed record Unreadable(string Reason) : PeerMessage;
 }
 
@@ -106,7 +106,7 @@ public enum SnapshotState : byte
     /// <summary>More chunks are wanted.</summary>
     Wanted = 0,
 
-    /// <summary>The snapshot is complete, verified and durable; or the receiver no longer needs it, as it has applied more.</summary>
+    /// <summary>The snapshot is complete, verified and durable; or the receiver no longer needs it, because it has applied later entries.</summary>
     Stored = 1,
 
     /// <summary>The snapshot cannot be received.</summary>

@@ -2,7 +2,7 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Peers;
 
-/// <summary>Decides which messages between members overtake others: heartbeats and votes never wait behind bulk.</summary>
+/// <summary>Decides which messages between members overtake others: heartbeats and votes never wait behind bulk messages.</summary>
 public static class PeerMessagePriority
 {
     private const int BulkBodyBytes = 4096;

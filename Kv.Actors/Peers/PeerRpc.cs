@@ -18,19 +18,24 @@ public enum PeerRpc : byte
     /// <summary>Status of the member; <c>StatusRequest</c>, <c>StatusResponse</c>.</summary>
     Status = 5,
 
-    /// <summary>Take in a member without data; <c>MemberListRequest</c>, with <c>rejoins</c> where a member passes it on to the leader, and why that has to wait, as UTF-8.</summary>
+    /// <summary>
+    /// Readmit a member without data. The request is a <c>MemberListRequest</c>, with <c>rejoins</c> set when a member forwards it to the leader. The response
+    /// is the reason to wait, as UTF-8.
+    /// </summary>
     Rejoin = 6,
 
-    /// <summary>Figures of the member, for the page under <c>/ui/</c>; <c>MemberFiguresRequest</c>, <c>MemberFigures</c>. Members of the first release do not know it.</summary>
+    /// <summary>
+    /// The member's metrics, for the web UI; <c>MemberFiguresRequest</c>, <c>MemberFigures</c>. Members of the first release do not support it.
+    /// </summary>
     Figures = 7,
 
-    /// <summary>Hand leadership over; <c>MoveLeaderRequest</c>, nothing. Members of the first release do not know it.</summary>
+    /// <summary>Transfer leadership; <c>MoveLeaderRequest</c>, empty response. Members of the first release do not support it.</summary>
     TransferLeader = 8,
 
-    /// <summary>Hash of what lives in a range of keys; <c>SliceHashRequest</c>, <c>SliceHashResponse</c>.</summary>
+    /// <summary>Hash of the live keys in a range; <c>SliceHashRequest</c>, <c>SliceHashResponse</c>.</summary>
     HashSlice = 9,
 
-    /// <summary>Look now whether there are surplus members; nothing, and the receiver's own <c>kv.cluster.size</c>, as UTF-8.</summary>
+    /// <summary>Check for surplus members now. The request is empty; the response is the receiver's own <c>kv.cluster.size</c>, as UTF-8.</summary>
     Size = 10,
 }
 

@@ -6,7 +6,8 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Sends calls to other members, waits for their answers, and executes the calls of others.</summary>
 /// <remarks>
-/// A call to the leader is sent again when the leader changes or answers that it does not lead, until the call's time is up, as in etcd. A call that must not be executed twice is never repeated.
+/// As in etcd, a call to the leader is retried until it times out if the leader changes or responds that it is not the leader. A call that must not be executed
+/// twice is never repeated.
 /// </remarks>
 internal sealed class PeerRpcActor : HandlerActor, IWithTimers
 {
@@ -18,7 +19,7 @@ internal sealed class PeerRpcActor : HandlerActor, IWithTimers
     private ulong _lastId;
     private int _serving;
 
-    /// <summary>Starts without any.</summary>
+    /// <summary>Starts with no pending calls.</summary>
     public PeerRpcActor(PeersSetup setup)
     {
         (_setup, _lastId) = (setup, setup.Forwards.Incarnation.RequestIdBase); // so that a late answer to the previous incarnation matches no call
@@ -108,7 +109,7 @@ internal sealed class PeerRpcActor : HandlerActor, IWithTimers
 
         if (waiting.Call.To.Value == 0 && reply.Error is KvError.NotLeader or KvError.NoLeader or KvError.NotPrimaryLessor)
         {
-            // Not executed: the next check asks whoever leads then, unless that was done before this answer came.
+            // The call was not executed. The next check sends it to the leader at that time, unless it was resent before this response arrived.
             waiting.Asked = from == waiting.Asked ? default : waiting.Asked;
             return;
         }
@@ -162,7 +163,7 @@ internal sealed class PeerRpcActor : HandlerActor, IWithTimers
     private static void Reply(NodeId to, ulong id, PeerReply reply) =>
         Context.Parent.Tell(new PeerCommand.Send(to, new PeerMessage.Answer(id, reply.Error, reply.Body)));
 
-    private static bool MayRepeat(PeerRpc call) => call is PeerRpc.KeepAlive or PeerRpc.TimeToLive or PeerRpc.Status;       // a hash is expensive, and asked for again later
+    private static bool MayRepeat(PeerRpc call) => call is PeerRpc.KeepAlive or PeerRpc.TimeToLive or PeerRpc.Status;       // a hash is expensive, and is requested again later anyway
 
     private sealed class Waiting(ulong id, PeerCommand.Call call, MonotonicTime since)
     {

@@ -9,8 +9,8 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Encodes <see cref="PeerMessage"/>s as <c>PeerEnvelope</c> of <c>Protos/raft.proto</c>.</summary>
 /// <remarks>
-/// Messages of the core are written by hand, in one pass into one array; every write passes here once for each follower. So are chunks of
-/// snapshots: the generated code copies each once more where it arrives, and clears the array that it is about to fill.
+/// Raft messages are encoded by hand, in one pass into one array, because every write passes through here once per follower. Snapshot chunks are also encoded
+/// by hand: the generated code makes an extra copy of each received chunk, and clears each array before filling it.
 /// </remarks>
 public static class PeerWire
 {
@@ -25,7 +25,7 @@ public static class PeerWire
         return bytes;
     }
 
-    /// <summary>Decodes a message, which keeps views of the bytes. Never throws: invalid bytes give <see cref="PeerMessage.Unreadable"/>.</summary>
+    /// <summary>Decodes a message, which refers to the input bytes without copying them. Never throws: invalid bytes give <see cref="PeerMessage.Unreadable"/>.</summary>
     public static PeerMessage Decode(ReadOnlyMemory<byte> bytes)
     {
         try
@@ -260,7 +260,7 @@ public static class PeerWire
         return envelope;
     }
 
-    /// <summary>Finds an error by name; one of a later version must not count as none.</summary>
+    /// <summary>Finds an error by name. An unknown error from a later version must not be treated as success.</summary>
     private static KvError ErrorOf(string name) =>
         name.Length == 0 ? KvError.None : Enum.TryParse<KvError>(name, out var error) ? error : KvError.Unhealthy;
 

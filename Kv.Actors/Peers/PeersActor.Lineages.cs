@@ -33,7 +33,7 @@ internal sealed partial class PeersActor
 
         if (own.IsPending && tag.Basis == LineageTag.ReleasedBasis)
         {
-            // Only a member of this very bootstrap may be of an older release. Any other sender belongs to the cluster that was here before.
+            // Only a member of this same bootstrap may run an older release. Any other sender belongs to the previous cluster at these addresses.
             var isMember = _peers.ContainsKey(message.From.Value) || PublishedMembers().Any(InitialCluster.IsBootstrapped);
             _setup.Member.HasPeerWithoutLineage |= isMember;
             return isMember;
@@ -44,8 +44,8 @@ internal sealed partial class PeersActor
     }
 
     /// <summary>
-    /// Whether a pending member has restored the same backup a second time, instead of coming late to the first restore. A member stores the lineage's id before it
-    /// publishes itself, so one that has served is never pending. An empty one that has served is found out by its handshake.
+    /// Whether a pending member has restored the same backup a second time, as opposed to joining the first restore late. A member stores the lineage's id
+    /// before it publishes itself, so a member that has served is never pending. An empty member that has served is detected by its handshake.
     /// </summary>
     private static bool HasBegunAgain(LineageTag pending, NodeId id, IEnumerable<ClusterMember> members, bool wasRemoved) =>
         wasRemoved || (pending.Basis != LineageTag.EmptyBasis && members.Any(member => member.Id == id && InitialCluster.IsBootstrapped(member)));
@@ -123,8 +123,8 @@ internal sealed partial class PeersActor
         members.All.Where(static member => !member.IsLearner).ToList() is [var voter] && voter.Id == _setup.Member.Status.Self;
 
     /// <summary>
-    /// Whether this member leads as the only voter, and has never heard of the voter that answers. An only voter commits every change itself, so its volume is
-    /// older than that voter. The state must include the log of earlier runs, and all that was committed when the other member pinged.
+    /// Whether this member is the leader and sole voter, and does not know the responding voter. A sole voter commits every change itself, so its volume must
+    /// be older than that voter. The state must include the log of earlier runs, and everything that was committed when the other member pinged.
     /// </summary>
     private bool HasMissedGrowth(PeerMessage.MemberListResponse answer, Question asked)
     {
@@ -135,7 +135,7 @@ internal sealed partial class PeersActor
     }
 
     /// <summary>
-    /// Ends a member whose volume is from before it was replaced, or before the cluster grew. An only voter may have acknowledged writes of its own since.
+    /// Stops a member whose volume predates its replacement or the cluster's growth. A sole voter may have acknowledged writes of its own since.
     /// </summary>
     private void EndOnOldVolume(LineageSide there)
     {
@@ -150,7 +150,7 @@ internal sealed partial class PeersActor
         Context.Parent.Tell(NodeSupervisorCommand.SelfRemoved.Instance);
     }
 
-    /// <summary>Ends a pending lineage that cannot begin, because an established one runs in its place.</summary>
+    /// <summary>Abandons a pending lineage that cannot start because an established lineage runs in its place.</summary>
     private void GiveUpIfOutnumbered(LineageSide here, LineageSide there)
     {
         if (here.Lineage.StartedEmpty && _setup.Member.Status.Raft.Term <= 1)      // no election yet, so it has acknowledged nothing

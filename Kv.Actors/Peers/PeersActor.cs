@@ -14,7 +14,8 @@ namespace Kv.Actors.Peers;
 
 /// <summary>The member's peer endpoint: checks and distributes received messages, and keeps a <see cref="PeerActor"/> for each other member.</summary>
 /// <remarks>
-/// The Raft actor tells it the members as a <see cref="MemberSet"/>. A member that is missing in it or has moved since, because this member's log lags, is answered at the URLs in its ping; a removed one is told that it was removed.
+/// The Raft actor sends it the members as a <see cref="MemberSet"/>. If this member's log lags, another member may be missing from that set or may have moved.
+/// Such a member is answered at the URLs in its ping. A removed member is told that it was removed.
 /// </remarks>
 internal sealed partial class PeersActor : HandlerActor, IWithTimers
 {
@@ -78,7 +79,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
 
     private MonotonicTime Now => MonotonicTime.Now(_setup.Shared.Clock);
 
-    /// <summary>Whether the log of earlier runs is applied. Until then the members are those of long ago, and it is not known which of them have served.</summary>
+    /// <summary>Whether the log of earlier runs is applied. Until then the member list is outdated, and it is unknown which members have served.</summary>
     private bool KnowsMembers => _members.Count > 0 && _setup.Member.Status.AppliedIndex >= _committedAtStart;
 
     private bool FollowsLeader => _setup.Member.Status is { Raft.HasLeader: true, HasCurrentData: true };
@@ -88,12 +89,12 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         _raft = Sender;
         _members = members;
         _committedAtStart ??= _setup.Member.Status.CommitIndex;
-        // A member that joins learns from its log who the others are; until then those it was told of stand in for them.
+        // A joining member learns the other members from its log. Until then it uses the list that it received when it joined.
         var wanted = members.Find(_setup.Member.Status.Self) is null ? _setup.Known.All.Concat(members.All) : members.All;
         var others = new Dictionary<ulong, ClusterMember>();
         foreach (var member in wanted.Where(member => member.Id != _setup.Member.Status.Self && !members.WasRemoved(member.Id)))
         {
-            others[member.Id.Value] = member;                  // what the log says of one counts, not what was told
+            others[member.Id.Value] = member;                  // the log takes precedence over the list received when joining
         }
 
         foreach (var (id, peer) in _peers.ToArray())
@@ -139,7 +140,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             return;
         }
 
-        known?.Actor.Tell(PoisonPill.Instance);                // behind what it is to send yet
+        known?.Actor.Tell(PoisonPill.Instance);                // after the messages that it still has to send
         var (setup, id, connection) = (_setup, member.Id, _connect(member with { PeerUrls = urls }));
         var carrier = Context.ActorOf(
             ActorProps.Of(() => new PeerActor(setup, id, connection)).WithDispatcher(Context.Props.Dispatcher), $"{member.Id}-{++_started}");
@@ -151,7 +152,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
 
     private void Stop(ulong id, Peer peer)
     {
-        peer.Actor.Tell(PoisonPill.Instance);                  // behind what it is to send yet: the member may learn from it that it is removed
+        peer.Actor.Tell(PoisonPill.Instance);                  // after the queued messages, which may tell the member that it was removed
         _peers.Remove(id);
         _freshness.Forget(new NodeId(id));
         _setup.Shared.Metrics.Peers.Known.With(_self, new NodeId(id).ToString()).Set(0);
@@ -185,7 +186,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             AnswerMembers(ask, wait: "");
             if (ask.Cluster == _setup.Member.Status.Cluster && (ask.Lineage != Lineage.Tag || _members.Find(ask.From) is null))
             {
-                AskOtherLineage(ask.PeerUrls);                 // that member has heard this one, which may never hear its pings
+                AskOtherLineage(ask.PeerUrls);                 // that member has heard from this one, but its pings may never arrive here
             }
 
             return;
@@ -214,7 +215,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
             Refuse(message, $"request ID mismatch: it is for member {message.To}");
             if (message is PeerMessage.Ping forAnother && Lineage.Id != 0)
             {
-                AskOtherLineage(forAnother.PeerUrls);          // this member may have been replaced, and know none of the present ones
+                AskOtherLineage(forAnother.PeerUrls);          // this member may have been replaced, and may know none of the current members
             }
 
             return;
@@ -335,11 +336,11 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     }
 
     /// <summary>
-    /// Connects to a member at the URLs in its ping as well. Streams go one way: without an answer it could not lead, and this member would
-    /// never learn from the log where it is.
+    /// Also connects to a member at the URLs in its ping. Streams are one-way: without responses that member could not lead, and this member would never learn
+    /// its new URLs from the log.
     /// </summary>
     /// <param name="peer">The member.</param>
-    /// <param name="urls">What <see cref="FindNew"/> says of its last ping: the one before no longer counts.</param>
+    /// <param name="urls">The result of <see cref="FindNew"/> for its last ping, which replaces the previous result.</param>
     private Peer Moved(Peer peer, ImmutableArray<string> urls)
     {
         var id = peer.Member.Id.Value;
@@ -349,7 +350,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         return _peers[id];
     }
 
-    /// <summary>Finds the URLs in a member's ping that the log has not; no new one without TLS where the log has only such with it.</summary>
+    /// <summary>Finds the URLs in a member's ping that are not in the log. If the log has only TLS URLs for the member, URLs without TLS are ignored.</summary>
     private static ImmutableArray<string> FindNew(ImmutableArray<string> urls, Peer peer)
     {
         var hasTls = peer.Member.PeerUrls.All(IsTls);
@@ -358,7 +359,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         static bool IsTls(string url) => url.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Has the leader take in a member without data. The answer has its new id once that is committed.</summary>
+    /// <summary>Asks the leader to readmit a member without data. The response contains the new id once that is committed.</summary>
     private void AskToRejoin(PeerMessage.MemberListRequest ask) =>
         _setup.Handlers.AnswerAsync(PeerRpc.Rejoin, new Protos.Raft.MemberListRequest { PeerUrls = { ask.PeerUrls }, Name = ask.Name }.ToByteArray()).PipeTo(
             Self, success: reply => new RejoinDecided(ask, Encoding.UTF8.GetString(reply.Body.Span)), failure: _ => new RejoinDecided(ask, ""));
@@ -372,7 +373,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Returns the members with their names and client URLs, which are published by a kind of entry that Raft does not look into.</summary>
+    /// <summary>Returns the members with their names and client URLs, which are published by a kind of entry that Raft does not interpret.</summary>
     private IEnumerable<ClusterMember> PublishedMembers()
     {
         var published = _setup.Member.PublishedState.Current.Members;
@@ -400,7 +401,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
 
     private void Refuse(PeerMessage message, string why)
     {
-        // A stranger may say any id: those of unknown members share one series.
+        // An unknown sender can claim any id, so all unknown members share one metric series.
         _setup.Shared.Metrics.Peers.ReceivedFailures.With((_peers.ContainsKey(message.From.Value) ? message.From : default).ToString()).Add();
         var now = Now;
         if (!_hasRefused || now.Since(_loggedRefusal) > QuietAfterLog)
@@ -440,7 +441,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Marks a member as lost whose process has ended. The transport reports this after all of its messages.</summary>
+    /// <summary>Marks a member as lost when its process has ended. The transport reports this after all of the member's messages.</summary>
     private void Disconnected(NodeId member)
     {
         if (_setup.Member.Connected.Disconnected(member))
@@ -459,8 +460,8 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
 
     /// <param name="Actor">Its <see cref="PeerActor"/>.</param>
     /// <param name="Member">What this member knows of it.</param>
-    /// <param name="Urls">The URLs it is reached at: those that the log has, then those in its ping.</param>
-    /// <param name="ToldUrls">Those in its last ping that the log has not.</param>
+    /// <param name="Urls">The URLs used to reach it: those in the log, then those in its ping.</param>
+    /// <param name="ToldUrls">The URLs in its last ping that are not in the log.</param>
     /// <param name="IsUnknown">Whether this member's own list lacks it.</param>
     /// <param name="ReceivedBytes">Counts the bytes received from it.</param>
     /// <param name="Forwards">Drops repeated forwards.</param>

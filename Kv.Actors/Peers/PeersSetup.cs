@@ -17,7 +17,7 @@ internal sealed record PeersSetup(MemberState Member, SharedServices Shared, Pee
     /// <summary>The URLs at which other members reach this one.</summary>
     public ImmutableArray<string> PeerUrls { get; init; } = [];
 
-    /// <summary>Members known before the log tells of any: those that a joining member was told of.</summary>
+    /// <summary>The members that are known before the log lists any: the list that a joining member received.</summary>
     public MemberSet Known { get; init; } = MemberSet.Empty;
 
     /// <summary>The handlers of other members' calls.</summary>

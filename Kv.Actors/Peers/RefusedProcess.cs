@@ -2,15 +2,16 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Peers;
 
-/// <summary>Decides whether this process has to end because its member runs elsewhere as well, and other members hear that process instead.</summary>
+/// <summary>Decides whether this process must exit because its member also runs elsewhere, and other members accept that process instead.</summary>
 /// <remarks>
-/// The later one of the two ends as soon as one member has refused it for long enough: it is a copy that somebody started. The earlier one ends only if most others refuse it: then the later one took its
-/// place while it was cut off. Before, each waits, for the other may be about to end, as in an update that starts the new process first.
+/// The newer process exits as soon as one member has refused it for long enough: it was started from a copy. The older process exits only if most other members
+/// refuse it, which means that the newer one replaced it while it was partitioned. Each waits first, because the other may be about to exit, as in an upgrade
+/// that starts the new process before it stops the old one.
 /// </remarks>
 /// <param name="incarnation">This process's incarnation.</param>
 internal sealed class RefusedProcess(ulong incarnation)
 {
-    /// <summary>Time that the other process has to end.</summary>
+    /// <summary>How long to wait for the other process to exit.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     /// <summary>A member that refuses this process is asked again every second.</summary>
@@ -31,7 +32,7 @@ internal sealed class RefusedProcess(ulong incarnation)
     /// <summary>Records that a member has answered this process, and so does not refuse it any more.</summary>
     public void Heard(NodeId by) => _refusals.Remove(by.Value);
 
-    /// <summary>Returns the process that goes on in place of this one; null while this one may.</summary>
+    /// <summary>Returns the process that replaces this one; null as long as this one may continue.</summary>
     /// <param name="others">Number of other members.</param>
     /// <param name="now">The time.</param>
     public RunningMember? Instead(int others, MonotonicTime now)

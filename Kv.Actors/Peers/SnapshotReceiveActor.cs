@@ -8,7 +8,7 @@ using Kv.Persistence.Checkpoint;
 
 namespace Kv.Actors.Peers;
 
-/// <summary>Receives a leader's snapshot in chunks (<see cref="IncomingSnapshot"/>) and tells Raft when it is whole, verified and durable.</summary>
+/// <summary>Receives a leader's snapshot in chunks (<see cref="IncomingSnapshot"/>) and tells Raft when it is complete, verified and durable.</summary>
 /// <remarks>
 /// A partly received snapshot survives a lost connection and a restart: the transfer continues when the same snapshot is offered again. While its sender is silent only the file is kept.
 /// </remarks>
@@ -45,7 +45,7 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
         var message = new RaftMessage.InstallSnapshot(offer.Meta) { From = offer.From.Value, To = _setup.Member.Status.Self.Value, Term = offer.Term };
         if (offer.Meta.Index <= _setup.Member.Status.CommitIndex)
         {
-            Context.Parent.Tell(new RaftCommand.Receive(message));         // of no use: Raft itself tells the leader how far this member is
+            Context.Parent.Tell(new RaftCommand.Receive(message));         // the snapshot is not needed: Raft tells the leader this member's index
             Answer(offer.From, offer.Id, 0, SnapshotState.Stored);
             return;
         }

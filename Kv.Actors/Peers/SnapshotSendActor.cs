@@ -10,8 +10,9 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Sends snapshots to members that lag beyond the log, as <see cref="OutgoingSnapshots"/> decides.</summary>
 /// <remarks>
-/// The published state is written to a file in the background, so that writes go on, and sent in chunks meanwhile. The result is always reported to Raft, which sends the member nothing else until then.
-/// It asks for another one soon after a failure, which is therefore reported late: a full disk is not filled again and again.
+/// The published state is written to a file in the background, so that writes continue, and is sent in chunks while it is being written. The result is always
+/// reported to Raft, which sends the member nothing else until then. Raft requests another snapshot soon after a failure, so failures are reported with a
+/// delay, to avoid filling a full disk again and again.
 /// </remarks>
 internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
 {
@@ -59,7 +60,7 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         OpenSource();
     }
 
-    /// <summary>Begins a file of the published state if that is new enough for a transfer that waits.</summary>
+    /// <summary>Starts writing the published state to a file if it is new enough for a waiting transfer.</summary>
     private void OpenSource()
     {
         var (snapshots, root) = (_setup.Member.Snapshots, _setup.Member.PublishedState.Current);
@@ -99,7 +100,7 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
     {
         if (_snapshots.Acknowledge(ack, Now) is not { } snapshot)
         {
-            return;                                            // for a transfer that was given up
+            return;                                            // the transfer was abandoned
         }
 
         if (snapshot.Stage == OutgoingStage.Sending)
@@ -138,7 +139,7 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Offers snapshots to members, and tells Raft which have ended and from where on it has to keep the log.</summary>
+    /// <summary>Offers snapshots to members, and tells Raft which transfers have ended and from which index it must keep the log.</summary>
     private void CarryOut(params IEnumerable<OutgoingSnapshot> changed)
     {
         foreach (var snapshot in changed)

@@ -2,10 +2,10 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Peers;
 
-/// <summary>The sender's view of one snapshot transfer: the offset that the receiver has acknowledged, and the chunks under way.</summary>
+/// <summary>The sender's view of one snapshot transfer: the offset that the receiver has acknowledged, and the chunks in flight.</summary>
 /// <remarks>
-/// The receiver answers each chunk with how much it has without a gap. An answer that repeats itself tells of a loss: everything
-/// from there on is sent again. What is sent may still grow: whole chunks go as they come, a shorter one and then the tail when all is there.
+/// The receiver acknowledges each chunk with the number of contiguous bytes that it has. A duplicate acknowledgement indicates a loss, and everything from that
+/// offset is resent. The file may still be growing: full chunks are sent as they become available, and a final short chunk and the tail once it is complete.
 /// <code>
 ///  10 bytes, chunk 2, window 4      Acknowledge(0)   send 0, 2
 ///                                   Acknowledge(2)   send 4
@@ -14,8 +14,8 @@ namespace Kv.Actors.Peers;
 /// </code>
 /// </remarks>
 /// <param name="chunkBytes">Bytes of a chunk.</param>
-/// <param name="windowBytes">Bytes under way.</param>
-/// <param name="now">When it begins.</param>
+/// <param name="windowBytes">Maximum number of bytes in flight.</param>
+/// <param name="now">The start time.</param>
 internal sealed class SnapshotSendWindow(int chunkBytes, long windowBytes, MonotonicTime now)
 {
     private static readonly TimeSpan RewindPause = TimeSpan.FromMilliseconds(50);
@@ -32,14 +32,14 @@ internal sealed class SnapshotSendWindow(int chunkBytes, long windowBytes, Monot
     /// <summary>Time at which the receiver last acknowledged more than before.</summary>
     public MonotonicTime ProgressAt { get; private set; } = now;
 
-    /// <summary>Time at which the receiver was last heard.</summary>
+    /// <summary>Time at which the receiver was last heard from.</summary>
     public MonotonicTime HeardAt { get; private set; } = now;
 
     /// <summary>Number of bytes that the receiver has.</summary>
     public long Acknowledged { get; private set; } = -1;
 
     /// <summary>Records that more of the snapshot is available.</summary>
-    /// <param name="body">Bytes all in all, and whether nothing comes after them but the tail.</param>
+    /// <param name="body">The total number of bytes, and whether only the tail follows them.</param>
     public void Grow((long Bytes, bool IsWhole) body) => (_there, _whole) = (Math.Max(_there, body.Bytes), _whole || body.IsWhole);
 
     /// <summary>Records that the receiver has everything up to <paramref name="offset"/> and wants what follows.</summary>
@@ -48,7 +48,7 @@ internal sealed class SnapshotSendWindow(int chunkBytes, long windowBytes, Monot
         HeardAt = at;
         if (offset < 0 || offset > _there || (offset < Acknowledged && at.Since(ProgressAt) < StalePause))
         {
-            return;                                            // a late answer; a receiver that began anew says so again
+            return;                                            // a late acknowledgement; a receiver that restarted will repeat it
         }
 
         var (repeated, anew) = (offset == Acknowledged && at.Since(_rewoundAt) >= RewindPause, offset < Acknowledged);
@@ -59,7 +59,7 @@ internal sealed class SnapshotSendWindow(int chunkBytes, long windowBytes, Monot
 
         if (repeated || anew || offset > _sent)
         {
-            (_sent, _tailSent) = (offset, false);              // something was lost, or all of it, or it has more than this sender sent
+            (_sent, _tailSent) = (offset, false);              // some or all data was lost, or the receiver has more than this sender sent
             _rewoundAt = at;
         }
 

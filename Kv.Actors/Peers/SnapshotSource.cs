@@ -34,7 +34,7 @@ internal sealed class SnapshotSource
     /// <summary>The last chunk, which follows the body.</summary>
     public ReadOnlyMemory<byte> Tail => _file.Tail;
 
-    /// <summary>Time since which no transfer uses the file.</summary>
+    /// <summary>The time since when the file has been unused.</summary>
     public MonotonicTime UnusedSince { get; set; }
 
     /// <summary>Creates the file.</summary>
@@ -62,10 +62,10 @@ internal sealed class SnapshotSource
             }
         });
 
-    /// <summary>Takes the current size; further growth is reported again.</summary>
+    /// <summary>Returns the current size, and enables the next growth notification.</summary>
     public (long Bytes, bool IsWhole) TakeGrown()
     {
-        Interlocked.Exchange(ref _told, 0);                    // before the look
+        Interlocked.Exchange(ref _told, 0);                    // before the size is read
         return Body;
     }
 
@@ -73,10 +73,10 @@ internal sealed class SnapshotSource
     /// <exception cref="IOException">The disk is failing.</exception>
     public byte[] Read(long offset, int bytes) => _file.Read(offset, bytes);
 
-    /// <summary>Closes the file, as nobody reads it any more. It stays until the next start of this member.</summary>
+    /// <summary>Closes the file once it is no longer read. It stays on disk until this member's next start.</summary>
     public void Release() => _file.Release();
 
-    /// <summary>Closes and deletes the file, as nobody reads it any more.</summary>
+    /// <summary>Closes and deletes the file once it is no longer read.</summary>
     public void Delete()
     {
         _file.Release();

@@ -46,7 +46,7 @@ internal sealed class AkkaTransport : Transport
         var listener = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
         _address = await _setup.Streams.ListenAsync(async (stream, ended) =>
         {
-            // Akka's own handshake tells who it is.
+            // Akka's own handshake identifies the remote system.
             var association = new AkkaAssociation(Local, new Address(Scheme, System.Name, "unknown", 0), stream, _setup.MaxBytes, ended);
             (await listener.Task.WaitAsync(ended).ConfigureAwait(false)).Notify(new InboundAssociation(association));
             await association.ReadAsync().ConfigureAwait(false);
@@ -136,7 +136,7 @@ internal sealed class AkkaTransport : Transport
                 }
                 catch (Exception ended) when (PeerStreamWriter.IsEnd(ended) || ended is InvalidDataException)
                 {
-                    // Akka.Remote is told below, and associates anew.
+                    // Akka.Remote is told below, and associates again.
                 }
                 finally
                 {

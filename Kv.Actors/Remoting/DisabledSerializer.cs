@@ -8,14 +8,14 @@ namespace Kv.Actors.Remoting;
 
 /// <summary>Replaces one of Akka's serializers whose messages no member needs, and refuses to write or read any.</summary>
 /// <remarks>
-/// Its places, by name and by number, are in <c>Settings/ReferenceConfig.cs</c>. As the serializer of Akka's system messages and of PoisonPill
-/// and Kill it lets nobody stop, restart or watch an actor from elsewhere. What is sent of such a type is refused here and logged by Akka.Remote, which goes on. What comes
-/// with one of those numbers becomes <see cref="PeerMessage.Unreadable"/>, which no actor takes: one that threw would cost the
-/// connection where the message is a numbered one.
+/// <c>Settings/ReferenceConfig.cs</c> lists the serializers that it replaces, by name and id. By replacing those of Akka's system messages, PoisonPill and
+/// Kill, it prevents remote systems from stopping, restarting or watching an actor. Sending such a message fails here; Akka.Remote logs that and continues. An
+/// incoming message with one of those ids becomes <see cref="PeerMessage.Unreadable"/>, which no actor handles, because an exception would close the connection
+/// if the message has a sequence number.
 /// </remarks>
 internal sealed class DisabledSerializer : SerializerWithStringManifest
 {
-    /// <summary>Called by Akka; replaces the serializer whose number the settings name.</summary>
+    /// <summary>Called by Akka; replaces the serializer whose id the settings specify.</summary>
     public DisabledSerializer(ExtendedActorSystem system, Config settings)
         : base(system)
     {
@@ -23,7 +23,7 @@ internal sealed class DisabledSerializer : SerializerWithStringManifest
         Identifier = settings.GetInt("in-place-of");
     }
 
-    /// <summary>The number of the serializer that is replaced.</summary>
+    /// <summary>The id of the serializer that is replaced.</summary>
     public override int Identifier { get; }
 
     /// <inheritdoc/>

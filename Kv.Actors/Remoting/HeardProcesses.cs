@@ -5,10 +5,11 @@ using Kv.Actors.Raft;
 namespace Kv.Actors.Remoting;
 
 /// <summary>
-/// Decides which process is heard as a member when two say that they are it: somebody has started a copy of its data directory, or the process before has yet to end.
+/// Decides which process to accept when two claim to be the same member: a copy of its data directory was started, or the previous process has not exited yet.
 /// </summary>
 /// <remarks>
-/// Whoever is heard stays, until it has ended or fallen silent. Otherwise the two would take turns, and each would find that the others know of runs that it does not.
+/// The accepted ("heard") process stays accepted until it exits or falls silent. Otherwise the two would alternate, and each would find that the other members
+/// know of runs that it does not.
 /// <code>
 ///  run 7 begins                            heard
 ///  run 9 begins, 7 spoke a second ago      refused
@@ -16,15 +17,15 @@ namespace Kv.Actors.Remoting;
 ///  run 9 begins                            heard
 ///  run 7 is back, and 9 is still in doubt  heard, and 9 is refused
 /// </code>
-/// A copy is in doubt until enough members have answered it. While one of them is missing, it would keep the real member out, and with it the majority.
+/// A copy is in doubt until enough members have answered it. While one of them is missing, the copy would lock out the real member and so prevent a majority.
 /// </remarks>
 /// <param name="silence">Time after which a silent process counts as gone: its machine has lost power, or cannot be reached.</param>
 internal sealed class HeardProcesses(TimeSpan silence)
 {
     private readonly Dictionary<ulong, Heard> _heard = [];
 
-    /// <summary>Hears a process from now on, unless another one of its member is heard.</summary>
-    /// <returns>That other one; null if the process is heard.</returns>
+    /// <summary>Accepts a process from now on, unless another process of its member is accepted.</summary>
+    /// <returns>That other process; null if this process is accepted.</returns>
     public RunningMember? Instead(NodeId member, ulong incarnation, MonotonicTime now)
     {
         if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation && now.Since(heard.Last) < silence && !(heard.IsInDoubt && incarnation < heard.Incarnation))
@@ -41,10 +42,10 @@ internal sealed class HeardProcesses(TimeSpan silence)
         return null;
     }
 
-    /// <summary>Records that a process has spoken.</summary>
-    /// <param name="member">The member that it is.</param>
-    /// <param name="incarnation">Its incarnation; ignored when another one is heard.</param>
-    /// <param name="at">Where it is, for whoever is refused.</param>
+    /// <summary>Records that a message was received from a process.</summary>
+    /// <param name="member">The member that it claims to be.</param>
+    /// <param name="incarnation">Its incarnation; ignored if another incarnation is accepted.</param>
+    /// <param name="at">Its address, which is reported to refused processes.</param>
     /// <param name="now">The time.</param>
     public void Spoke(NodeId member, ulong incarnation, string at, MonotonicTime now)
     {
@@ -54,10 +55,10 @@ internal sealed class HeardProcesses(TimeSpan silence)
         }
     }
 
-    /// <summary>Whether a message says that its sender is in doubt and takes no part; null for one that says nothing about it.</summary>
+    /// <summary>Whether a message shows that its sender is in doubt and does not participate; null if the message does not say.</summary>
     public static bool? ShowsDoubt(PeerMessage message) => message is PeerMessage.Consensus { Message: var raft } ? raft is RaftMessage.Handshake { InDoubt: true } : null;
 
-    /// <summary>Records whether a process is in doubt; ignored when another one is heard.</summary>
+    /// <summary>Records whether a process is in doubt; ignored if another process is accepted.</summary>
     public void Doubts(NodeId member, ulong incarnation, bool isInDoubt)
     {
         if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation == incarnation)
@@ -67,7 +68,7 @@ internal sealed class HeardProcesses(TimeSpan silence)
     }
 
     /// <summary>Records that a process has ended, as its connections were closed.</summary>
-    /// <returns>Whether it was the one that is heard.</returns>
+    /// <returns>Whether it was the accepted process.</returns>
     public bool Ended(NodeId member, ulong incarnation) =>
         _heard.TryGetValue(member.Value, out var heard) && heard.Incarnation == incarnation && _heard.Remove(member.Value);
 

@@ -12,6 +12,6 @@ internal interface IAkkaStreams
     /// <exception cref="IOException">It does not answer, or refuses the stream; the message says why.</exception>
     Task<Stream> ConnectAsync(string url, CancellationToken cancel);
 
-    /// <summary>Accepts no more streams.</summary>
+    /// <summary>Stops accepting streams.</summary>
     Task CloseAsync();
 }

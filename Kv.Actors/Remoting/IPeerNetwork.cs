@@ -1,18 +1,18 @@
 namespace Kv.Actors.Remoting;
 
-/// <summary>Opens and accepts byte streams between members. Supplied by whoever starts a node, as this assembly has no sockets and no web server.</summary>
+/// <summary>Opens and accepts byte streams between members. Supplied by the node's host, because this assembly has no sockets and no web server.</summary>
 public interface IPeerNetwork : IAsyncDisposable
 {
     /// <summary>Listens on the peer URLs of the settings, until this is disposed of.</summary>
-    /// <param name="streams">Serves what others open.</param>
+    /// <param name="streams">Serves incoming streams.</param>
     /// <exception cref="IOException">An address cannot be bound; the message names it.</exception>
     Task ListenAsync(IPeerStreamServer streams);
 
     /// <summary>Opens a stream. Writes are sent at once, without a buffer and mostly on the writer's thread.</summary>
     /// <param name="url">A peer URL of the other member.</param>
-    /// <param name="head">Told to it.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="IOException">Nobody answers there, or it does not take the stream; the message says why.</exception>
+    /// <param name="head">The stream header to send to that member.</param>
+    /// <param name="cancel">Cancels the attempt.</param>
+    /// <exception cref="IOException">The URL does not respond, or the member refuses the stream; the message says why.</exception>
     Task<Stream> ConnectAsync(string url, PeerStreamHead head, CancellationToken cancel);
 }
 

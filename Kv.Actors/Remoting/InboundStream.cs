@@ -1,11 +1,11 @@
 namespace Kv.Actors.Remoting;
 
 /// <summary>A stream that another member opened. This side only sends keep-alives over it.</summary>
-/// <param name="head">Who opened it.</param>
+/// <param name="head">The stream header, which identifies the sender.</param>
 /// <param name="remote">Address and port that it comes from.</param>
 /// <param name="stream">The stream.</param>
 /// <param name="reader">Reads it.</param>
-/// <param name="ending">Cancelled to end it; disposed of with this.</param>
+/// <param name="ending">Cancelled to end the stream; disposed of with this object.</param>
 internal sealed class InboundStream(PeerStreamHead head, string remote, Stream stream, PeerFrameReader reader, CancellationTokenSource ending) : IDisposable
 {
     private const int MaxQuietChecks = 4;
@@ -20,7 +20,7 @@ internal sealed class InboundStream(PeerStreamHead head, string remote, Stream s
 
     public CancellationToken Ended { get; } = ending.Token;
 
-    /// <returns>Whether something was read since the last time.</returns>
+    /// <returns>Whether anything was read since the last call.</returns>
     public bool CheckTimeouts()
     {
         lock (_gate)
@@ -70,7 +70,7 @@ internal sealed class InboundStream(PeerStreamHead head, string remote, Stream s
         }
         catch (Exception broken) when (broken is IOException or OperationCanceledException or ObjectDisposedException or InvalidOperationException)
         {
-            // The stream's reader notices.
+            // The stream's reader detects the failure.
         }
     }
 }

@@ -100,7 +100,7 @@ internal sealed class PeerConnection : IPeerConnection, IPeerStreamObserver
             }
             catch (IOException) when (tried + 1 < urls.Length)
             {
-                // The next URL may lead there.
+                // Try the next URL.
             }
         }
     }

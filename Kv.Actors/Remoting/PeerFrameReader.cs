@@ -4,13 +4,13 @@ namespace Kv.Actors.Remoting;
 
 /// <summary>Reads framed messages from a stream.</summary>
 /// <remarks>
-/// Small ones are read many at a time into one buffer. One that does not fit gets an array of its own, but not before it has filled the buffer, and one that
-/// grows as it comes: a stranger who claims to send much costs nothing.
+/// Small messages are read in batches into one buffer. A larger message gets its own array, but only after it has filled the buffer, and that array grows as
+/// data arrives. A sender that merely claims a large length therefore costs no memory.
 /// </remarks>
-/// <param name="stream">Read by nobody else.</param>
+/// <param name="stream">The stream; this must be its only reader.</param>
 /// <param name="bufferBytes">Size of the buffer, at least <see cref="PeerFrame.HeadBytes"/>.</param>
-/// <param name="maxBytes">The largest message taken.</param>
-/// <param name="shares">Whether messages are views of the buffer, good until the next call, rather than arrays of their own.</param>
+/// <param name="maxBytes">The maximum message size.</param>
+/// <param name="shares">Whether messages are slices of the buffer, valid until the next call, instead of separate arrays.</param>
 internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxBytes, bool shares)
 {
     private const int FirstLargeBytes = 4 << 20;
@@ -28,7 +28,7 @@ internal sealed class PeerFrameReader(Stream stream, int bufferBytes, int maxByt
     }
 
     /// <summary>Reads the next message; an empty result means the end of the stream.</summary>
-    /// <exception cref="InvalidDataException">The stream does not hold messages.</exception>
+    /// <exception cref="InvalidDataException">The stream does not contain valid frames.</exception>
     /// <exception cref="IOException">The connection broke, or ended within a message.</exception>
     public ValueTask<ReadOnlyMemory<byte>> ReadAsync(CancellationToken cancel) =>
         TryTake(out var message) ? ValueTask.FromResult(message) : ReadMoreAsync(cancel);

@@ -4,7 +4,7 @@ using Kv.Actors.Peers;
 namespace Kv.Actors.Remoting;
 
 /// <summary>A bounded queue of encoded messages, in blocks of whole messages that are written at once. Not thread-safe.</summary>
-/// <param name="maxBytes">Bytes that may wait; a single larger message may too.</param>
+/// <param name="maxBytes">The queue's capacity in bytes; a single larger message is also accepted.</param>
 /// <param name="blockBytes">Smallest size of a block.</param>
 internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
 {
@@ -15,7 +15,7 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
     public long Bytes { get; private set; }
 
     /// <summary>Adds a message.</summary>
-    /// <returns>False when too much waits: then all that waited is dropped, and this message with it.</returns>
+    /// <returns>False if the queue is full. All queued messages are then dropped, as is this one.</returns>
     public bool TryAdd(PeerMessage message)
     {
         var encoder = new PeerEncoder(message);
@@ -30,7 +30,7 @@ internal sealed class PeerSendQueue(long maxBytes, int blockBytes)
     }
 
     /// <summary>Reserves space for a message of a known length, which the caller writes into <paramref name="destination"/>.</summary>
-    /// <returns>False when too much waits.</returns>
+    /// <returns>False if the queue is full.</returns>
     public bool TryAdd(int length, out Span<byte> destination)
     {
         var size = PeerFrame.HeadBytes + length;

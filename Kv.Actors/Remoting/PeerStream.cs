@@ -8,7 +8,7 @@ internal interface IPeerStreamObserver
     /// <summary>Called when a stream is open.</summary>
     void Opened(PeerStream stream);
 
-    /// <summary>Called when a stream broke; messages under way may be lost.</summary>
+    /// <summary>Called when a stream broke; messages in flight may be lost.</summary>
     void Broken(PeerStream stream);
 
     /// <summary>Called when no address could be reached; the stream keeps trying.</summary>
@@ -17,8 +17,8 @@ internal interface IPeerStreamObserver
 
 /// <summary>Sends messages of one kind to a member over one stream, which is reopened whenever it ends. Thread-safe.</summary>
 /// <remarks>
-/// Whoever calls <see cref="Flush"/> writes on his own thread as long as the network takes it; what comes while a write is under way leaves with
-/// the next one. Nothing is opened before there is something to send. The other side sends nothing but signs of life.
+/// <see cref="Flush"/> writes on the caller's thread as long as the network accepts data. Messages queued during a write are sent with the next write. The
+/// stream is not opened until there is something to send. The other side sends only keep-alives.
 /// </remarks>
 internal sealed class PeerStream
 {
@@ -42,10 +42,10 @@ internal sealed class PeerStream
 
     /// <summary>Creates the sender without opening a stream.</summary>
     /// <param name="connect">Opens a stream at one of the member's addresses.</param>
-    /// <param name="observer">Hears of what happens, on any thread.</param>
-    /// <param name="queueBytes">Bytes that may wait.</param>
-    /// <param name="blockBytes">Bytes usually written in one go.</param>
-    /// <param name="clock">For pauses.</param>
+    /// <param name="observer">Receives the stream's events, on any thread.</param>
+    /// <param name="queueBytes">The queue's capacity in bytes.</param>
+    /// <param name="blockBytes">The usual size of one write.</param>
+    /// <param name="clock">Times the reconnect delays.</param>
     public PeerStream(Func<CancellationToken, Task<Stream>> connect, IPeerStreamObserver observer, long queueBytes, int blockBytes, TimeProvider clock)
     {
         (_connect, _observer, _clock) = (connect, observer, clock);
@@ -80,7 +80,7 @@ internal sealed class PeerStream
         }
     }
 
-    /// <summary>Writes the queue; if a write is under way, that one continues with it.</summary>
+    /// <summary>Writes the queued messages. If a write is in progress, it picks them up.</summary>
     public void Flush()
     {
         PeerStreamWriter? writer;
@@ -99,13 +99,13 @@ internal sealed class PeerStream
         {
             if (_active is null)
             {
-                (_isDown, _mayRetry) = (false, true);          // what is sent from here on waits for the outcome
+                (_isDown, _mayRetry) = (false, true);          // messages sent from now on wait for the result
                 _retry.TrySetResult();
             }
         }
     }
 
-    /// <summary>Drops the queue and opens another stream, as this one hangs.</summary>
+    /// <summary>Drops the queue and opens another stream. Called when this stream hangs.</summary>
     public void Reset()
     {
         ActiveStream? hanging;
@@ -147,8 +147,8 @@ internal sealed class PeerStream
         Flush();
     }
 
-    /// <summary>Closes the stream after sending the queue, within seconds.</summary>
-    /// <returns>Ends when it has.</returns>
+    /// <summary>Sends the queued messages and closes the stream, within a few seconds.</summary>
+    /// <returns>A task that completes when the stream is closed.</returns>
     public Task CloseAsync()
     {
         bool isEmpty;
@@ -162,7 +162,7 @@ internal sealed class PeerStream
 
         if (isEmpty)
         {
-            _ = _stop.CancelAsync();                           // what that sets off is not for the caller's thread
+            _ = _stop.CancelAsync();                           // the callbacks must not run on the caller's thread
             return running;
         }
 
@@ -188,7 +188,7 @@ internal sealed class PeerStream
             }
             catch (Exception unreachable)
             {
-                // Whatever the reason: nobody else would ever open this member's stream again.
+                // Catch every failure: only this loop reopens the member's stream.
                 lock (_gate)
                 {
                     _isDown = true;
@@ -219,7 +219,7 @@ internal sealed class PeerStream
         }
     }
 
-    /// <summary>Waits, but no longer than until the member is heard from.</summary>
+    /// <summary>Waits for the delay, or until the member is heard from.</summary>
     private async Task PauseAsync(TimeSpan pause)
     {
         Task retry;
@@ -256,7 +256,7 @@ internal sealed class PeerStream
         }
         catch (Exception ended) when (PeerStreamWriter.IsEnd(ended))
         {
-            // By whichever side: the loop around this opens another one, or stops.
+            // Either side closed the stream. The outer loop opens another one, or stops.
         }
 
         active.Writer.End();

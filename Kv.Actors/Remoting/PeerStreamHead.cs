@@ -18,12 +18,12 @@ public enum PeerStreamKind
 
 /// <summary>The head of a stream between members: its kind, the cluster, sender and receiver.</summary>
 /// <param name="Kind">The kind of messages in the stream.</param>
-/// <param name="Cluster">The cluster of the member that opens it; 0 while that does not know it yet.</param>
+/// <param name="Cluster">The sender's cluster; 0 if the sender does not know it yet.</param>
 /// <param name="From">The member that opens it; 0 while it does not know its id yet.</param>
-/// <param name="To">The member it is for; 0 where that is not known.</param>
+/// <param name="To">The receiver; 0 if it is unknown.</param>
 public sealed record PeerStreamHead(PeerStreamKind Kind, ClusterId Cluster, NodeId From, NodeId To)
 {
-    /// <summary>The incarnation of the member that opens it; 0 while it has none, and from releases that do not tell.</summary>
+    /// <summary>The sender's incarnation; 0 if it has none yet, or its release does not report one.</summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>Id of the sender's lineage; 0 while it has none.</summary>
@@ -32,9 +32,9 @@ public sealed record PeerStreamHead(PeerStreamKind Kind, ClusterId Cluster, Node
     /// <summary>Identifies the state that the sender's lineage began with; 0 from releases without lineages.</summary>
     public ulong LineageBasis { get; init; }
 
-    /// <summary>The address that it comes from; null for a socket file. Known to the member that accepts it.</summary>
+    /// <summary>The remote address; null for a Unix socket. Set on the accepting side.</summary>
     public IPAddress? Remote { get; init; }
 
-    /// <summary>Whether its sender has shown a certificate that the rules for members accept. Known to the member that accepts it.</summary>
+    /// <summary>Whether the sender presented a certificate that is valid for members. Set on the accepting side.</summary>
     public bool HasCertificate { get; init; }
 }

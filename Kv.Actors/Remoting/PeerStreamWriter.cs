@@ -4,19 +4,19 @@ namespace Kv.Actors.Remoting;
 
 /// <summary>Writes a queue to one stream, a block at a time.</summary>
 /// <remarks>
-/// <see cref="Flush"/> writes on the caller's thread as long as the network takes it: no other thread has to be woken. What comes while a
-/// write is under way leaves with the next one. A stream that fails is closed, which its reader notices.
+/// <see cref="Flush"/> writes on the caller's thread as long as the network accepts data, so no other thread has to be woken. Messages queued during a write
+/// are sent with the next write. A stream that fails is closed, which its reader detects.
 /// </remarks>
-/// <param name="stream">Written by nobody else.</param>
+/// <param name="stream">The stream; this must be its only writer.</param>
 /// <param name="queue">The messages to write.</param>
-/// <param name="gate">Guards the queue, for the caller as well.</param>
+/// <param name="gate">The lock that guards the queue; the caller uses it too.</param>
 /// <param name="drained">Called when everything is written.</param>
 internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock gate, Action? drained = null)
 {
     private bool _isWriting;
     private bool _isOver;
 
-    /// <summary>Whether a write is under way.</summary>
+    /// <summary>Whether a write is in progress.</summary>
     public bool IsWriting
     {
         get
@@ -28,7 +28,7 @@ internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock 
         }
     }
 
-    /// <summary>Writes the queue; if a write is under way, that one continues with it.</summary>
+    /// <summary>Writes the queued messages. If a write is in progress, it picks them up.</summary>
     public void Flush()
     {
         lock (gate)

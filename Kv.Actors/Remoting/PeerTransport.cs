@@ -11,30 +11,32 @@ namespace Kv.Actors.Remoting;
 
 /// <summary>Sends and receives messages between members over streams of an <see cref="IPeerNetwork"/>: two to each member, and two from each.</summary>
 /// <remarks>
-/// A member is gone when its streams to this one have ended and it cannot be reached any more: the endpoint is told at once, behind all
-/// that the member had sent. One that merely hangs is for the endpoint to notice.
+/// A member is gone when its streams to this member have ended and it is unreachable. The endpoint is notified at once, after all messages that the member
+/// sent. Detecting a member that merely hangs is the endpoint's job.
 /// </remarks>
 internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncDisposable
 {
     private const int PromptBufferBytes = 4 * 1024, BulkBufferBytes = 64 * 1024;
     private const string OtherMember = "to field mismatch";
 
-    /// <summary>Size limit of the messages of one who names no cluster: a member that joins asks for the list of members.</summary>
+    /// <summary>The message size limit for senders without a cluster id, such as a joining member that requests the member list.</summary>
     private const int MaxBytesOfStranger = 64 * 1024;
 
     /// <summary>
-    /// Limit of outgoing connections, those to askers of the member list included, so that a stranger cannot make this member
-    /// connect to many hosts.
+    /// The limit on outgoing connections, including those that answer member list requests, so that an unknown sender cannot make this member connect to many
+    /// hosts.
     /// </summary>
     private const int MaxConnections = 100;
 
     /// <summary>Limit of bytes read from one stream and not yet processed by the endpoint.</summary>
     private const int MaxUnreadBytes = 1 << 20;
 
-    /// <summary>Larger messages are decoded on the thread pool: the thread that reads may be the one that waits for all sockets.</summary>
+    /// <summary>Larger messages are decoded on the thread pool, because the reading thread may be the one that polls all sockets.</summary>
     private const int MaxPromptBytes = 64 * 1024;
 
-    /// <summary>Silence after which another process may take a member's place: it sends a ping a second, and is looked at every <see cref="CheckInterval"/>.</summary>
+    /// <summary>
+    /// How long a member must be silent before another process may take its place. It pings once a second, and is checked every <see cref="CheckInterval"/>.
+    /// </summary>
     private static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
@@ -59,7 +61,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     private (ClusterId Cluster, NodeId Self, ulong Incarnation) _identity;
 
     /// <summary>Creates the transport; it neither sends nor receives yet.</summary>
-    /// <param name="network">Opens and accepts streams; ended with this.</param>
+    /// <param name="network">Opens and accepts streams; disposed of with the transport.</param>
     /// <param name="limits">Bounds.</param>
     /// <param name="connectTimeout">Time limit of one attempt to reach a member at one URL.</param>
     /// <param name="clock">For pauses and time-outs.</param>
@@ -104,7 +106,9 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         return connection;
     }
 
-    /// <summary>Returns why a stream of Akka.Remote is refused, or null. Unless set, this member's settings protect it from whoever sends.</summary>
+    /// <summary>
+    /// Returns why a stream of Akka.Remote is refused, or null. If not set, this member relies on its settings to protect it from any sender.
+    /// </summary>
     internal Func<PeerStreamHead, string?>? AkkaGuard { get; set; }
 
     /// <summary>This member's status, which has its lineage; null before the node starts.</summary>
@@ -230,7 +234,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
     }
 
-    /// <summary>Reports that messages under way to a member may be lost.</summary>
+    /// <summary>Reports that messages in flight to a member may be lost.</summary>
     internal void Lost(NodeId member)
     {
         if (member.Value != 0)
@@ -313,7 +317,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
             unread += bytes.Length;
             if (unread > MaxUnreadBytes)
             {
-                // The endpoint's mailbox has no bound of its own. While it is behind, nothing is read, and the sender has to wait.
+                // The endpoint's mailbox is unbounded, so nothing is read while the endpoint is behind. That applies backpressure to the sender.
                 var passed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 endpoint.Tell(new PeerCommand.Barrier(passed), ActorRefs.NoSender);
                 try
@@ -362,12 +366,12 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         TellIfGone(from);
     }
 
-    /// <summary>Returns the process that is heard in place of the one that opens a stream; null if that one is heard.</summary>
+    /// <summary>Returns the process that is accepted instead of the one that opens a stream; null if that one is accepted.</summary>
     private RunningMember? Instead(PeerStreamHead head)
     {
         if (head.From.Value == 0)
         {
-            return null;                                       // one that joins, and has no id yet
+            return null;                                       // a joining member that has no id yet
         }
 
         lock (_gate)
@@ -380,7 +384,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
 
         foreach (var silent in _inbound.Keys.Where(inbound => inbound.Head.From == head.From && inbound.Head.Incarnation != head.Incarnation))
         {
-            silent.End();                                      // should its process still be there, it has to ask again
+            silent.End();                                      // if its process is still alive, it must reconnect
         }
 
         return null;

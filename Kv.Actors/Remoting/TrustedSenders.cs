@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Kv.Actors.Remoting;
 
-/// <summary>Decides from whom an Akka cluster's node takes streams: Akka's own messages can stop and create actors.</summary>
+/// <summary>Decides which senders may open streams to a node of an Akka cluster, because Akka's own messages can stop and create actors.</summary>
 /// <param name="nodes">The addresses of <c>kv.akka.nodes</c>.</param>
 /// <param name="isMember">Whether a member of the store has this address.</param>
 internal sealed class TrustedSenders(IReadOnlyList<IPNetwork> nodes, Func<IPAddress, bool> isMember)

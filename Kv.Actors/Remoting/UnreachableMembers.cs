@@ -2,9 +2,9 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Remoting;
 
-/// <summary>Decides when it is logged that a member cannot be reached: once that has lasted for a while, and then again at intervals. Thread-safe.</summary>
+/// <summary>Decides when to log that a member is unreachable: after a delay, and then at intervals. Thread-safe.</summary>
 /// <remarks><code>
-///  t=0 s   Failed(2) -> false             a member that starts at the same time is there soon
+///  t=0 s   Failed(2) -> false             a member that starts at the same time will be up soon
 ///  t=5 s   Failed(2) -> true
 ///  t=6 s   Failed(2) -> false
 ///  t=35 s  Failed(2) -> true
@@ -15,7 +15,7 @@ internal sealed class UnreachableMembers
     /// <summary>Time that a member must be unreachable before it is logged: etcd's interval of probes.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>Time between two lines about a member.</summary>
+    /// <summary>Time between two log lines about a member.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
