@@ -6,7 +6,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Testing;
 
-/// <summary>The store's answers as the messages that clients get.</summary>
+/// <summary>Converts the store's results to the protobuf messages that clients receive.</summary>
 public static class Answers
 {
     /// <summary>Reads a range.</summary>
@@ -22,7 +22,7 @@ public static class Answers
     public static ApplyResult AsMessage(this ApplyResult applied) =>
         applied.Response is DeleteRangeResponseEncoder deleted ? applied with { Response = deleted.As(DeleteRangeResponse.Parser) } : applied;
 
-    /// <summary>Parses what is written for a client.</summary>
+    /// <summary>Parses the bytes that would be sent to a client.</summary>
     public static T As<T>(this KeyValueResponseEncoder answer, MessageParser<T> parser)
         where T : IMessage<T>
     {

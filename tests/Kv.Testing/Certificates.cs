@@ -5,15 +5,15 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Testing;
 
-/// <summary>Creates an authority and certificates as PEM files in a temporary directory.</summary>
+/// <summary>Creates a certificate authority (CA) and certificates as PEM files in a temporary directory.</summary>
 public sealed class Certificates : IDisposable
 {
     private readonly ECDsa _secret = ECDsa.Create(ECCurve.NamedCurves.nistP256);
     private readonly X509Certificate2 _authority;
 
-    /// <summary>Makes the authority.</summary>
-    /// <param name="issuer">The authority that vouches for it; null for itself.</param>
-    /// <param name="extensions">What else its certificate says, such as limits.</param>
+    /// <summary>Creates the CA.</summary>
+    /// <param name="issuer">The CA that signs this one; null for a self-signed CA.</param>
+    /// <param name="extensions">Further extensions of the CA's certificate, such as constraints.</param>
     public Certificates(Certificates? issuer = null, params X509Extension[] extensions)
     {
         var request = new CertificateRequest(issuer is null ? "CN=authority" : "CN=intermediate authority", _secret, HashAlgorithmName.SHA256);
@@ -36,26 +36,26 @@ public sealed class Certificates : IDisposable
     /// <summary>The directory with the files.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("kv-certs-").FullName;
 
-    /// <summary>The authority's certificate.</summary>
+    /// <summary>Path of the CA's certificate.</summary>
     public string AuthorityFile => Path.Combine(Folder, "ca.pem");
 
-    /// <summary>Makes a certificate for a common name, good for addresses and host names.</summary>
+    /// <summary>Issues a certificate for a common name, valid for the given addresses and host names.</summary>
     public (string Cert, string Key) Make(string commonName, params string[] names) => Make(commonName, DateTimeOffset.UtcNow.AddDays(10), names);
 
-    /// <summary>Makes one that ends at a time, which may be over.</summary>
+    /// <summary>Issues a certificate with the given expiry time, which may be in the past.</summary>
     public (string Cert, string Key) Make(string commonName, DateTimeOffset end, params string[] names) => Make(commonName, end, [], names);
 
-    /// <summary>Makes one that is for servers only, not for clients.</summary>
+    /// <summary>Issues a certificate that is valid for server authentication only.</summary>
     public (string Cert, string Key) MakeForServers(string commonName, params string[] names) =>
         Make(commonName, DateTimeOffset.UtcNow.AddDays(10), [new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false)], names);
 
-    /// <summary>Makes one of any subject and with any extensions, such as no authority should sign.</summary>
+    /// <summary>Issues a certificate with any subject and extensions, including those that a real CA would refuse.</summary>
     public (string Cert, string Key) Make(string file, X500DistinguishedName subject, params X509Extension[] extensions) =>
         Make(file, subject, DateTimeOffset.UtcNow.AddDays(10), extensions, []);
 
-    /// <summary>Makes another certificate for this authority's name and key, as before or after a renewal.</summary>
-    /// <param name="issuer">The authority that vouches for it.</param>
-    /// <param name="end">When it ends, which may be over.</param>
+    /// <summary>Issues another certificate for this CA's name and key, as a renewal does.</summary>
+    /// <param name="issuer">The CA that signs it.</param>
+    /// <param name="end">The expiry time, which may be in the past.</param>
     public X509Certificate2 Reissue(Certificates issuer, DateTimeOffset end)
     {
         var request = new CertificateRequest(_authority.SubjectName, _secret, HashAlgorithmName.SHA256);
@@ -63,7 +63,7 @@ public sealed class Certificates : IDisposable
         return request.Create(issuer._authority.SubjectName, X509SignatureGenerator.CreateForECDsa(issuer._secret), _authority.NotBefore, end, RandomNumberGenerator.GetBytes(8));
     }
 
-    /// <summary>Puts this authority's certificate behind that of a member or client, as authorities hand them out.</summary>
+    /// <summary>Appends this CA's certificate to a member's or client's certificate to form a chain.</summary>
     /// <returns>The path of the file with both.</returns>
     public string WithAuthority(string cert)
     {
@@ -72,8 +72,8 @@ public sealed class Certificates : IDisposable
         return chain;
     }
 
-    /// <summary>Options for a client that takes servers of this authority only.</summary>
-    /// <param name="own">The certificate that it shows, of any authority; null is none.</param>
+    /// <summary>Returns TLS options for a client that trusts only this CA.</summary>
+    /// <param name="own">The client's certificate, from any CA; null for none.</param>
     public SslClientAuthenticationOptions ForClient((string Cert, string Key)? own) => new()
     {
         CertificateChainPolicy = new X509ChainPolicy
@@ -111,7 +111,7 @@ public sealed class Certificates : IDisposable
         }
 
         Array.ForEach(uses, request.CertificateExtensions.Add);
-        // By name and key: .NET would not sign for an authority whose own certificate forbids it.
+        // Sign by name and key, because .NET refuses to sign with a CA certificate that forbids it.
         using var made = request.Create(_authority.SubjectName, X509SignatureGenerator.CreateForECDsa(_secret), _authority.NotBefore, end, RandomNumberGenerator.GetBytes(8));
         var (cert, key) = (Path.Combine(Folder, $"{file}.pem"), Path.Combine(Folder, $"{file}-key.pem"));
         File.WriteAllText(cert, made.ExportCertificatePem());
@@ -119,7 +119,7 @@ public sealed class Certificates : IDisposable
         return (cert, key);
     }
 
-    /// <summary>Writes the authority's list of revoked certificates.</summary>
+    /// <summary>Writes the CA's certificate revocation list.</summary>
     public void Revoke(string file, bool pem, params X509Certificate2[] revoked)
     {
         var list = new CertificateRevocationListBuilder();

@@ -11,8 +11,8 @@ public static class BoltCheck
     private const int MaxProblems = 100;
 
     /// <summary>
-    /// Verifies that each page is used once or free, that pages are of the right kind, and that keys ascend within and across
-    /// pages. Reads every page; memory is two bits a page.
+    /// Verifies that each page is used once or is free, that pages have the right type, and that keys ascend within and across pages. Reads every
+    /// page, and needs two bits of memory per page.
     /// </summary>
     /// <returns>The problems found, at most 100; empty for a sound database.</returns>
     public static IReadOnlyList<string> Check(BoltReader reader)

@@ -1,22 +1,22 @@
 namespace Kv.Testing.History;
 
-/// <summary>A member's whole store, read from that member alone after the run, with its hash of it.</summary>
+/// <summary>A member's keys and hash, read from its local state after the run.</summary>
 public sealed record MemberState(string Member, long Revision, IReadOnlyList<KeyRecord> Keys, long HashRevision, long CompactRevision, uint Hash);
 
 /// <summary>Checks after a run that no acknowledged write is lost and all members have the same data.</summary>
 public static class ClusterChecker
 {
-    /// <summary>The rule that each member has the store at the end of the order.</summary>
+    /// <summary>Name of the rule that each member ends with the final state of the write order.</summary>
     public const string StateRule = "member state";
 
-    /// <summary>Each acknowledged write must be what its revision did.</summary>
+    /// <summary>Checks that each acknowledged write matches the changes of its revision.</summary>
     public static IReadOnlyList<Violation> AcknowledgedWrites(IReadOnlyList<Operation> history, WriteOrder writes) =>
     [
         .. history.Where(o => o is { Fate: Fate.Answered, Answer: { Changed: true, Revision: > 0 } answer } && !writes.At(answer.Revision).Any(c => ReferenceEquals(c.By, o)))
             .Take(5).Select(o => new Violation("acknowledged write lost", $"{o}\n  but revision {o.Answer!.Revision} did {string.Join(", ", writes.At(o.Answer.Revision))}")),
     ];
 
-    /// <summary>Each member must hold the store at the end of the order, and all must hash alike.</summary>
+    /// <summary>Checks that each member has the final state of the write order, and that all members have the same hash.</summary>
     public static IReadOnlyList<Violation> Members(IReadOnlyList<MemberState> members, WriteOrder writes)
     {
         var found = new List<Violation>();

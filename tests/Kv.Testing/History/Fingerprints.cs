@@ -5,10 +5,10 @@ internal static class Fingerprints
 {
     private static readonly UInt128 Multiplier = new(0x2360ED051FC65DA4, 0x4385DF649FCCF645);
 
-    /// <summary>Of a number; <paramref name="kind"/> keeps different uses apart.</summary>
+    /// <summary>Hashes a number; <paramref name="kind"/> separates different uses.</summary>
     public static UInt128 Of(long number, ulong kind) => Mix(Mix(new UInt128(kind, 0x9E3779B97F4A7C15)) ^ (ulong)number);
 
-    /// <summary>Of a key's state.</summary>
+    /// <summary>Hashes a key's state.</summary>
     public static UInt128 Of(KeyRecord key)
     {
         var hash = Add(new UInt128(0x6b, 0x6579), key.Key);

@@ -9,7 +9,7 @@ public sealed class HistoryRecorder(TimeProvider clock)
     private readonly long _start = clock.GetTimestamp();
     private long _order;
 
-    /// <summary>Operations begun so far.</summary>
+    /// <summary>Number of operations started so far.</summary>
     public int Count
     {
         get
@@ -21,7 +21,7 @@ public sealed class HistoryRecorder(TimeProvider clock)
         }
     }
 
-    /// <summary>Call it just before the request is sent.</summary>
+    /// <summary>Records a request. Call this just before the request is sent.</summary>
     public PendingOperation Begin(string client, KvRequest request, string connection = "")
     {
         lock (_lock)
@@ -32,7 +32,7 @@ public sealed class HistoryRecorder(TimeProvider clock)
         }
     }
 
-    /// <summary>A moment for what is recorded elsewhere: watch answers, lease calls.</summary>
+    /// <summary>Returns the current moment, for events that are recorded elsewhere: watch responses and lease calls.</summary>
     public Moment Mark()
     {
         lock (_lock)
@@ -52,7 +52,7 @@ public sealed class HistoryRecorder(TimeProvider clock)
 
     private Moment Now() => new(++_order, clock.GetElapsedTime(_start));
 
-    /// <summary>A recorded request without a result yet. It ends with exactly one of its methods, or stays unknown.</summary>
+    /// <summary>A recorded request without a result yet. Call at most one of its methods; otherwise the result stays unknown.</summary>
     public sealed class PendingOperation
     {
         private readonly HistoryRecorder _recorder;

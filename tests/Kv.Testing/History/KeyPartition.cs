@@ -3,7 +3,7 @@ namespace Kv.Testing.History;
 /// <summary>Divides a history into groups of operations without common keys, which can be checked separately (linearizability is local).</summary>
 public static class KeyPartition
 {
-    /// <summary>The groups. One that ties all keys together, a range or a lease, leaves a single group.</summary>
+    /// <summary>Returns the groups. If an operation may touch any key (a range or a lease), there is only one group.</summary>
     public static IReadOnlyList<IReadOnlyList<Operation>> Split(IReadOnlyList<Operation> operations)
     {
         var parent = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -5,13 +5,13 @@ public abstract record KvAnswer
 {
     private KvAnswer() { }
 
-    /// <summary>The header's revision: the state that was read, or the revision that was written. 0 where an answer does not say.</summary>
+    /// <summary>The revision in the header: the revision that was read or written. 0 if the answer has none.</summary>
     public long Revision { get; init; }
 
     /// <summary>Whether the answer shows that the store was changed.</summary>
     public abstract bool Changed { get; }
 
-    /// <summary>Every key state the answer shows.</summary>
+    /// <summary>All key states in the answer.</summary>
     public abstract IEnumerable<KeyRecord> Shown { get; }
 
     /// <summary>The answer to a range.</summary>

@@ -2,15 +2,17 @@ namespace Kv.Testing.History;
 
 /// <summary>The model of the store: a pure function from a state and a request to the next state and the expected answer.</summary>
 /// <param name="revisions">
-/// Whether answers carry revisions. Without them keys are plain registers: revisions and versions are neither kept nor compared,
-/// and the order of changes to different keys leaves no trace. Reads of earlier states are not for it: <see cref="PastReadChecker"/> has them.
+/// Whether answers carry revisions. Without them, keys are independent registers: revisions and versions are neither kept nor compared. The model
+/// does not handle reads of earlier states; <see cref="PastReadChecker"/> checks those.
 /// </param>
 public sealed class KvModel(bool revisions = true)
 {
     /// <summary>Whether answers carry revisions.</summary>
     public bool Revisions => revisions;
 
-    /// <summary>The state after a request and its answer. The very same state when nothing was changed; no answer when the store must refuse.</summary>
+    /// <summary>
+    /// Returns the next state and the answer. The state is the same instance if nothing changed; the answer is null if the store must refuse.
+    /// </summary>
     public (KvState Next, KvAnswer? Answer) Apply(KvState state, KvRequest request)
     {
         var write = new Write(state, revisions);
@@ -24,7 +26,7 @@ public sealed class KvModel(bool revisions = true)
         return (next, answer with { Revision = revisions ? next.Revision : 0 });
     }
 
-    /// <summary>Whether a recorded answer is the one the model gives. Revisions that the record lacks are not compared.</summary>
+    /// <summary>Whether a recorded answer matches the model's. Revisions that were not recorded are not compared.</summary>
     public bool Matches(KvAnswer? expected, KvAnswer recorded) => expected is not null
         && (!revisions || recorded.Revision == 0 || recorded.Revision == expected.Revision)
         && (expected, recorded) switch

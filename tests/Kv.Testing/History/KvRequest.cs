@@ -8,7 +8,7 @@ public abstract record KvRequest
     /// <summary>Whether it may change the store.</summary>
     public abstract bool MayWrite { get; }
 
-    /// <summary>Reads a range; <paramref name="Revision"/> 0 reads the newest, <paramref name="Serializable"/> whatever the member has.</summary>
+    /// <summary>Reads a range. <paramref name="Revision"/> 0 reads the newest state, and <paramref name="Serializable"/> the member's local state.</summary>
     public sealed record Range(string Key, string? End = null, long Limit = 0, long Revision = 0, bool Serializable = false) : KvRequest
     {
         /// <inheritdoc/>
@@ -39,7 +39,7 @@ public abstract record KvRequest
         public override string ToString() => $"delete {KeySpan.Text(Key, End)}";
     }
 
-    /// <summary>Runs one of two branches, as the compares say, in one revision.</summary>
+    /// <summary>Runs one of two branches, depending on the compares, in one revision.</summary>
     public sealed record Txn(IReadOnlyList<KvCompare> Compares, IReadOnlyList<KvRequest> Then, IReadOnlyList<KvRequest> Else) : KvRequest
     {
         /// <inheritdoc/>
@@ -50,7 +50,7 @@ public abstract record KvRequest
             $"txn if [{string.Join(", ", Compares)}] then [{string.Join(", ", Then)}]{(Else.Count == 0 ? "" : $" else [{string.Join(", ", Else)}]")}";
     }
 
-    /// <summary>Ends a lease and deletes its keys in one revision; also what the cluster does when a lease expires.</summary>
+    /// <summary>Revokes a lease and deletes its keys in one revision. Also represents the expiry of a lease.</summary>
     public sealed record Revoke(long Lease, bool Expired = false) : KvRequest
     {
         /// <inheritdoc/>
@@ -77,7 +77,7 @@ public enum CompareOf
     Value,
 }
 
-/// <summary>One condition of a transaction: the key's version, revision or value equals what is given.</summary>
+/// <summary>One condition of a transaction: the key's version, revision or value equals the operand.</summary>
 public sealed record KvCompare(string Key, CompareOf Of, long Number = 0, string? Value = null)
 {
     /// <inheritdoc/>
@@ -95,6 +95,6 @@ public static class KeySpan
         _ => string.CompareOrdinal(start, key) <= 0 && string.CompareOrdinal(key, end) < 0,
     };
 
-    /// <summary>For people.</summary>
+    /// <summary>Formats a range for messages.</summary>
     public static string Text(string start, string? end) => end switch { null => start, "\0" => $"[{start}, …)", _ => $"[{start}, {end})" };
 }

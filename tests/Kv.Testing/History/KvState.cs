@@ -4,8 +4,8 @@ namespace Kv.Testing.History;
 
 /// <summary>The whole store at one point in an order of operations. Immutable.</summary>
 /// <remarks>
-/// <see cref="Fingerprint"/> is 128 bits over everything in it, kept up change by change: two states with equal fingerprints are
-/// taken for equal by the search (a chance of 2^-64 even after 2^32 states).
+/// <see cref="Fingerprint"/> is a 128-bit hash of the contents, updated with each change. The search treats states with equal fingerprints as equal
+/// (the probability of a collision is 2^-64 even after 2^32 states).
 /// </remarks>
 public sealed class KvState
 {
@@ -32,7 +32,7 @@ public sealed class KvState
     /// <summary>Leases that were revoked or expired.</summary>
     public ImmutableHashSet<long> DeadLeases { get; }
 
-    /// <summary>Stands for the whole state.</summary>
+    /// <summary>Hash of the whole state.</summary>
     public UInt128 Fingerprint => _content ^ Fingerprints.Of(Revision, 0x5e);
 
     /// <summary>A store with these keys at that revision.</summary>

@@ -51,7 +51,7 @@ public static class KvWire
     /// <summary>A watch event.</summary>
     public static WatchEvent From(Event e) => new(e.Type == Event.Types.EventType.Delete, From(e.Kv), e.PrevKv is null ? null : From(e.PrevKv));
 
-    /// <summary>Text as bytes; nothing for none.</summary>
+    /// <summary>Encodes text as bytes; null gives an empty value.</summary>
     public static ByteString Bytes(string? text) => text is null ? ByteString.Empty : ByteString.CopyFrom(text, System.Text.Encoding.Latin1);
 
     private static string Text(ByteString bytes) => bytes.ToString(System.Text.Encoding.Latin1);

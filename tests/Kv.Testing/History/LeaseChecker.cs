@@ -1,16 +1,16 @@
 namespace Kv.Testing.History;
 
-/// <summary>Checks leases: none expires early by its holder's clock, none returns, and each ends when it is no longer kept alive.</summary>
-/// <remarks>That a lease's keys go in one revision is the model's rule (<see cref="KvModel"/>): a half would be a revision that nobody wrote.</remarks>
+/// <summary>Checks that a lease never expires early by its holder's clock, never reappears, and expires when it is no longer kept alive.</summary>
+/// <remarks><see cref="KvModel"/> checks that a lease's keys are deleted in one revision: a partial deletion would be a revision without a write.</remarks>
 public static class LeaseChecker
 {
     /// <summary>Checks one lease.</summary>
-    /// <param name="lease">Its life.</param>
-    /// <param name="history">All operations: a revoke by a client is no expiry.</param>
-    /// <param name="writes">What happened.</param>
-    /// <param name="clock">When it was known.</param>
+    /// <param name="lease">The calls made for the lease.</param>
+    /// <param name="history">All operations, to tell a client's revocation from an expiry.</param>
+    /// <param name="writes">The changes of each revision.</param>
+    /// <param name="clock">The time at which clients first saw each revision.</param>
     /// <param name="endedBy">The end of the run, if leases must have ended by then.</param>
-    /// <param name="grace">How long after its time a lease may live on: a new leader starts every lease's time anew.</param>
+    /// <param name="grace">How long a lease may outlive its TTL, since a new leader resets all TTLs.</param>
     public static IReadOnlyList<Violation> Check(
         LeaseLog lease, IReadOnlyList<Operation> history, WriteOrder writes, RevisionClock clock, Moment? endedBy = null, TimeSpan grace = default)
     {
@@ -21,7 +21,7 @@ public static class LeaseChecker
 
         foreach (var call in lease.Calls.Where(static c => c.Answer == LeaseAnswer.Alive))
         {
-            // Whoever kept it alive proved that it lived at some time after the call, and may count on the whole TTL from there.
+            // A successful keep-alive proves that the lease was alive after the call began, so the holder may rely on a full TTL from then.
             if (end.At < call.Call.At + call.Ttl && firstRevoke > end.Order)
             {
                 found.Add(new Violation("lease early", $"lease {lease.Id:x} was gone at {end}, {how}, but {call} promised it until {(call.Call.At + call.Ttl).TotalSeconds:F3}s"));
@@ -43,7 +43,7 @@ public static class LeaseChecker
         return found;
     }
 
-    /// <summary>The first moment at which somebody knew that it was gone.</summary>
+    /// <summary>Returns the first moment at which a client knew that the lease was gone.</summary>
     private static (Moment At, string How) EarliestEnd(LeaseLog lease, Operation[] revokes, WriteOrder writes, RevisionClock clock)
     {
         var (end, how) = (Moment.Never, "never");

@@ -20,8 +20,8 @@ public sealed record LeaseCall(string Client, Moment Call, Moment Return, LeaseA
     public override string ToString() => $"[{Call}..{Return}] {Client}: {Answer}{(Ttl == TimeSpan.Zero ? "" : $" for {Ttl.TotalSeconds}s")}";
 }
 
-/// <summary>The life of one lease as its holder saw it. Its revocation and its puts are in the history of operations.</summary>
-/// <param name="id">Chosen by the client, so that it is known even when the grant's fate is not.</param>
+/// <summary>The history of a lease as its holder saw it. Its revocation and its puts are in the history of operations.</summary>
+/// <param name="id">Chosen by the client, so that it is known even if the outcome of the grant is not.</param>
 /// <param name="granted">The grant.</param>
 public sealed class LeaseLog(long id, LeaseCall granted)
 {
@@ -33,13 +33,13 @@ public sealed class LeaseLog(long id, LeaseCall granted)
     /// <summary>The grant.</summary>
     public LeaseCall Granted { get; } = granted;
 
-    /// <summary>The grant, then keep-alives and times-to-live, in order of their calls.</summary>
+    /// <summary>The grant, followed by the keep-alive and time-to-live calls, in call order.</summary>
     public IReadOnlyList<LeaseCall> Calls => _calls;
 
-    /// <summary>Keeps a call.</summary>
+    /// <summary>Records a call.</summary>
     public void Add(LeaseCall call) => _calls.Add(call);
 
-    /// <summary>The operation that stands for its expiry: any time after the grant was called, or never.</summary>
+    /// <summary>Returns the operation that represents the lease's expiry, which may happen at any time after the grant was called, or never.</summary>
     public Operation Expiry() =>
         new("cluster", new KvRequest.Revoke(Id, Expired: true), null, Fate.Unknown, Granted.Call, Moment.Never, Note: "may expire");
 }

@@ -2,20 +2,20 @@ namespace Kv.Testing.History;
 
 /// <summary>Decides whether a history is linearizable: whether a store that executes one request at a time could have given these answers.</summary>
 /// <remarks>
-/// Answers with revisions: one search over the whole store, nearly linear because revisions say what came when. Answers without any:
-/// keys are registers that know nothing of each other, and each group of keys that some operation ties together is searched on its own.
-/// Operations that failed are left out, as are reads of the past (<see cref="PastReadChecker"/>); reads of unknown fate say nothing.
+/// If the answers have revisions, one search covers the whole store; it is nearly linear, because the revisions order the writes. Otherwise keys are
+/// independent registers, and each group of keys that operations connect is searched separately. Failed operations, reads with an unknown outcome and
+/// reads of earlier states (see <see cref="PastReadChecker"/>) are left out.
 /// </remarks>
 public static class LinearizabilityChecker
 {
-    /// <summary>Steps of the model after which a search is given up: some seconds.</summary>
+    /// <summary>Number of model steps after which the search gives up. They take a few seconds.</summary>
     public const long DefaultMaxSteps = 20_000_000;
 
     /// <summary>Checks a history.</summary>
-    /// <param name="history">In any order. Includes one <see cref="KvRequest.Revoke"/> of unknown fate for each lease that may expire.</param>
-    /// <param name="watches">What watchers saw: it tells what unknown writes did. Checked by <see cref="WatchChecker"/>.</param>
-    /// <param name="initial">The store when the history began; empty when left out.</param>
-    /// <param name="maxSteps">When to give up.</param>
+    /// <param name="history">The operations in any order, with a <see cref="KvRequest.Revoke"/> of unknown outcome for each lease that may expire.</param>
+    /// <param name="watches">The watchers' events, which reveal the effects of writes with an unknown outcome. <see cref="WatchChecker"/> checks them.</param>
+    /// <param name="initial">The state at the start of the history; an empty store by default.</param>
+    /// <param name="maxSteps">Number of steps after which the search gives up.</param>
     public static LinearizabilityResult Check(
         IReadOnlyList<Operation> history, IReadOnlyList<WatchLog>? watches = null, KvState? initial = null, long maxSteps = DefaultMaxSteps)
     {

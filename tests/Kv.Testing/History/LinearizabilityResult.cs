@@ -6,24 +6,24 @@ public enum Verdict
     /// <summary>There is an order of the operations that explains every answer.</summary>
     Linearizable,
 
-    /// <summary>There is none.</summary>
+    /// <summary>No order explains every answer.</summary>
     NotLinearizable,
 
-    /// <summary>The search was given up. It counts as a failure.</summary>
+    /// <summary>The search reached its step limit. This counts as a failure.</summary>
     Undecided,
 }
 
-/// <summary>The verdict with its proof: an order, or the point that no order gets past.</summary>
-/// <param name="Verdict">What was found.</param>
+/// <summary>The verdict with its evidence: a valid order, or the point at which every order fails.</summary>
+/// <param name="Verdict">The result of the search.</param>
 /// <param name="Order">
-/// The operations that took effect, in an order that explains all answers; as far as it goes when there is none. With a history that
-/// was split by keys, the parts follow each other.
+/// The operations that took effect, in an order that explains all answers, or the longest valid prefix if there is no such order. If the history was
+/// split by keys, the orders of the parts are concatenated.
 /// </param>
-/// <param name="Explanation">For people; empty when all is well.</param>
+/// <param name="Explanation">A readable description of the violation; empty if there is none.</param>
 /// <param name="Steps">How many steps of the model the search took.</param>
 public sealed record LinearizabilityResult(Verdict Verdict, IReadOnlyList<Operation> Order, string Explanation, long Steps)
 {
-    /// <summary>Whether it is proved linearizable.</summary>
+    /// <summary>Whether the history was proved linearizable.</summary>
     public bool Ok => Verdict == Verdict.Linearizable;
 
     /// <inheritdoc/>

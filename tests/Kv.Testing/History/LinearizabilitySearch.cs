@@ -2,13 +2,12 @@ namespace Kv.Testing.History;
 
 /// <summary>Searches for an order of a set of operations, by the algorithm of Wing and Gong with Lowe's cache of visited points.</summary>
 /// <remarks>
-/// Calls and returns form one list in order of time. An operation may come next in the order when no other operation returned before
-/// it was called, so: when its call stands before the first return still in the list. Taking an operation lifts its call and
-/// return out; going back puts them in again.
+/// Calls and returns form one list in time order. An operation may come next if no remaining operation returned before it was called, that is, if its
+/// call precedes the first return in the list. Choosing an operation removes its call and return from the list; backtracking restores them.
 /// <para>
-/// Two things keep the search narrow. What changes nothing and answers right is taken at once: if some order has it later, the same
-/// order with it here is as good. And an operation of unknown fate is tried only where it produces a revision that no acknowledged
-/// write owns and that agrees with everything seen of that revision (<see cref="RevisionHints"/>); it may stay out for ever.
+/// Two rules prune the search. First, an operation that changes nothing and has the right answer is chosen immediately, because any valid order that
+/// has it later stays valid with it here. Second, an operation with an unknown outcome is tried only where it produces a revision that belongs to no
+/// acknowledged write and agrees with all observations (<see cref="RevisionHints"/>); it may also be left out.
 /// </para>
 /// </remarks>
 internal sealed class LinearizabilitySearch
@@ -19,7 +18,7 @@ internal sealed class LinearizabilitySearch
     private readonly RevisionHints _hints;
     private readonly Operation[] _known;
     private readonly Operation[] _unknown;
-    private readonly bool[] _used;                 // of the unknown
+    private readonly bool[] _used;                 // for each operation with an unknown outcome
     private readonly int[] _next;                  // the list: 0 is the head, 1 + 2k the call of known k, 2 + 2k its return
     private readonly int[] _previous;
     private readonly long _maxSteps;
@@ -86,7 +85,7 @@ internal sealed class LinearizabilitySearch
         }
     }
 
-    /// <summary>Goes back to the newest choice with something left to try, and tries it.</summary>
+    /// <summary>Backtracks to the latest choice that has an untried alternative, and tries it.</summary>
     private bool TakeNextChoice()
     {
         while (_choices.Count > 0)
@@ -116,7 +115,7 @@ internal sealed class LinearizabilitySearch
             if (CouldAnswerNow(_known[index]) && Step(_known[index]) is { } next && ReferenceEquals(next, _state))
             {
                 Take(index, isUnknown: false, next);
-                following = _next[Head];               // a return may have gone with it: what is allowed has changed
+                following = _next[Head];               // removing a return may allow further operations
             }
 
             node = following;
@@ -149,11 +148,11 @@ internal sealed class LinearizabilitySearch
                 found.Add((i, true, next));
             }
         }
-        // What a client asked for rather than what the cluster may do by itself: an expiry is believed when nothing else explains it.
+        // Prefer the clients' requests: an expiry is assumed only if nothing else explains the revision.
         return found.Count < 2 ? found : [.. found.OrderBy(c => c.Item2 && _unknown[c.Item1].Request is KvRequest.Revoke { Expired: true })];
     }
 
-    /// <summary>The state after an operation here; null when its answer or a hint rules that out.</summary>
+    /// <summary>Returns the state after an operation; null if its answer or a hint rules it out at this point.</summary>
     private KvState? Step(Operation operation)
     {
         _steps++;
@@ -166,7 +165,7 @@ internal sealed class LinearizabilitySearch
         return !_model.Revisions || next.Revision == _state.Revision || _hints.Allow(operation, _state, next) ? next : null;
     }
 
-    /// <summary>Cheap look before the step: an answer shows this revision, or the next if it changed something.</summary>
+    /// <summary>A quick test before a step: the answer must show the current revision, or the next revision if it changed the store.</summary>
     private bool CouldAnswerNow(Operation operation) => !_model.Revisions || operation.Answer!.Revision == 0
         || operation.Answer.Revision == _state.Revision + (operation.Answer.Changed ? 1 : 0);
 
@@ -216,7 +215,7 @@ internal sealed class LinearizabilitySearch
     {
         var order = Enumerable.Range(0, known.Length)
             .SelectMany(i => new[] { (Node: 1 + (2 * i), At: known[i].Call.Order, IsReturn: 0), (Node: 2 + (2 * i), At: known[i].Return.Order, IsReturn: 1) })
-            .OrderBy(static e => e.At).ThenBy(static e => e.IsReturn)       // the same moment: taken as overlapping
+            .OrderBy(static e => e.At).ThenBy(static e => e.IsReturn)       // equal moments count as overlapping
             .Select(static e => e.Node);
         var (next, previous, last) = (new int[1 + (2 * known.Length)], new int[1 + (2 * known.Length)], Head);
         foreach (var node in order)

@@ -14,18 +14,18 @@ public enum Fate
 }
 
 /// <summary>One request in a client's history.</summary>
-/// <param name="Client">Who asked: for reading only.</param>
-/// <param name="Request">What was asked.</param>
-/// <param name="Answer">What was answered, when the fate is <see cref="Fate.Answered"/>.</param>
-/// <param name="Fate">What the client knows.</param>
+/// <param name="Client">The client, for messages only.</param>
+/// <param name="Request">The request.</param>
+/// <param name="Answer">The answer, if the outcome is <see cref="Fate.Answered"/>.</param>
+/// <param name="Fate">The outcome as the client knows it.</param>
 /// <param name="Call">Just before it was sent.</param>
-/// <param name="Return">Just after it was answered; <see cref="Moment.Never"/> when the fate is unknown.</param>
-/// <param name="Connection">Which connection to which start of which member carried it; serializable reads on one must not go back.</param>
+/// <param name="Return">Just after it was answered; <see cref="Moment.Never"/> if the outcome is unknown.</param>
+/// <param name="Connection">Identifies the connection and the member's process. Serializable reads on one connection must never see an older state.</param>
 /// <param name="Note">The error, when there was one.</param>
 public sealed record Operation(
     string Client, KvRequest Request, KvAnswer? Answer, Fate Fate, Moment Call, Moment Return, string Connection = "", string? Note = null)
 {
-    /// <summary>Whether it reads what some member happens to have, or an earlier revision: checked against the order of writes.</summary>
+    /// <summary>Whether this is a serializable read or a read at an earlier revision. Such reads are checked against the order of writes.</summary>
     public bool ReadsThePast => Request is KvRequest.Range { Serializable: true } or KvRequest.Range { Revision: > 0 };
 
     /// <inheritdoc/>

@@ -1,11 +1,13 @@
 namespace Kv.Testing.History;
 
-/// <summary>Checks serializable reads and reads at a revision: each shows exactly one earlier state, none from the future, and none goes back.</summary>
+/// <summary>
+/// Checks serializable reads and reads at a revision: each must show exactly one earlier state, and never an older state than a previous read.
+/// </summary>
 public static class PastReadChecker
 {
     private const int MaxViolations = 5;
 
-    /// <summary>Checks all such reads, except those at a revision older than the history: what the store held then is not known.</summary>
+    /// <summary>Checks all such reads, except those at a revision before the history began, whose state is unknown.</summary>
     public static IReadOnlyList<Violation> Check(IReadOnlyList<Operation> history, WriteOrder writes)
     {
         var found = new List<Violation>();

@@ -4,7 +4,7 @@ namespace Kv.Testing.History;
 public sealed class RevisionClock
 {
     private readonly long[] _revisions;
-    private readonly (Moment At, string By)[] _earliest;         // [i]: over all evidence of _revisions[i] and above
+    private readonly (Moment At, string By)[] _earliest;         // [i]: the earliest evidence of _revisions[i] or a later revision
 
     private RevisionClock(long[] revisions, (Moment, string)[] earliest) => (_revisions, _earliest) = (revisions, earliest);
 
@@ -26,7 +26,7 @@ public sealed class RevisionClock
         return new RevisionClock(revisions, earliest);
     }
 
-    /// <summary>The first moment at which somebody knew that the store had reached a revision, and who.</summary>
+    /// <summary>Returns the first moment at which a client knew that the store had reached a revision, and that client.</summary>
     public (Moment At, string By) Reached(long revision)
     {
         var index = Array.BinarySearch(_revisions, revision);

@@ -1,16 +1,18 @@
 namespace Kv.Testing.History;
 
-/// <summary>Collects what answers and watch events reveal about single revisions, so that the search need not guess.</summary>
+/// <summary>Collects the facts that answers and watch events reveal about individual revisions, to prune the search.</summary>
 /// <remarks>
-/// Sound as pruning: an order of operations that goes against a hint goes against the answer that the hint was taken from.
+/// The pruning is sound: an order that contradicts a hint also contradicts the answer that the hint came from.
 /// <list type="bullet">
 /// <item>An acknowledged write that shows its revision owns it: nothing else may produce that revision.</item>
-/// <item>A write of unknown fate did not produce a revision that an answer showed before the write was called.</item>
-/// <item>A key state with mod revision r, shown by anyone, is what revision r put there; a delete event at r says that r removed the key.</item>
-/// <item>An event shows what its key held before: no revision in between changed it.</item>
-/// <item>A watch answer that is no fragment has all that its revisions did in the watched range: no other key of it may change then.</item>
-/// <item>Where a watch went on to later revisions without a word, a write of unknown fate is not believed to have changed what it watched.
-/// An acknowledged one is: then the watch is to blame.</item>
+/// <item>A write with an unknown outcome did not produce a revision that an answer showed before the write was called.</item>
+/// <item>A key state with mod revision r was written by revision r; a delete event at r means that r deleted the key.</item>
+/// <item>An event shows its key's previous state, so no revision in between changed the key.</item>
+/// <item>An unfragmented watch response has all changes of its revisions in the watched range; they changed no other key in that range.</item>
+/// <item>
+/// If a watch skipped a revision, a write with an unknown outcome is assumed not to have changed the watched range in it. If an acknowledged write
+/// did, the watch is at fault.
+/// </item>
 /// </list>
 /// </remarks>
 public sealed class RevisionHints
@@ -26,13 +28,13 @@ public sealed class RevisionHints
 
     private RevisionHints() { }
 
-    /// <summary>Why no order can exist, when two sources contradict each other.</summary>
+    /// <summary>Describes a contradiction between two observations, which rules out every order; null if there is none.</summary>
     public string? Conflict { get; private set; }
 
-    /// <summary>Highest revision that anyone saw come to be: an order that ends below it has left a change out.</summary>
+    /// <summary>The highest revision that was observed. An order that ends below it has left out a change.</summary>
     public long Highest { get; private set; }
 
-    /// <summary>Gathers them.</summary>
+    /// <summary>Collects the hints.</summary>
     public static RevisionHints From(IEnumerable<Operation> operations, IEnumerable<WatchLog> watches)
     {
         var hints = new RevisionHints();
@@ -86,7 +88,7 @@ public sealed class RevisionHints
     /// <summary>The acknowledged write that produced a revision, if it is known.</summary>
     public Operation? OwnerOf(long revision) => _owners.GetValueOrDefault(revision);
 
-    /// <summary>Whether an operation may have turned a store into the next state, as far as anyone saw.</summary>
+    /// <summary>Whether the observations allow an operation to have produced the next state.</summary>
     public bool Allow(Operation operation, KvState before, KvState next)
     {
         if (_owners.TryGetValue(next.Revision, out var owner) && !ReferenceEquals(owner, operation))
@@ -152,7 +154,7 @@ public sealed class RevisionHints
         return low < _shownBy.Count ? _shownBy.GetValueAtIndex(low) : long.MaxValue;
     }
 
-    /// <summary>Whether one of the spans, which do not overlap, holds the revision between its ends.</summary>
+    /// <summary>Whether the revision lies strictly inside one of the spans, which do not overlap.</summary>
     private static bool IsWithin(SortedList<long, long> spans, long revision)
     {
         var (low, high) = (0, spans.Count);
@@ -201,7 +203,7 @@ public sealed class RevisionHints
     {
         foreach (var session in watch.Sessions)
         {
-            var begun = false;                                                   // the answer before was a fragment: this one has its rest
+            var begun = false;                                                   // whether the previous response was a fragment that this one continues
             foreach (var batch in session.Batches)
             {
                 if (!begun && !batch.Fragment)
