@@ -1,24 +1,24 @@
 namespace Kv.Gateway.Common;
 
-/// <summary>Caches the result of a costly call for <paramref name="lifetime"/>; one call at a time.</summary>
+/// <summary>Caches the result of an expensive call for <paramref name="lifetime"/>, and runs one call at a time.</summary>
 /// <remarks>
 /// <code>
 ///  calls              [ 1st          ][ 2nd          ]
-///  asks               a    b    c  d       e
-///  gets, no lifetime  1st  2nd  2nd 2nd    3rd     begun after the question, so never older than it
-///  gets, a minute     1st  1st  1st 1st    1st     there is no 2nd: a call under way is shared, and its result for a minute from its end
+///  requests           a    b    c  d       e
+///  gets, no lifetime  1st  2nd  2nd 2nd    3rd     each result is from a call that started after the request
+///  gets, a minute     1st  1st  1st 1st    1st     no 2nd call: a running call is shared, and its result is kept for a minute
 /// </code>
-/// Calls begin on the thread pool. A failure is a result too. Thread-safe.
+/// Calls start on the thread pool. Failures are cached too. Thread-safe.
 /// </remarks>
 /// <param name="call">The call.</param>
-/// <param name="lifetime">How old a result may be; zero if it must not be older than the question.</param>
-/// <param name="clock">Measures that.</param>
+/// <param name="lifetime">Maximum age of a result; zero if the call must start after the request.</param>
+/// <param name="clock">Measures the age.</param>
 internal sealed class CachedResult<T>(Func<Task<T>> call, TimeSpan lifetime, TimeProvider clock)
 {
     private readonly Lock _gate = new();
     private Task<T>? _last;
-    private bool _hasBegun;                                    // the last one
-    private long _ended;                                       // when the last one was
+    private bool _hasBegun;                                    // whether the last call has started
+    private long _ended;                                       // when the last call ended
 
     /// <summary>Returns the last result, or calls again if it is too old.</summary>
     public Task<T> GetAsync()

@@ -1,9 +1,12 @@
 namespace Kv.Gateway.Common;
 
-/// <summary>Limits the lines of one kind that are logged: a burst, then one now and then. For lines that strangers cause, thousands of which would fill the disk. Thread-safe.</summary>
-/// <param name="clock">The time.</param>
-/// <param name="burst">Lines that may come at once.</param>
-/// <param name="every">Time after which there may be one more; a second if it is not given.</param>
+/// <summary>
+/// Rate-limits one kind of log line: allows a burst, then one line per interval. For lines that untrusted clients can trigger, which could otherwise fill the
+/// disk. Thread-safe.
+/// </summary>
+/// <param name="clock">The clock.</param>
+/// <param name="burst">Number of lines allowed at once.</param>
+/// <param name="every">Interval after which one more line is allowed; one second by default.</param>
 internal sealed class LogRateLimiter(TimeProvider clock, int burst = 20, TimeSpan? every = null)
 {
     private readonly double _seconds = every?.TotalSeconds ?? 1;
@@ -12,8 +15,8 @@ internal sealed class LogRateLimiter(TimeProvider clock, int burst = 20, TimeSpa
     private double _left = burst;
     private long _unlogged;
 
-    /// <summary>Takes one line.</summary>
-    /// <param name="unlogged">How many were left out since the last one that was logged.</param>
+    /// <summary>Requests permission to log one line.</summary>
+    /// <param name="unlogged">Number of lines suppressed since the last logged line.</param>
     /// <returns>Whether it may be logged.</returns>
     public bool TryTake(out long unlogged)
     {

@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Common;
 
-/// <summary>A stream without positions: it is read or written from front to back.</summary>
+/// <summary>Base class of streams that cannot seek.</summary>
 internal abstract class SequentialStream : Stream
 {
     /// <inheritdoc/>

@@ -25,8 +25,8 @@ public static class ErrorMap
     public static string Text(KvError error) => _statuses[(int)error].Detail;
 
     /// <summary>
-    /// Creates the exception that a service method throws for <paramref name="error"/>. A new object each time, as an exception
-    /// records the stack of its thrower.
+    /// Creates the exception that a service method throws for <paramref name="error"/>. It is a new object each time, because an exception records the stack
+    /// trace of its throw.
     /// </summary>
     public static RpcException Exception(KvError error) => new(_statuses[(int)error]);
 

@@ -12,25 +12,25 @@ namespace Kv.Gateway.Takeover;
 
 /// <summary>Copies another etcd cluster and follows it, while this member leads, until this cluster is the writer.</summary>
 /// <remarks>
-/// What is next follows from the replicated state alone (<see cref="TakeoverState"/>). So after a lost connection, a restart or an election, here or on
-/// another member, it goes on where the state is.
+/// The next step depends only on the replicated state (<see cref="TakeoverState"/>). So after a lost connection, a restart or an election, the current leader
+/// resumes from that state.
 /// </remarks>
 /// <param name="node">This member.</param>
-/// <param name="options">The other cluster; null when this member was started without it, and can only say so.</param>
-/// <param name="log">Where it tells how far it is.</param>
-/// <param name="clock">Time for pauses.</param>
+/// <param name="options">The other cluster; null when this member was started without it, and can only report that.</param>
+/// <param name="log">Logs the progress.</param>
+/// <param name="clock">The clock for pauses.</param>
 internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILogger log, TimeProvider clock) : IAsyncDisposable
 {
-    /// <summary>Pause after a failure, and between two looks at who leads.</summary>
+    /// <summary>Pause after a failure, and between two leadership checks.</summary>
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Wait for changes before the state is looked at again.</summary>
+    /// <summary>How long to wait for changes before checking the state again.</summary>
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Interval at which compactions and users are looked for: no watch tells of them. Users are looked for before changes are replicated, too.</summary>
+    /// <summary>Interval of polling for compactions and user changes, which no watch reports. Users are also checked before changes are replicated.</summary>
     private static readonly TimeSpan _lookInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time in which the rest must arrive once the other cluster takes no more writes.</summary>
+    /// <summary>Time in which the remaining revisions must arrive once the other cluster is fenced.</summary>
     private static readonly TimeSpan _restTimeout = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -39,8 +39,8 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
 
     private StoreRoot Root => node.PublishedState.Current;
 
-    /// <summary>Begins to work in the background, if there is anything to do, and waits until this cluster takes no writes of its own.</summary>
-    /// <returns>Null, or why a take-over cannot begin.</returns>
+    /// <summary>Starts the takeover in the background if one is needed, and waits until this cluster refuses clients' writes.</summary>
+    /// <returns>Null, or why the takeover cannot begin.</returns>
     public async Task<string?> StartAsync()
     {
         var stop = _stopping.Token;
@@ -59,7 +59,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
 
         if (root.Takeover.Phase == TakeoverPhase.None && (root.Kv.CurrentRevision > 1 || root.Leases.Count > 0 || root.Auth.Users.Count > 0))
         {
-            return $"--take-over-from is for a new cluster, and this one has data of its own, at revision {root.Kv.CurrentRevision}: start without the flag to use them, or with another --data-dir to copy";
+            return $"--take-over-from is for a new cluster, but this cluster has data of its own, at revision {root.Kv.CurrentRevision}: start without the flag to keep that data, or with another --data-dir to take over";
         }
 
         _running = RunAsync(stop);
@@ -105,7 +105,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         {
             if (Root.Takeover.IsSwitching)
             {
-                await node.Takeover.GiveUpAsync("the member that leads was started without --take-over-from").ConfigureAwait(false);
+                await node.Takeover.GiveUpAsync("the leader was started without --take-over-from").ConfigureAwait(false);
             }
 
             return;
@@ -118,7 +118,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
             var (cluster, revision) = await source.HeadAsync().ConfigureAwait(false);
             if (Root.Takeover is { Phase: not TakeoverPhase.None } known && known.Source != cluster)
             {
-                throw new IOException($"it belongs to cluster {cluster:x}, and the data here are of cluster {known.Source:x}");
+                throw new IOException($"it belongs to cluster {cluster:x}, but the data here was copied from cluster {known.Source:x}");
             }
 
             if (Root.Takeover.Phase == TakeoverPhase.None)
@@ -127,7 +127,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
             }
 
             log.TakeoverConnected(endpoint.ToString(), cluster, revision);
-            await LiftAsync(source).ConfigureAwait(false);     // an earlier leader may not have come to it
+            await LiftAsync(source).ConfigureAwait(false);     // an earlier leader may have left the fence in place
             while (node.Status.Raft.IsLeader && Root.Takeover.Phase != TakeoverPhase.Done)
             {
                 await (Root.Takeover.Phase switch
@@ -148,7 +148,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         }
         catch (Exception unforeseen) when (unforeseen is not OperationCanceledException)
         {
-            log.CallFailed(nameof(Takeover), unforeseen);      // the state is what it was: it goes on from there
+            log.CallFailed(nameof(Takeover), unforeseen);      // the state is unchanged, so the next attempt resumes from it
         }
     }
 
@@ -162,10 +162,10 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         log.TakeoverCopied(Root.Kv.CurrentRevision, Root.Kv.Stats.Keys, clock.GetElapsedTime(started));
     }
 
-    /// <summary>Follows until another copy is due, this member leads no more, or all is done.</summary>
+    /// <summary>Follows the source until a new copy is needed, this member loses leadership, or the takeover is done.</summary>
     private async Task FollowAsync(EtcdSource source, ulong cluster, CancellationToken stop)
     {
-        await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);             // they may have changed while nobody followed, or during a long copy
+        await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);             // users may have changed during an interruption or a long copy
         await using var watch = source.Watch(Root.Kv.CurrentRevision + 1);
         var looked = clock.GetTimestamp();
         while (node.Status.Raft.IsLeader && Root.Takeover.Phase == TakeoverPhase.Following)
@@ -187,7 +187,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         }
     }
 
-    /// <summary>Replicates what has come, or waits a moment for something.</summary>
+    /// <summary>Replicates the received events, or waits briefly for some.</summary>
     private async Task AdvanceAsync(EtcdSource source, SourceWatch watch, ulong cluster, CancellationToken stop)
     {
         if (!await watch.ReceiveAsync(_tick, clock, stop).ConfigureAwait(false))
@@ -195,13 +195,13 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
             return;
         }
 
-        // Now that the changes are here: who lost the right to read them before they were made must not read them here.
+        // Sync users after receiving the changes, so that a user whose permission was revoked before a change cannot read it here.
         await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);
         var error = watch.Events.IsEmpty ? KvError.Compacted
             : await node.Takeover.FollowAsync(Root.Kv.CurrentRevision, watch.Events.Take(TakeoverReplicator.TargetBytes)).ConfigureAwait(false);
         if (error is KvError.Compacted or KvError.RequestTooLarge)
         {
-            // What comes next is compacted there, or is a revision of more than one request may have: a snapshot has it as well.
+            // The next revision is compacted at the source or too large for one request, so copy a new snapshot, which includes it.
             log.TakeoverCopiesAgain(Root.Kv.CurrentRevision, error == KvError.Compacted ? "the next revision is compacted there" : "the next revision is larger than --max-request-bytes");
             error = await node.Takeover.BeginAsync(cluster).ConfigureAwait(false);
         }
@@ -228,10 +228,10 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         }
     }
 
-    /// <summary>Ends the take-over as an administrator asked: nothing is written on either side until both are known to be equal.</summary>
+    /// <summary>Switches over at an administrator's request. Neither cluster accepts writes until both are verified to be equal.</summary>
     /// <remarks>
-    /// The other cluster is fenced exactly while the replicated state says that a switch is under way, and for good once it is done. So the state changes first, and
-    /// the fence is lifted after it: by whoever leads then, if this member does not any more.
+    /// The other cluster is fenced exactly while the replicated state says that a switch is in progress, and permanently once it is done. So an abort changes
+    /// the state first and lifts the fence afterwards. If this member loses leadership in between, the next leader lifts it.
     /// </remarks>
     private async Task SwitchAsync(EtcdSource source, SourceWatch watch, ulong cluster, CancellationToken stop)
     {
@@ -240,7 +240,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         string reason;
         try
         {
-            await CompareAsync(source).ConfigureAwait(false);  // before anybody has to wait
+            await CompareAsync(source).ConfigureAwait(false);  // before the fence blocks any writer
             var fenced = clock.GetTimestamp();
             await source.FenceAsync(node.Status.Raft.Term).ConfigureAwait(false);
             var last = (await source.HeadAsync().ConfigureAwait(false)).Revision;
@@ -265,14 +265,14 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
             reason = Describe(broken);
         }
 
-        // Behind a last step whose answer was lost: if that was replicated, this is refused.
+        // The final step may have been replicated although its reply was lost; in that case this abort is refused.
         Check(await node.Takeover.GiveUpAsync(reason).ConfigureAwait(false));
         log.TakeoverGivenUp(reason);
         await LiftAsync(source).ConfigureAwait(false);
-        await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);             // the copy for the end was not the last
+        await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);             // the copy made for the switch is no longer final
     }
 
-    /// <summary>Lets the other cluster write again, if a switch was given up.</summary>
+    /// <summary>Lets the other cluster write again after an aborted switch.</summary>
     private async Task LiftAsync(EtcdSource source)
     {
         var term = node.Status.Raft.Term;
@@ -313,7 +313,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
     private static bool IsBroken(Exception failure) => failure is RpcException or IOException or InvalidDataException or StepRefusedException or UnauthorizedAccessException
         or CryptographicException or NotSupportedException;
 
-    /// <summary>Whether a failure before anything was copied stays until an operator changes a flag, so that it is no use to try again.</summary>
+    /// <summary>Whether a failure before the first copy persists until an operator changes a flag, so that retrying is useless.</summary>
     private static bool IsRefusal(Exception failure) => failure switch
     {
         RpcException { StatusCode: StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated or StatusCode.FailedPrecondition or StatusCode.Unimplemented } => true,
@@ -324,7 +324,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
 
     private static string Describe(Exception failure) => failure is RpcException { Status: var status } ? $"{status.StatusCode}: {status.Detail}" : failure.Message;
 
-    /// <summary>A step was not applied: mostly because another member leads now.</summary>
+    /// <summary>A step was not applied, usually because leadership has changed.</summary>
     private sealed class StepRefusedException(KvError error) : Exception(
-        error == KvError.RequestTooLarge ? "a value there is larger than --max-request-bytes allows here: give the same as there" : $"a step was not replicated: {error}");
+        error == KvError.RequestTooLarge ? "a value in the source is larger than --max-request-bytes allows here: use the source's limit" : $"a step was not replicated: {error}");
 }

@@ -7,7 +7,7 @@ using OpenTelemetry.Trace;
 
 namespace Kv.Gateway.Tracing;
 
-/// <summary>Sends the spans of calls to a collector, by OpenTelemetry's own exporter. None of its code is loaded without it.</summary>
+/// <summary>Sends the spans of calls to a collector with OpenTelemetry's exporter. OpenTelemetry is loaded only when tracing is on.</summary>
 internal static class TraceExporter
 {
     private const double Million = 1_000_000;

@@ -10,7 +10,7 @@ internal static partial class FileOwner
     private const int CurrentFolder = -100, OwnerWanted = 8;   // AT_FDCWD, STATX_UID
     private const int OwnerAt = 20, StatxBytes = 256;          // of struct statx, which is the same on every processor
 
-    /// <summary>Returns the owner's name, or number if it has none; <c>another user</c> where the system does not tell.</summary>
+    /// <summary>Returns the owner's name, or the user id if it has no name; <c>another user</c> if the owner cannot be determined.</summary>
     public static string Find(string path)
     {
         var found = new byte[StatxBytes];

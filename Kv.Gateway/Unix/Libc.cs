@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Kv.Gateway.Unix;
 
 /// <summary>Calls to the C library that .NET has no equivalent for: default actions of signals, and file descriptors.</summary>
-/// <remarks>Numbers are Linux'; those of <see cref="Interrupt"/> to <see cref="Terminate"/> are the same on every Unix.</remarks>
+/// <remarks>The constants are for Linux. The signal numbers <see cref="Interrupt"/> to <see cref="Terminate"/> are the same on every Unix.</remarks>
 internal static partial class Libc
 {
     /// <summary>SIGINT.</summary>
@@ -70,13 +70,13 @@ internal static partial class Libc
     public static bool TrySetAppend(SafeFileHandle file) =>
         Control(file, GetStatusFlags, 0) is var flags and >= 0 && Control(file, SetStatusFlags, flags | Append) == 0;
 
-    /// <summary>Whether a descriptor was inherited from the parent process. If it was closed, the runtime's next file has its number.</summary>
+    /// <summary>Whether a descriptor was inherited from the parent process. If the parent closed it, the runtime reuses its number for another file.</summary>
     public static bool IsInherited(int descriptor) => GetFlags(descriptor, GetDescriptorFlags) is var flags and >= 0 && (flags & CloseOnExec) == 0;
 
-    /// <summary>Whether a descriptor is read by a person at a shell: it is a terminal, and this process is a job of its own there.</summary>
+    /// <summary>Whether a descriptor is an interactive shell's terminal: it is a terminal, and this process is a separate job on it.</summary>
     /// <remarks>
-    /// Shells give each job a process group. What starts a program on a terminal of its making (<c>docker run -t</c>, <c>script -c</c>, a
-    /// supervisor) does not, and reads what comes by a program.
+    /// Shells give each job its own process group. Tools that create a terminal for a program (<c>docker run -t</c>, <c>script -c</c>, a supervisor) do not,
+    /// and their output is read by a program.
     /// </remarks>
     public static bool IsAtPrompt(int descriptor) => IsInherited(descriptor) && IsTerminal(descriptor) == 1 && GroupOf(0) != SessionOf(0);
 
@@ -96,7 +96,7 @@ internal static partial class Libc
     /// <summary>Gives the calling thread (on Linux only that one) the lowest priority of ordinary threads; see nice(2).</summary>
     public static void LowerPriority() => _ = Nice(19);
 
-    /// <summary>Returns the number of the user that this process runs as; a container's may have no name.</summary>
+    /// <summary>Returns the effective user id. In a container the user may have no name.</summary>
     [LibraryImport("libc", EntryPoint = "geteuid")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     public static partial uint UserId();

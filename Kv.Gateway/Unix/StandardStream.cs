@@ -5,10 +5,9 @@ namespace Kv.Gateway.Unix;
 
 /// <summary>Unbuffered standard output or standard error.</summary>
 /// <remarks>
-/// .NET's console stream sends a terminal an escape sequence of its own before the first line, and a FileStream writes at offsets that it
-/// counts itself, over what others have added to the file meanwhile. Where nobody reads any more (a closed pipe) the process ends by
-/// SIGPIPE, as etcd does: <c>server 2>&amp;1 | head</c> comes to an end. A log on a socket is the exception: its reader is a service such as
-/// journald, and a member must outlive it.
+/// .NET's console stream sends an escape sequence to a terminal before the first line, and a FileStream tracks its own offset and overwrites what other
+/// processes have appended. If the reader has closed the pipe, the process ends by SIGPIPE, as etcd does, so that <c>server 2>&amp;1 | head</c> terminates. A
+/// log on a socket is the exception: its reader is a service such as journald, and a member must outlive it.
 /// </remarks>
 internal sealed class StandardStream : SequentialStream
 {
@@ -19,15 +18,15 @@ internal sealed class StandardStream : SequentialStream
 
     private StandardStream(int descriptor, bool isLog) => (_descriptor, _isLog) = (descriptor, isLog);
 
-    /// <summary>Opens standard output; writes are dropped when the process was started without.</summary>
+    /// <summary>Opens standard output; writes are dropped if the process was started without it.</summary>
     /// <param name="isLog">Whether a socket without a reader makes writes fail instead of ending the process.</param>
     public static Stream Output(bool isLog = false) => OperatingSystem.IsWindows() ? Console.OpenStandardOutput() : Open(1, isLog);
 
-    /// <summary>Opens standard error; writes are dropped when the process was started without.</summary>
+    /// <summary>Opens standard error; writes are dropped if the process was started without it.</summary>
     /// <param name="isLog">Whether a socket without a reader makes writes fail instead of ending the process.</param>
     public static Stream Error(bool isLog = false) => OperatingSystem.IsWindows() ? Console.OpenStandardError() : Open(2, isLog);
 
-    /// <summary>Creates a text writer for one of them that flushes after each call.</summary>
+    /// <summary>Creates a text writer for a standard stream that flushes after each call.</summary>
     public static TextWriter Text(Stream stream) => new StreamWriter(stream) { AutoFlush = true };
 
     /// <inheritdoc/>
@@ -74,7 +73,7 @@ internal sealed class StandardStream : SequentialStream
     /// <inheritdoc/>
     public override void Flush()
     {
-        // Nothing is held back.
+        // Nothing is buffered.
     }
 
     /// <inheritdoc/>

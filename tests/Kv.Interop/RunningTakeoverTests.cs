@@ -122,7 +122,7 @@ public sealed class RunningTakeoverTests : IDisposable
         await ours.KillAsync();
         ours.UseFlags($"--take-over-from={Etcd}");
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(ours.LaunchAsync);
-        Assert.Contains("--take-over-from is for a new cluster, and this one has data of its own, at revision 2", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("--take-over-from is for a new cluster, but this cluster has data of its own, at revision 2", refused.Message, StringComparison.Ordinal);
         ours.UseFlags();
         await ours.LaunchAsync();
         Assert.Equal("1", await GetAsync(ours.Url, "own"));

@@ -14,24 +14,24 @@ using Permission = Kv.Actors.Protos.Authpb.Permission;
 
 namespace Kv.Gateway.Audit;
 
-/// <summary>Describes a change as one JSON object: who, from where, what, and how it ended. Never a value, a password or a token.</summary>
+/// <summary>Formats a change as one JSON object: user, address, action and outcome. It never includes a value, a password or a token.</summary>
 /// <remarks><code>
 ///  {"ts":"2026-01-02T03:04:05.678901Z","user":"alice","from":"10.0.0.7:41234","action":"put","key":"app/greeting","revision":17}
 ///  {"ts":…,"user":"bob","from":…,"action":"txn","changes":[{"action":"put","key":"a"},{"action":"delete-range","key":"b"}],"revision":18}
 ///  {"ts":…,"user":"bob","from":…,"action":"user-add","name":"carol","error":"etcdserver: permission denied"}
 /// </code>
-/// A key that is no UTF-8 is in the field <c>key-base64</c>.
+/// A key that is not valid UTF-8 is written to the field <c>key-base64</c>.
 /// </remarks>
 internal static class AuditLine
 {
     private static readonly JsonWriterOptions _format = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
-    /// <summary>The requests that change something. <c>AuditTrailTests</c> holds that every other call only reads.</summary>
+    /// <summary>The requests that change state. <c>AuditTrailTests</c> checks that every other call only reads.</summary>
     private static readonly Dictionary<Type, Action<Utf8JsonWriter, object>> _requests = new()
     {
         [typeof(PutRequest)] = Of<PutRequest>(Write),
         [typeof(DeleteRangeRequest)] = Of<DeleteRangeRequest>(Write),
-        [typeof(TxnRequest)] = Of<TxnRequest>(static (_, _) => { }),                 // by its answer: only one of its branches was carried out
+        [typeof(TxnRequest)] = Of<TxnRequest>(static (_, _) => { }),                 // described from its response, because only one branch is executed
         [typeof(CompactionRequest)] = Of<CompactionRequest>(static (json, request) => json.WriteNumber("compact-revision", request.Revision)),
         [typeof(LeaseGrantRequest)] = Of<LeaseGrantRequest>(static (json, request) =>
         {
@@ -97,8 +97,8 @@ internal static class AuditLine
     /// <param name="user">Name of the user; empty if there is none.</param>
     /// <param name="from">Address of the client.</param>
     /// <param name="method">Name of the method, such as <c>UserAdd</c>.</param>
-    /// <param name="request">What was asked for.</param>
-    /// <param name="response">The answer; null if it failed.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="response">The response; null if the call failed.</param>
     /// <param name="error">Why it failed.</param>
     /// <returns>The line with its line feed; empty if the call changed nothing.</returns>
     public static ReadOnlyMemory<byte> Of(DateTimeOffset at, string user, string from, string method, object request, object? response, string? error)
@@ -135,12 +135,12 @@ internal static class AuditLine
         });
     }
 
-    /// <summary>Describes a request over HTTP: of the v2 API, whose method and path say what it changes.</summary>
+    /// <summary>Describes an HTTP request of the v2 API, where the method and path identify the change.</summary>
     /// <param name="at">When it ended.</param>
     /// <param name="from">Address of the client.</param>
     /// <param name="method">PUT, POST or DELETE.</param>
-    /// <param name="path">Without the query, which may have the value.</param>
-    /// <param name="status">The answer's status.</param>
+    /// <param name="path">Without the query, which may contain the value.</param>
+    /// <param name="status">The response status.</param>
     public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, string from, string method, string path, int status) => Line(at, "", from, method.ToLowerInvariant(), json =>
     {
         json.WriteString("path", path);
@@ -180,7 +180,7 @@ internal static class AuditLine
         _ => null,
     };
 
-    /// <summary>Returns the puts and deletes that a transaction carried out; all that it has if it was refused.</summary>
+    /// <summary>Returns the puts and deletes that a transaction executed; those of both branches if it was refused.</summary>
     private static IEnumerable<RequestOp> ChangesIn(TxnRequest txn, TxnResponse? response)
     {
         IEnumerable<RequestOp> carriedOut = response is null ? txn.Success.Concat(txn.Failure) : response.Succeeded ? txn.Success : txn.Failure;
@@ -248,7 +248,7 @@ internal static class AuditLine
         }
     }
 
-    /// <summary>In hexadecimal, as etcdctl shows it; nothing for none.</summary>
+    /// <summary>Writes a lease id in hexadecimal, as etcdctl shows it; writes nothing for no lease.</summary>
     private static void WriteLease(Utf8JsonWriter json, long lease)
     {
         if (lease != 0)

@@ -4,20 +4,20 @@ using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Audit;
 
-/// <summary>Writes the lines about what clients change to a file of their own.</summary>
+/// <summary>Writes the audit lines, which record clients' changes, to a separate file.</summary>
 /// <remarks>
 /// <code>
-///  call ──► change applied ──► AddAsync ──► answer to the client
-///                                 │  at most <see cref="QueueBytes"/> wait; a call that finds no room waits, too
+///  call ──► change applied ──► AddAsync ──► response to the client
+///                                 │  at most <see cref="QueueBytes"/> are queued; calls wait while the queue is full
 ///                                 ▼
 ///                              one thread ──► file
 /// </code>
-/// The file is not synced: a crash of the machine loses its last lines. Lines that cannot be written, on a full disk for instance, are
-/// counted and reported, and the service goes on.
+/// The file is not synced, so a machine crash loses its last lines. Lines that cannot be written, for example on a full disk, are counted and reported, and the
+/// service continues.
 /// </remarks>
 internal sealed class AuditLog : IDisposable
 {
-    /// <summary>Limit of bytes that wait for the file, beyond which calls wait: 4 MiB.</summary>
+    /// <summary>Limit of queued bytes, beyond which calls wait: 4 MiB.</summary>
     public const int QueueBytes = 4 << 20;
 
     private readonly string _path;
@@ -26,7 +26,7 @@ internal sealed class AuditLog : IDisposable
     private readonly ILogger _log;
     private readonly LogRateLimiter _reports;
     private readonly LineQueue _queue;
-    private bool _isCut;                                       // the file may end in a part of a line
+    private bool _isCut;                                       // the file may end in a partial line
 
     /// <summary>Creates a log over a stream, which it owns and closes.</summary>
     /// <param name="path">The stream's name in reports.</param>
@@ -55,7 +55,7 @@ internal sealed class AuditLog : IDisposable
         }
     }
 
-    /// <summary>Adds a line, which ends in a line feed. Completes at once while there is room.</summary>
+    /// <summary>Adds a line, which ends in a line feed. Completes synchronously unless the queue is full.</summary>
     public async ValueTask AddAsync(ReadOnlyMemory<byte> line)
     {
         while (_queue.Add(line.Span) is { } room)
@@ -64,7 +64,7 @@ internal sealed class AuditLog : IDisposable
         }
     }
 
-    /// <summary>Writes what is pending and closes the file.</summary>
+    /// <summary>Writes the pending lines and closes the file.</summary>
     public void Dispose()
     {
         _queue.Dispose();

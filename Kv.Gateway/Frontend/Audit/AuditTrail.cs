@@ -7,11 +7,11 @@ using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Audit;
 
-/// <summary>Records calls that change something: it wraps their handlers, so that a member without an audit log pays nothing for it.</summary>
+/// <summary>Records calls that change state. It wraps their handlers, so it costs nothing when the audit log is off.</summary>
 /// <param name="log">Takes the lines.</param>
-/// <param name="node">Knows whether users exist.</param>
+/// <param name="node">Provides the auth state.</param>
 /// <param name="authorizer">Finds the user of a call.</param>
-/// <param name="clock">The time in the lines.</param>
+/// <param name="clock">Timestamps the lines.</param>
 internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer authorizer, TimeProvider clock)
 {
     /// <summary>Binds services so that their changes are recorded.</summary>
@@ -55,7 +55,10 @@ internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer au
         }
     }
 
-    /// <summary>Finds the user in the state after the call, or before it: a call may have turned auth on or off. Without users the certificate's name says who it was.</summary>
+    /// <summary>
+    /// Finds the user in the auth state after the call, or else before it, because the call may have enabled or disabled auth. While auth is off, returns the
+    /// certificate's common name.
+    /// </summary>
     private string UserOf(ServerCallContext context, AuthState before)
     {
         foreach (var state in (AuthState[])[node.PublishedState.Current.Auth, before])

@@ -25,7 +25,7 @@ internal sealed class Ed25519Key : AsymmetricSecurityKey
     public override PrivateKeyStatus PrivateKeyStatus => _private is null ? PrivateKeyStatus.DoesNotExist : PrivateKeyStatus.Exists;
 
     /// <inheritdoc/>
-    [Obsolete("The library's own base class asks for it.")]
+    [Obsolete("Required by the library's base class.")]
     public override bool HasPrivateKey => _private is not null;
 
     private sealed class Provider : ICryptoProvider

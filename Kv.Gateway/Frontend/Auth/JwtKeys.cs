@@ -9,11 +9,11 @@ namespace Kv.Gateway.Auth;
 
 /// <summary>The keys of JWTs: one to verify them, and one to sign them if the member has it.</summary>
 /// <param name="Check">The public key, or the secret.</param>
-/// <param name="Sign">The private key, or the secret; null on a member that only checks.</param>
+/// <param name="Sign">The private key, or the secret; null on a member that only verifies.</param>
 internal sealed record JwtKeys(SecurityKey Check, SecurityKey? Sign)
 {
     /// <summary>Reads the key files that the options name: PEM, or the plain secret of an HMAC.</summary>
-    /// <exception cref="InvalidDataException">There is no key, it is not of the method's kind, or the two do not belong together.</exception>
+    /// <exception cref="InvalidDataException">There is no key, a key does not suit the method, or the two keys do not match.</exception>
     /// <exception cref="IOException">A file cannot be read.</exception>
     public static JwtKeys Read(JwtOptions options)
     {
@@ -36,13 +36,12 @@ internal sealed record JwtKeys(SecurityKey Check, SecurityKey? Sign)
         }
         catch (Exception unreadable) when (unreadable is CryptographicException or ArgumentException or FormatException or IOException or GeneralSecurityException or InvalidCastException)
         {
-            throw new InvalidDataException($"a key of --auth-token is no PEM key for {options.Method}");     // without the cause: it may quote the file
+            throw new InvalidDataException($"a key of --auth-token is not a PEM key for {options.Method}");     // without the cause: it may quote the file
         }
     }
 
     /// <summary>
-    /// Creates the keys of an HMAC. A short secret is filled up with zeros, as HMAC does itself: the library would refuse it,
-    /// though etcd accepts it.
+    /// Creates the keys of an HMAC. A short secret is padded with zeros, as HMAC itself does, because etcd accepts short secrets and the library does not.
     /// </summary>
     private static JwtKeys Secret(byte[] secret)
     {
@@ -116,7 +115,7 @@ internal sealed record JwtKeys(SecurityKey Check, SecurityKey? Sign)
 
     private static InvalidDataException Mismatch() => new("auth: public and private keys don't match");
 
-    /// <summary>Reads a public key in its general form from a key or a certificate.</summary>
+    /// <summary>Reads a public key as SubjectPublicKeyInfo from a PEM key or certificate.</summary>
     private static byte[] PublicKeyIn(string pem)
     {
         if (pem.Contains("-----BEGIN CERTIFICATE-----", StringComparison.Ordinal))

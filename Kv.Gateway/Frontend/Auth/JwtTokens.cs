@@ -8,12 +8,12 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace Kv.Gateway.Auth;
 
-/// <summary>Signs and verifies JWTs as etcd does. Any member with the key can verify a token, without having heard of the login.</summary>
+/// <summary>Signs and verifies JWTs as etcd does. Any member with the key can verify a token without knowing about the login.</summary>
 /// <remarks>
 /// <code>
 ///  { "exp": 1766074500, "revision": 7, "username": "alice" }      revision: the auth revision at which it was signed
 /// </code>
-/// Safe for use from several threads. Tokens found good are remembered until they expire, so that each signature is checked once.
+/// Thread-safe. Valid tokens are cached until they expire, so each signature is checked once.
 /// </remarks>
 internal sealed class JwtTokens
 {
@@ -27,7 +27,7 @@ internal sealed class JwtTokens
     private readonly TimeProvider _clock;
 
     /// <summary>Reads the keys.</summary>
-    /// <exception cref="InvalidDataException">They cannot be used; the message says why.</exception>
+    /// <exception cref="InvalidDataException">The keys cannot be used; the message says why.</exception>
     /// <exception cref="IOException">A file cannot be read.</exception>
     public JwtTokens(JwtOptions options, TimeProvider clock)
     {
@@ -84,7 +84,7 @@ internal sealed class JwtTokens
 
     private Claims? Check(string token)
     {
-        // All it needs is at hand, no key is fetched: the task has ended when it is returned.
+        // Validation fetches no keys, so the task is already complete and this does not block.
         var result = _handler.ValidateTokenAsync(token, _rules).GetAwaiter().GetResult();
         return result.IsValid && result.SecurityToken is JsonWebToken jwt
             && jwt.TryGetPayloadValue("username", out string user) && !string.IsNullOrEmpty(user) && jwt.TryGetPayloadValue("revision", out ulong revision)

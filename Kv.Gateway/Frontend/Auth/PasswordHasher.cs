@@ -14,17 +14,16 @@ namespace Kv.Gateway.Auth;
 /// writes do not wait.
 /// </summary>
 /// <remarks>
-/// On a busy machine those threads hardly run. So one more has the usual priority, and rests as long as it has worked: it takes the first few logins that
-/// wait, and half a processor at most. The others get what it has no room for.
-/// A password that was verified is remembered as a keyed hash for as long as the user keeps it: a client that logs in for each call pays
-/// for bcrypt once. A wrong password costs it each time.
+/// On a busy machine those threads hardly run, so one more thread has normal priority. It takes the first few waiting logins and sleeps as long as it has
+/// worked, which limits it to half a processor. The low-priority threads take the overflow. A verified password is cached as a keyed hash until the user
+/// changes it, so a client that logs in for each call pays for bcrypt once. A wrong password costs bcrypt every time.
 /// </remarks>
 internal sealed class PasswordHasher : IDisposable
 {
     /// <summary>Limit of callers that wait; more are refused.</summary>
     public const int MaxWaiting = 1024;
 
-    /// <summary>Callers that wait for the thread of usual priority.</summary>
+    /// <summary>Limit of callers that wait for the normal-priority thread.</summary>
     private const int MaxPrompt = 4;
 
     /// <summary>Size limit of a password in bytes of UTF-8, as bcrypt ignores the rest.</summary>
@@ -52,8 +51,8 @@ internal sealed class PasswordHasher : IDisposable
 
     /// <summary>Verifies a user's password; null when too many callers wait.</summary>
     /// <param name="password">As the client gave it.</param>
-    /// <param name="login">The user's; null when there is no such user, which takes as long as a wrong password.</param>
-    /// <param name="cancel">The caller has left: nothing is computed for it any more.</param>
+    /// <param name="login">The user's login; null for an unknown user, which takes as long as a wrong password.</param>
+    /// <param name="cancel">Cancelled when the caller disconnects; the hash is then skipped.</param>
     public Task<bool?> VerifyAsync(string password, AuthLogin? login, CancellationToken cancel = default)
     {
         var digest = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
@@ -71,7 +70,7 @@ internal sealed class PasswordHasher : IDisposable
                 }
 
                 var hash = login is { Hash.IsEmpty: false } ? login.Hash.ToStringUtf8() : null;
-                if (!Matches(password, hash ?? _anyHash.Value) || hash is null)           // in this order: who has no password takes as long as a wrong one
+                if (!Matches(password, hash ?? _anyHash.Value) || hash is null)           // in this order, so that a missing password takes as long as a wrong password
                 {
                     return false;
                 }
@@ -82,7 +81,7 @@ internal sealed class PasswordHasher : IDisposable
             refused: null);
     }
 
-    /// <summary>Ends the threads; who still waits is refused.</summary>
+    /// <summary>Stops the threads; waiting callers are refused.</summary>
     public void Dispose()
     {
         _isEnded = true;
@@ -99,7 +98,7 @@ internal sealed class PasswordHasher : IDisposable
         }
         catch (Exception unreadable) when (unreadable is BCrypt.Net.SaltParseException or ArgumentException or FormatException)
         {
-            return false;                                      // stored by hand: no password fits
+            return false;                                      // a malformed stored hash matches no password
         }
     }
 
@@ -122,7 +121,7 @@ internal sealed class PasswordHasher : IDisposable
         }
     }
 
-    /// <summary>Starts the threads at the first password, which most members never see.</summary>
+    /// <summary>Starts the threads on first use, because most members never see a password.</summary>
     private void Start()
     {
         lock (_gate)
@@ -156,7 +155,7 @@ internal sealed class PasswordHasher : IDisposable
     {
         if (OperatingSystem.IsLinux())
         {
-            Libc.LowerPriority();                              // there the runtime leaves all threads the same priority
+            Libc.LowerPriority();                              // on Linux the runtime ignores ThreadPriority
         }
 
         foreach (var work in _work.GetConsumingEnumerable())

@@ -15,7 +15,8 @@ namespace Kv.Gateway.Auth;
 
 /// <summary>Finds the user behind a call's credentials and checks what that user may do. Used by every service.</summary>
 /// <remarks>
-/// The permissions for a read are checked in the root that it reads. A write carries the user into the log, and they are checked where it is applied. While auth is off a call costs one comparison.
+/// A read's permissions are checked against the root that it reads. A write carries its user into the log, and its permissions are checked when it is applied.
+/// While auth is off, a call costs one comparison.
 /// </remarks>
 public sealed class RequestAuthorizer
 {
@@ -39,7 +40,7 @@ public sealed class RequestAuthorizer
 
     /// <summary>Finds the root that a call is served from.</summary>
     /// <param name="context">The call. If its token comes from a login that this member has not applied yet, it waits for that.</param>
-    /// <param name="linearizable">Whether everything acknowledged before the call has to be in it.</param>
+    /// <param name="linearizable">Whether the root must include every write acknowledged before the call.</param>
     public ValueTask<Outcome<StoreRoot>> FindRootAsync(ServerCallContext context, bool linearizable)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -70,8 +71,8 @@ public sealed class RequestAuthorizer
         return FindCaller(token, state);
     }
 
-    /// <summary>Finds the user that a login gave a token to, in a state with auth.</summary>
-    /// <returns>Or <see cref="KvError.InvalidAuthToken"/>.</returns>
+    /// <summary>Finds the user of a token, in a state with auth enabled.</summary>
+    /// <returns>The user, or <see cref="KvError.InvalidAuthToken"/>.</returns>
     internal Outcome<AuthCaller> FindCaller(string token, AuthState state)
     {
         if (Jwt is not null)
@@ -82,7 +83,7 @@ public sealed class RequestAuthorizer
         return _node.Tokens.FindUser(token, state, MonotonicTime.Now(_clock)) is { } user ? new AuthCaller(user, state.Revision) : KvError.InvalidAuthToken;
     }
 
-    /// <summary>Finds the user of a call for a person who looks at the cluster; null without users, and when it is not known.</summary>
+    /// <summary>Finds a call's user for display in the web UI; null when auth is off or the user is unknown.</summary>
     internal string? FindUser(ICallClient client)
     {
         var state = _node.PublishedState.Current.Auth;
@@ -146,7 +147,7 @@ public sealed class RequestAuthorizer
     }
 
     /// <summary>Returns the current root if the call comes from a user.</summary>
-    /// <exception cref="RpcException">It does not.</exception>
+    /// <exception cref="RpcException">The call has no valid user.</exception>
     public async ValueTask<StoreRoot> RequireUserAsync(ServerCallContext context, bool linearizable = false)
     {
         var root = (await FindRootAsync(context, linearizable).ConfigureAwait(false)).OrThrow();
@@ -155,7 +156,7 @@ public sealed class RequestAuthorizer
     }
 
     /// <summary>Returns the current root if the call comes from an administrator.</summary>
-    /// <exception cref="RpcException">It does not.</exception>
+    /// <exception cref="RpcException">The caller is not an administrator.</exception>
     public async ValueTask<StoreRoot> RequireAdminAsync(ServerCallContext context, bool linearizable = false)
     {
         var root = (await FindRootAsync(context, linearizable).ConfigureAwait(false)).OrThrow();
@@ -169,7 +170,7 @@ public sealed class RequestAuthorizer
         where TResponse : class =>
         _node.PublishedState.Current.Auth.IsEnabled ? ProposeAsUserAsync<TResponse>(request, context) : ProposeWithoutUserAsync<TResponse>(request, context);
 
-    /// <summary>Repeats the request with the call's user if auth was enabled before it was applied: this member had not heard of that.</summary>
+    /// <summary>Proposes without a user, and retries with the call's user if auth turns out to have been enabled before the request was applied.</summary>
     private async Task<TResponse> ProposeWithoutUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
@@ -177,7 +178,9 @@ public sealed class RequestAuthorizer
         return outcome.Error == KvError.UserEmpty ? await ProposeAsUserAsync<TResponse>(request, context).ConfigureAwait(false) : outcome.OrThrow();
     }
 
-    /// <summary>Repeats the request when permissions changed after the token was checked; a JWT, which is bound to an older state, is not tried again.</summary>
+    /// <summary>
+    /// Proposes as the call's user, and retries if permissions changed after the token was checked. A JWT is bound to its auth revision, so it is not retried.
+    /// </summary>
     private async Task<TResponse> ProposeAsUserAsync<TResponse>(InternalRaftRequest request, ServerCallContext context)
         where TResponse : class
     {
@@ -204,6 +207,6 @@ public sealed class RequestAuthorizer
 
     private static string WithoutScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
 
-    /// <summary>The common name in the client's own certificate. A call that came through the JSON gateway has none: its connection is not the client's.</summary>
+    /// <summary>The common name in the client's certificate. As in etcd, it is ignored for calls through the JSON gateway.</summary>
     private static string? CommonNameOf(ServerCallContext context) => context.Header(GatewayHeader) is null ? context.CertificateName() : null;
 }

@@ -3,9 +3,9 @@ using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Discovery;
 
-/// <summary>Finds the other members of a new cluster through a discovery service: registers this one, and waits until all are there.</summary>
+/// <summary>Finds the other members of a new cluster through a discovery service: registers this member, and waits until all have registered.</summary>
 /// <param name="registry">The service's registry for the cluster.</param>
-/// <param name="log">Tells how many are there.</param>
+/// <param name="log">Logs the progress.</param>
 /// <param name="clock">For the pauses between attempts.</param>
 internal sealed class ClusterDiscovery(IDiscoveryRegistry registry, ILogger log, TimeProvider clock)
 {
@@ -18,7 +18,7 @@ internal sealed class ClusterDiscovery(IDiscoveryRegistry registry, ILogger log,
     /// <exception cref="IOException">There is no such cluster, or it is full. The message is etcd's.</exception>
     public async Task<string> JoinAsync(string id, string urls)
     {
-        await FindAsync(id).ConfigureAwait(false);             // whoever finds the cluster full leaves no trace in it
+        await FindAsync(id).ConfigureAwait(false);             // check first, so that a surplus member does not register in a full cluster
         await RepeatAsync(async () =>
         {
             await registry.RegisterAsync(id, urls).ConfigureAwait(false);
@@ -41,7 +41,7 @@ internal sealed class ClusterDiscovery(IDiscoveryRegistry registry, ILogger log,
         }
     }
 
-    /// <summary>Reads the size of the cluster and its members, the first ones if there are too many.</summary>
+    /// <summary>Reads the cluster's size and members. If too many have registered, returns the earliest.</summary>
     private Task<(int Size, IReadOnlyList<RegisteredMember> Members, long Revision)> FindAsync(string id) => RepeatAsync(async () =>
     {
         var text = await registry.ReadSizeAsync().ConfigureAwait(false) ?? throw new IOException("discovery: size key not found");
@@ -55,7 +55,7 @@ internal sealed class ClusterDiscovery(IDiscoveryRegistry registry, ILogger log,
         return members.Count == size && members.All(member => member.Id != id) ? throw new IOException("discovery: cluster is full") : (size, members, revision);
     });
 
-    /// <summary>Repeats a call until the service answers, after 2 s, 4 s and so on up to 256 s.</summary>
+    /// <summary>Retries a call until the service responds, with a back-off of 2 s, 4 s and so on up to 256 s.</summary>
     private async Task<T> RepeatAsync<T>(Func<Task<T>> call)
     {
         for (var attempt = 1; ; attempt++)

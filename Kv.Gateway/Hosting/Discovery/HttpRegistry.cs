@@ -24,7 +24,7 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
 
     /// <param name="url">The cluster's directory.</param>
     /// <param name="proxy">An HTTP proxy, or null.</param>
-    /// <param name="clock">For time-outs.</param>
+    /// <param name="clock">For timeouts.</param>
     public HttpRegistry(Uri url, Uri? proxy, TimeProvider clock)
     {
         (_url, _clock) = (url.GetLeftPart(UriPartial.Path).TrimEnd('/'), clock);
@@ -74,7 +74,7 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    /// <exception cref="IOException">The answer is an error.</exception>
+    /// <exception cref="IOException">The response is an error.</exception>
     private static JsonNode Node(JsonNode answer) => answer["node"] ?? throw new IOException($"discovery: {(string?)answer["message"] ?? "bad discovery endpoint"}");
 
     private async Task<(JsonNode Answer, long Index)> SendAsync(HttpMethod method, string rest, HttpContent? content = null, TimeSpan? timeout = null)

@@ -7,10 +7,12 @@ using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Discovery;
 
-/// <summary>Reads from Kubernetes' API server which pods a StatefulSet has, as the service account of this pod, which needs no permission but to get that object.</summary>
+/// <summary>
+/// Reads a StatefulSet's pods from the Kubernetes API server. It uses this pod's service account, which only needs permission to get that object.
+/// </summary>
 /// <remarks>
-/// The token and the authority's certificate change while the pod runs, so each call reads their files and makes a connection of its own. There are few calls: the leader looks every ten seconds,
-/// and a member that is told to end looks once.
+/// The token and the CA certificate rotate while the pod runs, so each call rereads them and opens a new connection. Calls are rare: the leader polls every ten
+/// seconds, and a member reads once when it is told to stop.
 /// </remarks>
 /// <param name="folder">Files of the service account: <c>token</c>, <c>ca.crt</c>, <c>namespace</c>.</param>
 /// <param name="variable">Returns an environment variable.</param>
@@ -19,16 +21,16 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
     /// <summary>The reader of the pod that this process runs in.</summary>
     public static StatefulSetReader OfPod { get; } = new("/var/run/secrets/kubernetes.io/serviceaccount", Environment.GetEnvironmentVariable);
 
-    /// <summary>Reads it.</summary>
+    /// <summary>Reads the StatefulSet.</summary>
     /// <param name="name">Name of the StatefulSet, which is in the pod's namespace.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="IOException">It cannot be read; the message says why.</exception>
+    /// <param name="cancel">Cancels the request.</param>
+    /// <exception cref="IOException">The StatefulSet cannot be read; the message says why.</exception>
     public async Task<WantedMembers> ReadAsync(string name, CancellationToken cancel)
     {
         var (host, port) = (variable("KUBERNETES_SERVICE_HOST"), variable("KUBERNETES_SERVICE_PORT"));
         if (string.IsNullOrEmpty(host) || string.IsNullOrEmpty(port))
         {
-            throw new IOException("this process does not run in a pod of Kubernetes (KUBERNETES_SERVICE_HOST is not set)");
+            throw new IOException("this process does not run in a Kubernetes pod (KUBERNETES_SERVICE_HOST is not set)");
         }
 
         try
@@ -48,7 +50,7 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
         }
         catch (CryptographicException wrong)
         {
-            throw new IOException($"cannot read the authorities in {Path.Combine(folder, "ca.crt")}: {wrong.Message}", wrong);
+            throw new IOException($"cannot read the CA certificates in {Path.Combine(folder, "ca.crt")}: {wrong.Message}", wrong);
         }
         catch (Exception failure) when (failure is HttpRequestException or UnauthorizedAccessException or JsonException)
         {
@@ -57,22 +59,22 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
     }
 
     /// <summary>Finds the pods in a StatefulSet's JSON.</summary>
-    /// <exception cref="JsonException">It is none.</exception>
+    /// <exception cref="JsonException">The JSON is not a StatefulSet.</exception>
     public static WantedMembers Parse(string name, ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
         if (document.RootElement.ValueKind != JsonValueKind.Object || !document.RootElement.TryGetProperty("spec", out var spec) || spec.ValueKind != JsonValueKind.Object)
         {
-            throw new JsonException("the API server's answer is no StatefulSet");
+            throw new JsonException("the API server's response is not a StatefulSet");
         }
 
         var first = spec.TryGetProperty("ordinals", out var ordinals) && ordinals.ValueKind == JsonValueKind.Object && ordinals.TryGetProperty("start", out var start) ? NumberOf(start) : 0;
         var pods = document.RootElement.TryGetProperty("status", out var status) && status.ValueKind == JsonValueKind.Object && status.TryGetProperty("replicas", out var existing) ? NumberOf(existing) : 0;
-        // Kubernetes adds its default to what a manifest leaves out. Members are removed by this number, so none is guessed.
-        var count = spec.TryGetProperty("replicas", out var replicas) ? NumberOf(replicas) : throw new JsonException("the API server's answer has no number of replicas");
+        // Kubernetes fills in the default when a manifest omits replicas. Members are removed based on this number, so it is never guessed.
+        var count = spec.TryGetProperty("replicas", out var replicas) ? NumberOf(replicas) : throw new JsonException("the API server's response has no replica count");
         return new WantedMembers(count) { Prefix = $"{name}-", First = first, Pods = pods };
     }
 
     private static int NumberOf(JsonElement element) =>
-        element.ValueKind == JsonValueKind.Number && element.TryGetInt32(out var number) && number >= 0 ? number : throw new JsonException($"the API server's answer has {element} for a number of pods");
+        element.ValueKind == JsonValueKind.Number && element.TryGetInt32(out var number) && number >= 0 ? number : throw new JsonException($"the API server's response has an invalid pod count: {element}");
 }

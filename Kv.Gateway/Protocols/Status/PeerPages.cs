@@ -8,15 +8,15 @@ using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Peers;
 
-/// <summary>Serves etcd's pages at the peer URLs, for tools and joining members, and <c>/health</c>, which etcd has on other ports only.</summary>
+/// <summary>Serves etcd's peer endpoints, for tools and joining members. Also serves <c>/health</c>, which etcd has only on other ports.</summary>
 /// <param name="node">The node; null while it starts.</param>
-/// <param name="health">Answers <c>/health</c>.</param>
-/// <param name="version">Answers <c>/version</c>.</param>
+/// <param name="health">Handles <c>/health</c>.</param>
+/// <param name="version">Handles <c>/version</c>.</param>
 internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, RequestDelegate version)
 {
     private const string Json = "application/json", Promote = "/members/promote/";
 
-    /// <summary>Answers a request.</summary>
+    /// <summary>Handles a request.</summary>
     public Task Answer(HttpContext context)
     {
         var path = context.Request.Path.Value ?? "";
@@ -27,7 +27,7 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
 
         if (path is "/raft" or "/akka")
         {
-            return TextResponses.Write(context, StatusCodes.Status426UpgradeRequired, TextResponses.Text, "members are served by an HTTP/1.1 upgrade here\n", noSniff: true);
+            return TextResponses.Write(context, StatusCodes.Status426UpgradeRequired, TextResponses.Text, "this endpoint is for members and needs an HTTP/1.1 upgrade\n", noSniff: true);
         }
 
         if (node() is not { } started)

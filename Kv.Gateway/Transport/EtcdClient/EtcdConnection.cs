@@ -33,11 +33,11 @@ internal sealed class EtcdConnection : IDisposable
         Channel = GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = null });
     }
 
-    /// <summary>Makes calls, which take their options from <see cref="Call"/> or <see cref="Stream"/>.</summary>
+    /// <summary>The channel for calls, which take their options from <see cref="Call"/> or <see cref="Stream"/>.</summary>
     public GrpcChannel Channel { get; }
 
     /// <summary>Connects, and logs in if there is a user.</summary>
-    /// <exception cref="RpcException">It does not answer, or refuses the user.</exception>
+    /// <exception cref="RpcException">The member does not respond, or refuses the login.</exception>
     /// <exception cref="IOException">A file cannot be read.</exception>
     /// <exception cref="InvalidDataException">A file holds no certificate or key.</exception>
     public static async Task<EtcdConnection> OpenAsync(EtcdClientOptions options, Uri endpoint, TimeProvider clock)
@@ -60,11 +60,11 @@ internal sealed class EtcdConnection : IDisposable
         }
     }
 
-    /// <summary>Options of a call that ends soon.</summary>
-    /// <param name="timeout">Time for it; null for that of the options.</param>
+    /// <summary>Options for a unary call.</summary>
+    /// <param name="timeout">The timeout; null for the configured request timeout.</param>
     public CallOptions Call(TimeSpan? timeout = null) => new(_headers, (_clock.GetUtcNow() + (timeout ?? _options.RequestTimeout)).UtcDateTime);
 
-    /// <summary>Options of a call that lasts. It ends when the member has lost its leader, so that another can be asked.</summary>
+    /// <summary>Options for a streaming call. The stream ends when the member loses its leader, so that the caller can try another member.</summary>
     public CallOptions Stream(CancellationToken cancel = default) => new([.. _headers, new Metadata.Entry("hasleader", "true")], cancellationToken: cancel);
 
     /// <inheritdoc/>
@@ -103,7 +103,7 @@ internal sealed class EtcdConnection : IDisposable
         }
         catch (CryptographicException wrong)
         {
-            throw new InvalidDataException($"cannot read the authorities in {file}: {wrong.Message}", wrong);
+            throw new InvalidDataException($"cannot read the CA certificates in {file}: {wrong.Message}", wrong);
         }
     }
 }

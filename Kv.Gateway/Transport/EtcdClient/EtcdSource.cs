@@ -12,14 +12,14 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Takeover;
 
-/// <summary>A connection to one member of the etcd cluster that is taken over from. Calls fail with <see cref="RpcException"/>.</summary>
+/// <summary>A connection to one member of the etcd cluster that is being taken over. Calls fail with <see cref="RpcException"/>.</summary>
 internal sealed class EtcdSource : IDisposable
 {
     private const int LeasesAtOnce = 64;
 
     private static readonly Version _oldest = new(3, 4);
 
-    /// <summary>Time for what reads every key.</summary>
+    /// <summary>Timeout for calls that read every key.</summary>
     private static readonly TimeSpan _hashTimeout = TimeSpan.FromMinutes(5);
 
     private readonly EtcdConnection _connection;
@@ -31,11 +31,11 @@ internal sealed class EtcdSource : IDisposable
     private EtcdSource(EtcdConnection connection) => (_connection, _kv, _lease, _maintenance, _auth) =
         (connection, new(connection.Channel), new(connection.Channel), new(connection.Channel), new(connection.Channel));
 
-    /// <summary>The first key there can be, as a range's beginning; as its end, no end.</summary>
+    /// <summary>The lowest possible key. As a range end it means no upper bound.</summary>
     public static ByteString FirstKey { get; } = ByteString.CopyFrom(0);
 
     /// <summary>Connects, and logs in if a user is given.</summary>
-    /// <exception cref="IOException">The file of the certificate, key, authority or password cannot be read.</exception>
+    /// <exception cref="IOException">The certificate, key, CA or password file cannot be read.</exception>
     public static async Task<EtcdSource> ConnectAsync(TakeoverOptions options, KvUrl endpoint, TimeProvider clock) => new(await EtcdConnection.OpenAsync(
         new EtcdClientOptions
         {
@@ -48,7 +48,7 @@ internal sealed class EtcdSource : IDisposable
         new Uri(endpoint.ToString()),
         clock).ConfigureAwait(false));
 
-    /// <summary>Checks what a take-over needs and would only find out later: a version that was tried, and the permissions of an administrator.</summary>
+    /// <summary>Checks up front that the source has a tested version and that the user is an administrator.</summary>
     /// <exception cref="NotSupportedException">The version is too old.</exception>
     public async Task CheckAsync()
     {
@@ -58,7 +58,7 @@ internal sealed class EtcdSource : IDisposable
             throw new NotSupportedException($"it is etcd {text}, and a take-over needs {_oldest} or later");
         }
 
-        await HasUsersAsync().ConfigureAwait(false);           // only administrators are told
+        await HasUsersAsync().ConfigureAwait(false);           // fails unless the user is an administrator
     }
 
     /// <summary>The cluster's id and its newest revision, which holds every write acknowledged before.</summary>
@@ -69,12 +69,12 @@ internal sealed class EtcdSource : IDisposable
     }
 
     /// <summary>Writes a snapshot to a stream.</summary>
-    /// <exception cref="IOException">It did not arrive as it was sent.</exception>
+    /// <exception cref="IOException">The snapshot arrived incomplete or damaged.</exception>
     public async Task SnapshotAsync(Stream target, CancellationToken cancel)
     {
         using var call = _maintenance.Snapshot(new SnapshotRequest(), _connection.Stream(cancel));
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var last = ByteString.Empty;                           // the last piece is the hash of those before
+        var last = ByteString.Empty;                           // the last chunk is the hash of all earlier chunks
         while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
         {
             hash.AppendData(last.Span);
@@ -91,7 +91,7 @@ internal sealed class EtcdSource : IDisposable
     /// <summary>Watches all keys from a revision on.</summary>
     public SourceWatch Watch(long revision) => new(new Api.Watch.WatchClient(_connection.Channel).Watch(_connection.Stream()), revision);
 
-    /// <summary>Finds the compact revision, which no call tells without reading every key.</summary>
+    /// <summary>Finds the compact revision by binary search, because no call reports it without reading every key.</summary>
     /// <param name="from">A revision at or below it.</param>
     /// <param name="to">A revision that can be read.</param>
     public async Task<long> FindCompactRevisionAsync(long from, long to)
@@ -120,12 +120,12 @@ internal sealed class EtcdSource : IDisposable
     }
 
     /// <summary>Makes the cluster refuse every write.</summary>
-    /// <remarks>The CORRUPT alarm is what does it: puts, deletes, grants and the end of leases are refused, while reads, watches and keep-alives go on.</remarks>
-    /// <param name="term">Term of the leader who asks, by which the alarm is known: in the place of a member's id, which is a hash and far larger.</param>
+    /// <remarks>Raises the CORRUPT alarm, which blocks puts, deletes, lease grants and lease expiry. Reads, watches and keep-alives still work.</remarks>
+    /// <param name="term">The calling leader's term. It identifies the alarm in place of a member id; real ids are hashes and far larger.</param>
     public async Task FenceAsync(ulong term) => await _maintenance.AlarmAsync(
         new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = term }, _connection.Call()).ConfigureAwait(false);
 
-    /// <summary>Lets the cluster write again: clears the alarms of leaders up to a term. One that a later leader has raised stays.</summary>
+    /// <summary>Lets the cluster write again by clearing the alarms of leaders up to a term. A later leader's alarm stays.</summary>
     public async Task LiftFencesAsync(ulong term)
     {
         var alarms = await _maintenance.AlarmAsync(new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get, Alarm = AlarmType.Corrupt }, _connection.Call()).ConfigureAwait(false);
@@ -136,7 +136,7 @@ internal sealed class EtcdSource : IDisposable
         }
     }
 
-    /// <summary>The auth revision; null when this etcd is older than 3.5 and does not tell.</summary>
+    /// <summary>The auth revision; null for etcd older than 3.5, which does not report it.</summary>
     public async Task<ulong?> AuthRevisionAsync()
     {
         try
@@ -152,7 +152,7 @@ internal sealed class EtcdSource : IDisposable
     /// <summary>Whether there are any users.</summary>
     public async Task<bool> HasUsersAsync() => (await _auth.UserListAsync(new AuthUserListRequest(), _connection.Call()).ConfigureAwait(false)).Users.Count > 0;
 
-    /// <summary>All leases with the time that they have left; at least a second, as one that has run out is still to take its keys along.</summary>
+    /// <summary>All leases with their remaining TTLs. Each is at least a second, so that an expired lease still deletes its keys here.</summary>
     public async Task<IReadOnlyList<LeaseInfo>> LeasesAsync()
     {
         var found = new ConcurrentBag<LeaseInfo>();

@@ -2,12 +2,12 @@ using Kv.Actors.Protos.Mvccpb;
 
 namespace Kv.Gateway.Takeover;
 
-/// <summary>Events of another cluster that wait to be replicated, in order. They leave in whole revisions.</summary>
+/// <summary>Another cluster's events that wait to be replicated, in order. They are taken in whole revisions.</summary>
 internal sealed class RevisionQueue
 {
     private readonly Queue<Event> _events = new();
 
-    /// <summary>Whether none waits.</summary>
+    /// <summary>Whether the queue is empty.</summary>
     public bool IsEmpty => _events.Count == 0;
 
     /// <summary>Adds the events of a watch response, which holds whole revisions.</summary>
@@ -20,8 +20,8 @@ internal sealed class RevisionQueue
     }
 
     /// <summary>Takes the next revisions.</summary>
-    /// <param name="aimBytes">No further revision is begun once keys and values add up to this.</param>
-    /// <returns>At least one revision if any waits.</returns>
+    /// <param name="aimBytes">No further revision is added once keys and values reach this size.</param>
+    /// <returns>At least one revision, unless the queue is empty.</returns>
     public List<Event> Take(long aimBytes)
     {
         var (taken, bytes) = (new List<Event>(), 0L);

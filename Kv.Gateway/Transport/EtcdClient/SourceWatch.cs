@@ -21,13 +21,13 @@ internal sealed class SourceWatch : IAsyncDisposable
         _reading = ReadAsync(revision);
     }
 
-    /// <summary>Events that came, in order.</summary>
+    /// <summary>The received events, in order.</summary>
     public RevisionQueue Events { get; } = new();
 
-    /// <summary>Whether the next revision is compacted there, so that the watch has ended.</summary>
+    /// <summary>Whether the source has compacted the next revision, which ends the watch.</summary>
     public bool IsCompacted { get; private set; }
 
-    /// <summary>Takes in what has come, and waits for something if there is nothing.</summary>
+    /// <summary>Moves received events to <see cref="Events"/>, and waits if there are none.</summary>
     /// <returns>False when nothing came in time.</returns>
     /// <exception cref="RpcException">The connection is lost.</exception>
     /// <exception cref="IOException">The other cluster ended the watch.</exception>
@@ -92,7 +92,7 @@ internal sealed class SourceWatch : IAsyncDisposable
         }
         catch (Exception lost) when (lost is RpcException or InvalidOperationException or IOException)
         {
-            _responses.Writer.Complete(lost);                  // whoever waits gets it
+            _responses.Writer.Complete(lost);                  // rethrown to the reader
         }
     }
 }

@@ -15,7 +15,7 @@ internal static class CallContextExtensions
     /// <param name="name">In lower case.</param>
     public static string? Header(this ServerCallContext context, string name) => context is GrpcCall call ? call.Header(name) : context.RequestHeaders.GetValue(name);
 
-    /// <summary>Returns the user by the client's certificate; null when certificates say nothing about users.</summary>
+    /// <summary>Returns the user named by the client's certificate; null when certificates do not identify users.</summary>
     public static string? CertificateName(this ServerCallContext context) => context.Features()?.Get<ClientCertificate>()?.CommonName;
 
     /// <summary>Sets the features of the client's connection, for a call that did not come through <see cref="GrpcServer"/>.</summary>

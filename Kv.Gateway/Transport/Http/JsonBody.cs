@@ -9,8 +9,8 @@ internal static class JsonBody
     /// <summary>Sends a document, or a part of one that is very long.</summary>
     /// <param name="response">The response.</param>
     /// <param name="document">The document with its line end.</param>
-    /// <param name="isOnly">Nothing follows: the client is told the length.</param>
-    /// <param name="cancel">Cancelled when the client has left.</param>
+    /// <param name="isOnly">Whether this is the whole body, so that Content-Length is set.</param>
+    /// <param name="cancel">Cancelled when the client disconnects.</param>
     public static async Task SendAsync(HttpResponse response, ArrayBufferWriter<byte> document, bool isOnly, CancellationToken cancel)
     {
         if (isOnly && !response.HasStarted)
@@ -21,7 +21,7 @@ internal static class JsonBody
         await response.BodyWriter.WriteAsync(document.WrittenMemory, cancel).ConfigureAwait(false);
     }
 
-    /// <summary>The same for any bytes, which count as the client's <see cref="ClientMemory"/> until it has read them.</summary>
+    /// <summary>Sends raw bytes in the same way, and counts them against the client's <see cref="ClientMemory"/> until it has read them.</summary>
     public static async Task SendCountedAsync(HttpContext http, ReadOnlyMemory<byte> body, bool isOnly)
     {
         if (isOnly && !http.Response.HasStarted)
@@ -42,7 +42,7 @@ internal static class JsonBody
 
         if (!HttpProtocol.IsHttp2(http.Request.Protocol))
         {
-            memory?.Take(body.Length);                         // an HTTP/2 connection counts what leaves it
+            memory?.Take(body.Length);                         // an HTTP/2 connection counts its sent bytes itself
         }
     }
 }

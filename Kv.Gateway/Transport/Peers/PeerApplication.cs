@@ -10,8 +10,8 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Peers;
 
-/// <summary>Serves the peer URLs: streams at <c>/raft</c> and <c>/akka</c>, pages elsewhere.</summary>
-/// <remarks>A stream is an HTTP/1.1 request to upgrade; its headers are those of etcd's own streams, and name cluster and members.</remarks>
+/// <summary>Serves the peer URLs: streams at <c>/raft</c> and <c>/akka</c>, and HTTP endpoints at all other paths.</summary>
+/// <remarks>A stream starts as an HTTP/1.1 upgrade request. It has the headers of etcd's own streams, which name the cluster and the members.</remarks>
 internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate pages, RejectedConnections rejected) : IHttpApplication<HttpContext>
 {
     private const string ClusterHeader = "X-Etcd-Cluster-ID", FromHeader = "X-Server-From", ToHeader = "X-Raft-To", RunHeader = "X-Kv-Run";
@@ -67,7 +67,7 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
 
         if (head.Kind != PeerStreamKind.Akka && context.Features.Get<IConnectionSocketFeature>() is { Socket: { } socket })
         {
-            PromptSocket.Use(socket);                          // a small message is decoded and put into a mailbox, no more
+            PromptSocket.Use(socket);                          // safe inline: a small message is only decoded and put into a mailbox
         }
 
         context.Response.Headers.Upgrade = context.Request.Headers.Upgrade;
@@ -106,7 +106,7 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
             : null;
     }
 
-    /// <summary>Reads the sender's incarnation; 0 from releases that do not tell.</summary>
+    /// <summary>Reads the sender's incarnation; 0 for releases that do not send it.</summary>
     private static ulong Run(HttpRequest request) => ulong.TryParse(request.Headers[RunHeader].ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var run) ? run : 0;
 
     private static bool Number(HttpRequest request, string header, out ulong number) =>

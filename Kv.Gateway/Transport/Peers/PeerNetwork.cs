@@ -19,19 +19,19 @@ using Microsoft.Extensions.Options;
 
 namespace Kv.Gateway.Peers;
 
-/// <summary>Streams between members, upgraded from HTTP/1.1 requests at the peer URLs, which also serve etcd's pages.</summary>
+/// <summary>Streams between members, upgraded from HTTP/1.1 requests at the peer URLs. These URLs also serve etcd's peer endpoints.</summary>
 /// <remarks>
-/// It is a server apart from the clients' one: it starts before there is a leader, and closes silent connections sooner. Each connection uses the certificates of its time (<see cref="TlsCertificates"/>).
+/// This server is separate from the client server: it starts before there is a leader, and closes idle connections sooner. Each new connection uses the current
+/// certificates (<see cref="TlsCertificates"/>).
 /// </remarks>
 internal sealed class PeerNetwork : IPeerNetwork
 {
     /// <summary>
-    /// Time limit for each of a handshake, a first request, the rest of it and the next request, so that a stranger is disconnected
-    /// within 10 s.
+    /// Timeout for each step of a connection: the handshake, the wait for a request, and its headers. It disconnects an idle non-member within 10 s.
     /// </summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>Connections that may be open without being a stream of a member.</summary>
+    /// <summary>Limit of open connections that are not members' streams.</summary>
     private const int MaxStrangers = 128;
 
     private static readonly HttpRequestOptionsKey<KvUrl> UrlKey = new("url");
@@ -52,8 +52,8 @@ internal sealed class PeerNetwork : IPeerNetwork
     /// <summary>Creates the network; it neither listens nor connects yet.</summary>
     /// <param name="settings">URLs and certificates.</param>
     /// <param name="sockets">Creates the sockets of listeners.</param>
-    /// <param name="pages">Answers what is no stream.</param>
-    /// <param name="log">For connections that are turned away.</param>
+    /// <param name="pages">Handles requests that are not streams.</param>
+    /// <param name="log">Logs rejected connections.</param>
     /// <param name="clock">For certificates' validity.</param>
     /// <exception cref="InvalidDataException">A URL or certificate cannot be used; the message says which.</exception>
     public PeerNetwork(KvSettings settings, ListenSockets sockets, RequestDelegate pages, ILogger log, TimeProvider clock)
@@ -81,11 +81,11 @@ internal sealed class PeerNetwork : IPeerNetwork
             UseCookies = false,
             AllowAutoRedirect = false,
             ActivityHeadersPropagator = null,
-            PooledConnectionLifetime = TimeSpan.Zero,           // each stream has a connection, and certificates, of its own
+            PooledConnectionLifetime = TimeSpan.Zero,           // each stream gets a new connection, with the current certificates
         });
     }
 
-    /// <summary>Creates the network of a node, with etcd's pages about it.</summary>
+    /// <summary>Creates the network of a node, with etcd's peer endpoints.</summary>
     public static PeerNetwork Create(KvSettings settings, KvServerOptions options, NodeHandle node, NodeMetrics metrics, ILogger log)
     {
         var probe = new NodeProbe(node.Get);
@@ -115,7 +115,8 @@ internal sealed class PeerNetwork : IPeerNetwork
             Listen(options, url);
         }
 
-        // What is read goes on where it was read: no thread is woken in between. There are few connections, so each may keep a buffer while it waits, which saves a call to the system for each message.
+        // Process data on the thread that read it, without waking another thread. There are few connections, so each can keep a buffer while it waits, which
+        // saves one system call per message.
         var sockets = new SocketTransportOptions { UnsafePreferInlineScheduling = true, WaitForDataBeforeAllocatingBuffer = false, NoDelay = true, Backlog = 4096, CreateBoundListenSocket = _sockets.Bind };
         var reserve = HandleReserve.OfProcess().ForPeersAndMetrics;
         var listeners = new GuardedListenerFactory(
@@ -141,7 +142,7 @@ internal sealed class PeerNetwork : IPeerNetwork
     {
         if (KvUrl.TryParse(url, out var target) is { } wrong || (wrong = target.IsConnectable ? null : "it names no address") is not null)
         {
-            throw new IOException($"{url} cannot be connected to: {wrong}");   // a member's, as the log has it
+            throw new IOException($"{url} cannot be connected to: {wrong}");   // a member's URL from the Raft log
         }
 
         var address = new UriBuilder("http", target.IsUnix ? "localhost" : target.Host, target.IsUnix ? 80 : target.Port, PeerApplication.PathOf(head.Kind));
@@ -226,7 +227,7 @@ internal sealed class PeerNetwork : IPeerNetwork
         }
     }
 
-    /// <summary>Explains a failed https connection by this member's own certificate; null if that is not the likely cause.</summary>
+    /// <summary>Explains a failed https connection if this member's own certificate is the likely cause; otherwise returns null.</summary>
     private string? WhyNotTls(Exception cause) =>
         _certificates is { Client: null } && cause is not SocketException { SocketErrorCode: not SocketError.ConnectionReset }
             ? $"{cause.Message} (this member has no peer certificate: set --peer-cert-file, --peer-key-file and --peer-trusted-ca-file)"

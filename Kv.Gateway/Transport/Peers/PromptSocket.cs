@@ -3,14 +3,14 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Gateway.Peers;
 
-/// <summary>Has what a socket receives handled on the thread that waits for all sockets, without waking one of the pool.</summary>
+/// <summary>Makes a socket run its completions on the socket event thread, without waking a thread-pool thread.</summary>
 /// <remarks>
-/// Only for short work that never blocks: the other sockets wait meanwhile. .NET has a variable that does this to all sockets, and for a single one a setter that is not public but kept for
-/// callers outside. Should a later .NET lack it, the pool does the work as before.
+/// Only for short work that never blocks, because all other sockets wait meanwhile. .NET has an environment variable that does this for all sockets, and a
+/// non-public setter for one socket, which it keeps for external callers. If a later .NET removes the setter, the thread pool runs the completions.
 /// </remarks>
 internal static class PromptSocket
 {
-    /// <summary>Sets it for a socket, from its next event on.</summary>
+    /// <summary>Enables inline completions for a socket, from its next event on.</summary>
     public static void Use(Socket socket)
     {
         try
@@ -19,7 +19,7 @@ internal static class PromptSocket
         }
         catch (MissingMethodException)
         {
-            // Messages between members take a little longer then.
+            // Without the setter, messages between members only take slightly longer.
         }
     }
 

@@ -4,10 +4,12 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Concurrency;
 
-/// <summary>One lease's place in the queue for a lock or an election: the transactions that take, check and leave it, and their evaluation.</summary>
+/// <summary>
+/// One lease's place in the queue for a lock or an election. Builds the transactions that enter, check and leave the queue, and evaluates their responses.
+/// </summary>
 /// <remarks>
-/// Keys are laid out as by etcd's own clients, so that all wait in one line: NAME/LEASE with the lease in hexadecimal, bound to that lease.
-/// Of all keys under NAME/ the one created first owns; each other waits for the one created before it, so that one departure wakes one.
+/// Keys have the same layout as in etcd's client libraries, so all clients share one queue: NAME/LEASE with the lease id in hexadecimal, attached to that
+/// lease. The oldest key under NAME/ is the owner. Every other key waits for its predecessor, so a deletion wakes only one waiter.
 /// <code>
 ///  lock "m"           m/1f4      m/258              m/2bc
 ///  created at         20         21                 25
@@ -15,8 +17,8 @@ namespace Kv.Gateway.Concurrency;
 /// </code>
 /// It has no clock, thread or node: the caller executes the transactions.
 /// </remarks>
-/// <param name="name">Of the lock or election; may be empty.</param>
-/// <param name="lease">What the key is bound to.</param>
+/// <param name="name">Name of the lock or election; may be empty.</param>
+/// <param name="lease">The lease that the key is attached to.</param>
 internal sealed class Contender(ByteString name, long lease)
 {
     /// <summary>The key: the place in the queue.</summary>
@@ -25,13 +27,13 @@ internal sealed class Contender(ByteString name, long lease)
     /// <summary>The lease.</summary>
     public long Lease => lease;
 
-    /// <summary>Revision at which the key was created; 0 before <see cref="Entered"/>. Of two owners the later one has the higher one.</summary>
+    /// <summary>Revision at which the key was created; 0 before <see cref="Entered"/>. A later owner always has a higher revision.</summary>
     public long Revision { get; private set; }
 
     /// <summary>Whether this contender created the key; otherwise an earlier call with the same lease did.</summary>
     public bool IsNew { get; private set; }
 
-    /// <summary>Reads the key created first under a name, which is that of the owner.</summary>
+    /// <summary>Builds the range request for the owner: the oldest key under a name.</summary>
     public static RangeRequest OwnerOf(ByteString name) => new()
     {
         Key = ByteString.CopyFrom([.. name.Span, (byte)'/']),
@@ -52,10 +54,10 @@ internal sealed class Contender(ByteString name, long lease)
         Failure = { Range(new RangeRequest { Key = Key }), Range(OwnerOf(name)) },
     };
 
-    /// <summary>Handles the answer to <see cref="Enter"/>.</summary>
-    /// <param name="entered">The answer.</param>
-    /// <param name="value">What the key held if it was there before; null if it was not.</param>
-    /// <returns>Whether the contender owns already; else it has to <see cref="Check"/>.</returns>
+    /// <summary>Handles the response to <see cref="Enter"/>.</summary>
+    /// <param name="entered">The response.</param>
+    /// <param name="value">The key's value if it already existed; otherwise null.</param>
+    /// <returns>Whether the contender is already the owner; otherwise it must <see cref="Check"/>.</returns>
     public bool Entered(TxnResponse entered, out ByteString? value)
     {
         IsNew = entered.Succeeded;
@@ -69,7 +71,7 @@ internal sealed class Contender(ByteString name, long lease)
     /// Creates the transaction that checks whether the key still exists, which it does as long as its lease lives, and which key is
     /// before it.
     /// </summary>
-    /// <remarks>Two questions after each other would give a lock to a lease that ended between them (etcd issue 11456).</remarks>
+    /// <remarks>One transaction, because two separate reads could grant the lock to a lease that expired between them (etcd issue 11456).</remarks>
     public TxnRequest Check()
     {
         var before = OwnerOf(name);
@@ -77,8 +79,8 @@ internal sealed class Contender(ByteString name, long lease)
         return new TxnRequest { Compare = { CreatedAt(Revision) }, Success = { Range(before) } };
     }
 
-    /// <summary>Reads the answer to <see cref="Check"/>.</summary>
-    /// <param name="looked">The answer.</param>
+    /// <summary>Evaluates the response to <see cref="Check"/>.</summary>
+    /// <param name="looked">The response.</param>
     /// <param name="before">The key to wait for, if it has to wait.</param>
     public static Standing StandingOf(TxnResponse looked, out ByteString? before)
     {
@@ -86,7 +88,7 @@ internal sealed class Contender(ByteString name, long lease)
         return !looked.Succeeded ? Standing.Gone : before is null ? Standing.Owner : Standing.Waiting;
     }
 
-    /// <summary>Gives the place up; does nothing if the key is no longer the one that was taken.</summary>
+    /// <summary>Leaves the queue; does nothing if the key was deleted or recreated meanwhile.</summary>
     public TxnRequest Leave() => Leave(Key, Revision);
 
     /// <summary>Removes a key if it is still the one created at a revision.</summary>
@@ -96,7 +98,7 @@ internal sealed class Contender(ByteString name, long lease)
         Success = { new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = key } } },
     };
 
-    /// <summary>Changes the value, if the key is still the one that was taken.</summary>
+    /// <summary>Changes the value, unless the key was deleted or recreated meanwhile.</summary>
     public TxnRequest Proclaim(ByteString value) => Proclaim(Key, Revision, lease, value);
 
     /// <summary>Changes a key's value if it is still the one created at a revision.</summary>
@@ -106,7 +108,7 @@ internal sealed class Contender(ByteString name, long lease)
         Success = { new RequestOp { RequestPut = new PutRequest { Key = key, Value = value, Lease = lease } } },
     };
 
-    /// <summary>As Go prints a signed number.</summary>
+    /// <summary>Formats a signed number in hexadecimal, as Go does.</summary>
     private static string Hex(long number) =>
         number < 0 ? "-" + (0 - (ulong)number).ToString("x", CultureInfo.InvariantCulture) : number.ToString("x", CultureInfo.InvariantCulture);
 
@@ -123,7 +125,7 @@ internal sealed class Contender(ByteString name, long lease)
 /// <summary>Positions in the queue.</summary>
 internal enum Standing
 {
-    /// <summary>The first in the queue, who owns the lock or leads.</summary>
+    /// <summary>First in the queue: holds the lock, or is the leader.</summary>
     Owner,
 
     /// <summary>Behind another contender.</summary>

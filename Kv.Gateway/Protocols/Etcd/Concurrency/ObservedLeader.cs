@@ -3,7 +3,7 @@ using Kv.Actors.Model;
 namespace Kv.Gateway.Concurrency;
 
 /// <summary>Follows the leader of an election for an observer: decides which changes to report, and when the leader is gone.</summary>
-/// <param name="key">The leader's key; null while there is none, when the first candidate to come leads.</param>
+/// <param name="key">The leader's key; null if there is no leader, in which case the next candidate becomes the leader.</param>
 internal sealed class ObservedLeader(byte[]? key)
 {
     private byte[]? _key = key;

@@ -11,13 +11,13 @@ namespace Kv.Gateway.Grpc;
 /// <param name="metrics">Counts calls.</param>
 /// <param name="slowCall">A unary call that takes longer is logged.</param>
 /// <param name="status">The status of this member.</param>
-/// <param name="clock">Limits the lines about slow calls: any client can make calls slow.</param>
+/// <param name="clock">Rate-limits the log lines about slow calls, because any client can make calls slow.</param>
 /// <param name="log">For slow and failed calls.</param>
-/// <param name="samples">Gets some of the calls; null for none.</param>
+/// <param name="samples">Samples the calls for the web UI; null for no sampling.</param>
 internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<NodeStatus> status, TimeProvider clock, ILogger log, CallSamples? samples = null) : ICallMonitor
 {
-    /// <summary>Refusal of a client that leaves its answers unread while memory is short.</summary>
-    public const string BehindText = "too many answers wait to be read: ask for less at a time, with a limit or by RangeStream";
+    /// <summary>Error for a client that leaves responses unread while memory is short.</summary>
+    public const string BehindText = "too many unread responses: request less at a time, with a limit or with RangeStream";
 
     private readonly LogRateLimiter _slowCallLines = new(clock);
 
@@ -61,13 +61,13 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
     }
 
     /// <summary>Records the calls to one method.</summary>
-    /// <param name="monitor">What all methods share.</param>
+    /// <param name="monitor">State shared by all methods.</param>
     /// <param name="path">The method's path.</param>
     /// <param name="method">The method; null for one that is not served.</param>
     private sealed class Observer(CallMonitor monitor, string path, IMethod? method) : ICallObserver
     {
         private readonly MessageCounts _messages = MessageCounts.Of(path);
-        private GrpcMethodMetrics? _calls;                     // created with the first call, which a start need not wait for
+        private GrpcMethodMetrics? _calls;                     // created on the first call, to keep start-up fast
 
         private GrpcMethodMetrics Calls => _calls ??= monitor.Metrics.Find(path, method)!;
 

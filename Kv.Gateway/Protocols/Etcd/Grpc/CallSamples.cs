@@ -6,7 +6,7 @@ namespace Kv.Gateway.Grpc;
 /// <summary>Calls of one client in a minute.</summary>
 /// <param name="Client">Its address, with the port while it has few connections.</param>
 /// <param name="User">Its user; null when that is not known.</param>
-/// <param name="Agent">The program, as its requests name it; empty when they do not.</param>
+/// <param name="Agent">The user agent; empty when the requests have none.</param>
 /// <param name="Connections">Number of connections.</param>
 /// <param name="Calls">All calls.</param>
 /// <param name="Writes">Puts, deletes and transactions.</param>
@@ -19,19 +19,19 @@ internal sealed record ClientCalls(string Client, string? User, string Agent, in
 /// <param name="Times">Calls by duration: see <see cref="CallSamples.Quantile"/>. Empty for streams.</param>
 internal sealed record MethodCalls(string Path, double Calls, double[] Times);
 
-/// <summary>Tells which clients make most calls, and how long calls take, from a sample of the last minute. Thread-safe.</summary>
+/// <summary>Estimates the busiest clients and the call durations from a sample of the last minute's calls. Thread-safe.</summary>
 /// <remarks>
-/// While there are few calls each is looked at; with many it is one in 2, 4, 8 … and counts as so many. Those left out cost a multiplication and a comparison: the
-/// time of their start is the chance that decides.
+/// At low rates every call is sampled. At high rates one call in 2, 4, 8 … is sampled and weighted accordingly. A skipped call costs a multiplication and a
+/// comparison, because a hash of its start time serves as the random number.
 /// </remarks>
-/// <param name="userOf">Finds the user behind a call; asked once for each client.</param>
-/// <param name="clock">Its timestamps are those of calls.</param>
+/// <param name="userOf">Finds the user of a call; called once for each client.</param>
+/// <param name="clock">Must use the same timestamps as the calls.</param>
 internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvider clock)
 {
-    /// <summary>Connections from one address that are told apart.</summary>
+    /// <summary>Connections from one address that are listed separately; more are merged.</summary>
     private const int MaxConnections = 8;
 
-    /// <summary>Characters kept of what a client calls itself; it may send a megabyte.</summary>
+    /// <summary>Characters kept of a user agent, because a client could send a megabyte.</summary>
     private const int MaxAgent = 200;
 
     private const int MaxClients = 500, Windows = 6, SamplesPerSecond = 256, TimesPerDoubling = 4, Times = 27 * TimesPerDoubling;
@@ -43,7 +43,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     private readonly Queue<Window> _windows = new();
     private readonly long _began = clock.GetTimestamp();
     private Window _current = new(0);
-    private uint _mask;                                        // of calls whose hash has any of these bits, none is looked at
+    private uint _mask;                                        // a call is skipped if its hash has any of these bits
     private long _second;
     private int _inSecond;
 
@@ -53,8 +53,8 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     /// <summary>Whether a method reads keys.</summary>
     public static bool IsRead(string path) => path is "/etcdserverpb.KV/Range" or "/etcdserverpb.KV/RangeStream";
 
-    /// <summary>Finds the duration below which a share of calls stays, in milliseconds; null without calls.</summary>
-    /// <param name="times">Calls whose duration has the same whole logarithm, four of them for each doubling from a microsecond on.</param>
+    /// <summary>Returns a quantile of the call durations, in milliseconds; null without calls.</summary>
+    /// <param name="times">Call counts in logarithmic buckets: four for each doubling, starting at one microsecond.</param>
     /// <param name="share">0 to 1.</param>
     public static double? Quantile(IReadOnlyList<double> times, double share)
     {
@@ -71,11 +71,11 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
         return null;
     }
 
-    /// <summary>Whether a call is to be looked at.</summary>
+    /// <summary>Whether a call is sampled.</summary>
     /// <param name="started">Timestamp of its start.</param>
     public bool IsDue(long started) => ((uint)((ulong)started * Golden >> 32) & Volatile.Read(ref _mask)) == 0;
 
-    /// <summary>Counts a call that is due and has ended.</summary>
+    /// <summary>Records a sampled call that has ended.</summary>
     public void Add(string path, in CallEnd end)
     {
         var now = clock.GetTimestamp();
@@ -173,7 +173,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
         return null;
     }
 
-    /// <summary>Looks at fewer calls when there were too many in this second, and at more when there were few in the last.</summary>
+    /// <summary>Halves the sampling rate when this second had too many samples, and doubles it when the last second had few.</summary>
     private void Adapt(long now)
     {
         if (clock.GetElapsedTime(_second, now) >= TimeSpan.FromSeconds(1))
@@ -203,8 +203,8 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
         return _current;
     }
 
-    /// <summary>Forgets what is older than a minute.</summary>
-    /// <returns>The time that is left, in minutes.</returns>
+    /// <summary>Drops the windows older than a minute.</summary>
+    /// <returns>The time that the remaining windows cover, in minutes.</returns>
     private double Turn()
     {
         var now = clock.GetTimestamp();

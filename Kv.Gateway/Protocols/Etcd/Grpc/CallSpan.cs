@@ -13,7 +13,7 @@ internal static class CallSpan
     private static readonly ActivitySource _source = new(SourceName);
 
     /// <summary>Begins a span, as a child of the client's if it sent one.</summary>
-    /// <returns>Null when nobody listens or the call is not sampled.</returns>
+    /// <returns>Null when there is no listener or the call is not sampled.</returns>
     public static Activity? Start(string path, ICallClient client) => _source.HasListeners() ? StartSpan(path, client) : null;
 
     /// <summary>Ends a span.</summary>

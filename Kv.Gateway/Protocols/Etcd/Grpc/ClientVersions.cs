@@ -4,8 +4,8 @@ namespace Kv.Gateway.Grpc;
 
 /// <summary>Counts calls by the client's version in the header <c>client-api-version</c>.</summary>
 /// <remarks>
-/// The text is the client's, so the number of series has a bound: a version past it counts as unknown. A call costs one
-/// comparison of two short strings, for clients of one version mostly come together. Thread-safe.
+/// The client controls the header, so the number of series is limited, and further versions count as unknown. A call usually costs one comparison of short
+/// strings, because most clients share a version. Thread-safe.
 /// </remarks>
 public sealed class ClientVersions
 {

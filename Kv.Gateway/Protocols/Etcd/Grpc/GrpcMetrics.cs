@@ -10,7 +10,10 @@ namespace Kv.Gateway.Grpc;
 /// The <c>grpc_server_*</c> metrics, with one object for each method, created at its first call or all at once, so that counting is
 /// an array index.
 /// </summary>
-/// <remarks>The page shows every method of every service from the beginning. That takes their descriptors, which a start need not wait for.</remarks>
+/// <remarks>
+/// The metrics page lists every method of every service, even before its first call. That needs the service descriptors, which are loaded lazily to keep
+/// start-up fast.
+/// </remarks>
 public sealed class GrpcMetrics
 {
     private readonly ConcurrentDictionary<string, GrpcMethodMetrics> _byPath = new(StringComparer.Ordinal);
@@ -20,9 +23,9 @@ public sealed class GrpcMetrics
     private readonly MetricFamily<Histogram> _requests;
 
     /// <summary>Registers the metrics.</summary>
-    /// <param name="metrics">Where.</param>
-    /// <param name="extensive">The histogram of durations too, as <c>--metrics=extensive</c> has it.</param>
-    /// <param name="services">All services that are counted. Asked once, when the page is first read or a path is called that no service maps.</param>
+    /// <param name="metrics">The node's metrics, whose registry is used.</param>
+    /// <param name="extensive">Whether to add the histogram of durations, as <c>--metrics=extensive</c> does.</param>
+    /// <param name="services">Returns all counted services. Called once: when the metrics are first scraped, or when an unmapped path is called.</param>
     public GrpcMetrics(NodeMetrics metrics, bool extensive, Func<IEnumerable<Descriptor>> services)
     {
         ArgumentNullException.ThrowIfNull(metrics);
@@ -60,14 +63,14 @@ public sealed class GrpcMetrics
     public ClientVersions Streams { get; }
 
     /// <summary>Finds the metrics of a method by its path, <c>/package.Service/Method</c>; null if there is no such method.</summary>
-    /// <param name="path">In the exact case.</param>
-    /// <param name="mapped">What the path was found to lead to, in any case; null for nothing.</param>
+    /// <param name="path">The path, case-sensitive.</param>
+    /// <param name="mapped">The method that routing matched, ignoring case; null for none.</param>
     public GrpcMethodMetrics? Find(string path, IMethod? mapped) =>
         mapped is not null && mapped.FullName == path ? Of(path, mapped.Type, mapped.ServiceName, mapped.Name)
         : _all.Value ? Find(path)
         : null;
 
-    /// <summary>Finds the metrics of a method that was found before; null for others.</summary>
+    /// <summary>Finds the metrics of a method if they have been created already; otherwise null.</summary>
     public GrpcMethodMetrics? Find(string path) => _byPath.GetValueOrDefault(path);
 
     private GrpcMethodMetrics Of(string path, MethodType type, string service, string method) => _byPath.GetOrAdd(path, _ =>

@@ -5,7 +5,7 @@ namespace Kv.Gateway.Grpc;
 /// <summary>Converts results of the node to results of gRPC methods.</summary>
 internal static class GrpcResults
 {
-    /// <summary>Creates the result of a call that failed before the node was asked.</summary>
+    /// <summary>Creates the result of a call that failed before it reached the node.</summary>
     public static Task<T> Failed<T>(KvError error) => Task.FromException<T>(ErrorMap.Exception(error));
 
     /// <summary>Throws an error as a status; does nothing for none.</summary>

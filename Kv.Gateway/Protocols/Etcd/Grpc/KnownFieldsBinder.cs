@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Grpc;
 
-/// <summary>Binds a generated service with request marshallers that skip unknown fields, as <see cref="MessageMarshaller"/> says.</summary>
+/// <summary>Binds a generated service with request marshallers that skip unknown fields; see <see cref="MessageMarshaller"/>.</summary>
 /// <param name="binder">Takes the methods.</param>
 /// <param name="requests">The parsers of the service's requests.</param>
 internal sealed class KnownFieldsBinder(ServiceBinderBase binder, params MessageParser[] requests) : ServiceBinderBase

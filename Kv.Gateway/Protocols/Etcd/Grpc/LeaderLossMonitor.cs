@@ -4,8 +4,8 @@ namespace Kv.Gateway.Grpc;
 
 /// <summary>Ends the streams that require a leader (metadata <c>hasleader: true</c>) when there has been none for three election timeouts.</summary>
 /// <remarks>
-/// Source: docs/reference/semantics/watch.md §8. Like etcd it looks once an election timeout and counts, so that an election that
-/// succeeds at once disturbs nobody; with the defaults a stream ends 3 s after the leader is lost.
+/// Source: docs/reference/semantics/watch.md §8. Like etcd, it checks once per election timeout and counts the misses, so a quick election ends no streams.
+/// With the defaults, a stream ends 3 s after the leader is lost.
 /// </remarks>
 public sealed class LeaderLossMonitor : IDisposable
 {
@@ -62,7 +62,7 @@ public sealed class LeaderLossMonitor : IDisposable
 
         if (lost is not null)
         {
-            _ = EndAsync(lost);                                // away from the timer: ending a thousand streams takes its time
+            _ = EndAsync(lost);                                // off the timer's thread, because ending a thousand streams takes a while
         }
     }
 

@@ -13,7 +13,7 @@ internal static class MemberStateCheck
 {
     private const string StatusCall = "/etcdserverpb.Maintenance/Status", SnapshotCall = "/etcdserverpb.Maintenance/Snapshot", RangeCall = "/etcdserverpb.KV/Range";
 
-    /// <summary>Returns the error that a call is refused with, or none. Pages and services other than etcd's are not refused.</summary>
+    /// <summary>Returns the error that a call is refused with, or none. HTTP endpoints and services other than etcd's are never refused.</summary>
     public static KvError Refusal(RaftView raft, string path, string? hasLeader)
     {
         if (!path.StartsWith("/etcdserverpb.", StringComparison.Ordinal) && !path.StartsWith("/v3", StringComparison.Ordinal))
@@ -26,16 +26,16 @@ internal static class MemberStateCheck
             return KvError.NotSupportedForLearner;
         }
 
-        // Range is let through here, as it depends on the request: CheckRange.
+        // Range passes here because the decision depends on the request: see CheckRange.
         return !raft.HasLeader && LeaderLossMonitor.IsAsked(hasLeader) ? KvError.NoLeader : KvError.None;
     }
 
-    /// <summary>Whether a call may answer from this member's own keys, so that a member which waits for the cluster's data must refuse it.</summary>
+    /// <summary>Whether a call may read this member's local keys. A member that is waiting for the cluster's data must refuse such calls.</summary>
     public static bool ReadsData(string path) =>
         path is RangeCall or SnapshotCall or "/etcdserverpb.KV/RangeStream" or "/etcdserverpb.KV/Txn" or "/etcdserverpb.Watch/Watch"
             or "/v3electionpb.Election/Leader" or "/v3electionpb.Election/Observe";
 
-    /// <summary>Checks a range: a learner answers serializable ones only, as its state may be old.</summary>
+    /// <summary>Checks a range request: a learner serves only serializable reads, because its state may be stale.</summary>
     public static KvError CheckRange(RaftView raft, RangeRequest request) =>
         raft.IsLearner && !request.Serializable ? KvError.NotSupportedForLearner : KvError.None;
 }

@@ -3,11 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Gateway.Grpc;
 
-/// <summary>Counts messages and bytes of one gRPC method in both directions, where they are decoded and encoded; those of streams one by one.</summary>
+/// <summary>Counts the messages and bytes that one gRPC method decodes and encodes, including each message of a stream.</summary>
 /// <remarks>
-/// One for each method of the process, not of the node: marshallers are made before there is a node, and are not told whose call
-/// they serve. A process runs one node; where tests run several, they share these counts. Bytes are those of messages, without
-/// frames and headers, as etcd counts them. Thread-safe; a message costs two additions on one cache line.
+/// The counts are per process, not per node, because marshallers are created before the node and do not know which node they serve. A process runs one node;
+/// tests that run several share the counts. As in etcd, bytes exclude frames and headers. Thread-safe; a message costs two additions on one cache line.
 /// </remarks>
 public sealed class MessageCounts
 {

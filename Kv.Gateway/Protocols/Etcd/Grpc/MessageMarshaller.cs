@@ -6,12 +6,12 @@ using Kv.Actors.Apply;
 namespace Kv.Gateway.Grpc;
 
 /// <summary>Creates marshallers that read and write protobuf messages directly in the call's buffers.</summary>
-/// <remarks>Fields that this release does not know are skipped: the parser would keep them as objects of fifty times their bytes, for clients without credentials too.</remarks>
+/// <remarks>Unknown fields are skipped. The parser would keep them as objects fifty times their wire size, even for unauthenticated clients.</remarks>
 internal static class MessageMarshaller
 {
     /// <summary>Creates the marshaller of a message type.</summary>
     /// <param name="parser">The type's parser.</param>
-    /// <param name="check">Throws an <see cref="RpcException"/> for bytes that are not to be parsed; null takes all.</param>
+    /// <param name="check">Throws an <see cref="RpcException"/> for bytes that must not be parsed; null accepts all.</param>
     public static Marshaller<T> Of<T>(MessageParser<T> parser, Action<ReadOnlyMemory<byte>>? check = null)
         where T : class, IMessage<T>
     {
@@ -33,7 +33,7 @@ internal static class MessageMarshaller
 
     /// <summary>Makes the marshaller of a generated service skip unknown fields of requests.</summary>
     /// <param name="generated">Writes messages.</param>
-    /// <param name="parser">The message type's.</param>
+    /// <param name="parser">The parser of the message type.</param>
     public static Marshaller<T> WithoutUnknownFields<T>(Marshaller<T> generated, MessageParser parser)
         where T : class
     {
@@ -41,8 +41,8 @@ internal static class MessageMarshaller
         return Marshallers.Create(generated.ContextualSerializer, context => (T)Parse(known, context.PayloadAsReadOnlySequence()));
     }
 
-    /// <summary>Parses a message. One that has other bytes than it needs is looked at once more.</summary>
-    /// <exception cref="InvalidDataException">A field has a wire type that protobuf does not have.</exception>
+    /// <summary>Parses a message. If its computed size differs from the input's, also checks the input for invalid wire types.</summary>
+    /// <exception cref="InvalidDataException">A field has an invalid wire type.</exception>
     private static IMessage Parse(MessageParser known, in ReadOnlySequence<byte> bytes)
     {
         var message = known.ParseFrom(bytes);

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Json;
 
-/// <summary>Executes one request of the JSON API as a gRPC call, and converts the answer to JSON as the service produces it.</summary>
+/// <summary>Executes one request of the JSON API as a gRPC call, and converts the response to JSON as the service produces it.</summary>
 /// <remarks>
 /// <code>
 ///  client ──JSON──► JsonRequestReader ────────────────────► service
@@ -18,8 +18,8 @@ namespace Kv.Gateway.Json;
 /// </remarks>
 /// <param name="http">The request.</param>
 /// <param name="method">The method that it calls.</param>
-/// <param name="limits">Bounds of its body.</param>
-/// <param name="takesCertificate">Whether the client's certificate says who the user is.</param>
+/// <param name="limits">Limits of the request body.</param>
+/// <param name="takesCertificate">Whether the client's certificate identifies the user.</param>
 internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLimits limits, bool takesCertificate = false)
 {
     /// <summary>etcd's text for a deadline that has passed.</summary>
@@ -28,10 +28,12 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     /// <summary>Prefix of headers that are passed on as gRPC metadata; it is removed.</summary>
     private const string MetadataPrefix = "Grpc-Metadata-";
 
-    /// <summary>Number of JSON bytes from which on a single answer is sent in parts, so that it takes little memory. Messages of a stream are sent whole, as clients parse them one by one.</summary>
+    /// <summary>
+    /// JSON size above which a unary response is sent in parts, to save memory. Stream messages are sent whole, because clients parse them one by one.
+    /// </summary>
     private const int PartBytes = 4 * 1024 * 1024;
 
-    /// <summary>Room in the first buffer for what JSON adds to a small message.</summary>
+    /// <summary>Extra bytes in the initial buffer for the JSON overhead of a small message.</summary>
     private const int RoomForNames = 512;
 
     private readonly ClientMemory _memory = http.Features.GetRequiredFeature<ClientMemory>();
@@ -39,10 +41,10 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
 
     private bool IsStream => method.IsServerStreaming;
 
-    /// <summary>Whether a header is metadata for the service that holds bytes.</summary>
+    /// <summary>Whether a header is binary gRPC metadata.</summary>
     public static bool IsBinaryMetadata(string header) => header.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase) && header.EndsWith("-bin", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Answers a request with an error and nothing else.</summary>
+    /// <summary>Sends an error as the response.</summary>
     public static async Task RefuseAsync(HttpContext http, Status status, bool isStream)
     {
         var response = http.Response;
@@ -66,7 +68,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     }
 
     /// <summary>Makes the call.</summary>
-    /// <param name="server">Has the method.</param>
+    /// <param name="server">The server that has the method.</param>
     public async Task RunAsync(GrpcServer server)
     {
         using var requests = new JsonRequestReader(http.Request.BodyReader, method.InputType, method.IsClientStreaming, limits, _memory);
@@ -84,7 +86,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
-            return;                                            // the client has left: nobody is left to tell
+            return;                                            // the client has disconnected
         }
         finally
         {
@@ -116,7 +118,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         return call;
     }
 
-    /// <summary>Hands the client's messages to the service until there are no more, or the service has returned.</summary>
+    /// <summary>Passes the client's messages to the service until there are no more, or the service has returned.</summary>
     private async Task ReadAsync(JsonRequestReader requests, GrpcCall call, CancellationToken returned)
     {
         var isLast = false;
@@ -147,7 +149,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         }
     }
 
-    /// <summary>Creates the headers of the call: the client's metadata, and gRPC's time limit.</summary>
+    /// <summary>Creates the headers of the call: the client's metadata and the gRPC timeout.</summary>
     private IHeaderDictionary Headers()
     {
         IHeaderDictionary metadata = new HeaderDictionary();
@@ -171,7 +173,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
 
         if (!takesCertificate)
         {
-            metadata["grpcgateway-accept"] = http.Request.Headers.Accept is { Count: > 0 } accept ? accept : "*/*";  // marks the call: etcd takes no user from its certificate
+            metadata["grpcgateway-accept"] = http.Request.Headers.Accept is { Count: > 0 } accept ? accept : "*/*";  // marks a gateway call, for which etcd ignores the certificate's user
         }
 
         return metadata;

@@ -6,9 +6,9 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace Kv.Gateway.Json;
 
-/// <summary>Errors as the JSON API has them.</summary>
+/// <summary>Formats errors for the JSON API.</summary>
 /// <remarks>
-/// <c>error</c> is etcd 3.4's and 3.5's form, the rest that of 3.6: Patroni reads the former, and nothing that reads the latter minds one key more.
+/// <c>error</c> is the form of etcd 3.4 and 3.5, which Patroni reads. The other keys are the form of 3.6, whose clients ignore the extra key.
 /// <code>
 ///  unary    {"error":"TEXT","code":5,"message":"TEXT"}
 ///  stream   {"error":{"grpc_code":5,"http_code":404,"http_status":"Not Found","code":5,"message":"TEXT"}}

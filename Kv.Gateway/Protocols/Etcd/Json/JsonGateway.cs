@@ -12,10 +12,10 @@ using GrpcService = Google.Protobuf.Reflection.ServiceDescriptor;
 
 namespace Kv.Gateway.Json;
 
-/// <summary>etcd's JSON API under <c>/v3/</c>: each request becomes a gRPC call that takes the same way as any other.</summary>
+/// <summary>etcd's JSON API under <c>/v3/</c>: each request becomes a gRPC call and follows the same path as any other call.</summary>
 /// <remarks>
 /// Metrics, limits, permissions and a learner's checks therefore apply to JSON too. A new service only needs a row in <see cref="JsonRoutes"/>.
-/// It stands before routing; a gRPC call costs it one look at the path.
+/// The middleware runs before routing and adds one path check to a gRPC call.
 /// </remarks>
 internal sealed class JsonGateway
 {
@@ -25,18 +25,18 @@ internal sealed class JsonGateway
     private readonly Lazy<FrozenDictionary<string, MethodDescriptor>> _routes;
     private readonly JsonLimits _limits;
     private readonly RequestDelegate _answer;
-    private readonly Lazy<RequestDelegate> _webSockets;        // most members never have one
+    private readonly Lazy<RequestDelegate> _webSockets;        // lazy, because most members never get a WebSocket request
     private readonly bool _takesCertificates;
 
-    /// <summary>Makes the middleware.</summary>
-    /// <param name="next">What serves all requests that are not for this.</param>
-    /// <param name="server">Has the methods.</param>
-    /// <param name="access">Who may ask.</param>
+    /// <summary>Creates the middleware.</summary>
+    /// <param name="next">Serves all other requests.</param>
+    /// <param name="server">The server that has the methods.</param>
+    /// <param name="access">The CORS and host checks.</param>
     /// <param name="hasUsers">Whether auth is enabled.</param>
-    /// <param name="services">Descriptors of all services. Asked for with the first request: that takes time which a start need not.</param>
-    /// <param name="limits">Bounds of requests.</param>
+    /// <param name="services">Returns the descriptors of all services. Called on the first request, to keep start-up fast.</param>
+    /// <param name="limits">Limits of requests.</param>
     /// <param name="logs">For WebSockets.</param>
-    /// <param name="takesCertificates">Whether a client's certificate says who the user is, as in a gRPC call. In etcd it does not.</param>
+    /// <param name="takesCertificates">Whether a client's certificate identifies the user, as in a gRPC call. In etcd it does not.</param>
     public JsonGateway(
         RequestDelegate next, GrpcServer server, HttpAccess access, Func<bool> hasUsers, Func<IEnumerable<GrpcService>> services, JsonLimits limits, ILoggerFactory logs,
         bool takesCertificates = false)
@@ -117,7 +117,7 @@ internal sealed class JsonGateway
         return new JsonCall(http, method, _limits, takesCertificate).RunAsync(_server);
     }
 
-    /// <summary>Whether a time-out is below a millisecond, the resolution of timers, and so over before the call begins.</summary>
+    /// <summary>Whether a timeout is below the timer resolution of one millisecond, and so expires before the call begins.</summary>
     private static bool IsOver(string timeout) => int.Parse(timeout.AsSpan(..^1), CultureInfo.InvariantCulture) < timeout[^1] switch { 'n' => 1_000_000, 'u' => 1_000, _ => 1 };
 
     private static Task RefuseAsync(HttpContext http, StatusCode code, string text) => JsonCall.RefuseAsync(http, new Status(code, text), isStream: false);

@@ -12,23 +12,23 @@ namespace Kv.Gateway.Json;
 
 /// <summary>Reads protobuf messages from JSON as etcd's gateway does.</summary>
 /// <remarks>
-/// Not Google.Protobuf's JsonParser, which refuses base64 without padding and in the URL's alphabet, fails on unknown enum names, takes a
-/// field under both of its names, and builds a token for every value of a field that nobody knows. Here such fields are skipped where they stand.
+/// Google.Protobuf's JsonParser is not used: it refuses unpadded and URL-safe base64, fails on unknown enum names, accepts a field twice under its two names,
+/// and builds a token for every value of an unknown field. This reader skips unknown fields in place.
 /// </remarks>
 internal static class JsonMessageReader
 {
-    /// <summary>Levels of objects and lists: more than protobuf takes of messages in each other.</summary>
+    /// <summary>Maximum nesting of objects and lists; higher than protobuf's own limit for nested messages.</summary>
     private const int MaxDepth = 256;
 
-    /// <summary>Characters of a wrong value that an error repeats.</summary>
+    /// <summary>Characters of an invalid value that an error message quotes.</summary>
     private const int MaxQuoted = 64;
 
     private static readonly ConcurrentDictionary<MessageDescriptor, Dictionary<string, FieldDescriptor>> _fieldsOf = new();
 
     /// <summary>Reads one message.</summary>
     /// <param name="json">Exactly one JSON value.</param>
-    /// <param name="type">The message's.</param>
-    /// <param name="maxMessages">Messages that it may consist of, each of which takes a hundred times the two bytes of an empty one.</param>
+    /// <param name="type">The message type.</param>
+    /// <param name="maxMessages">Maximum number of nested messages. An empty message is two bytes of JSON but takes a hundred times that in memory.</param>
     /// <exception cref="RpcException">INVALID_ARGUMENT, with field, line and column.</exception>
     public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type, int maxMessages)
     {
@@ -45,7 +45,7 @@ internal static class JsonMessageReader
         }
         catch (JsonException syntax)
         {
-            throw Invalid(string.Create(CultureInfo.InvariantCulture, $"proto: syntax error (line {syntax.LineNumber + 1}:{syntax.BytePositionInLine + 1}): the request is no valid JSON"));
+            throw Invalid(string.Create(CultureInfo.InvariantCulture, $"proto: syntax error (line {syntax.LineNumber + 1}:{syntax.BytePositionInLine + 1}): the request is not valid JSON"));
         }
     }
 
@@ -135,14 +135,14 @@ internal static class JsonMessageReader
         };
     }
 
-    /// <summary>Reads a whole number, also as <c>1.0</c>, <c>1e0</c> or in quotes; null if it is none.</summary>
+    /// <summary>Reads a whole number, also as <c>1.0</c>, <c>1e0</c> or in quotes; null for anything else.</summary>
     private static decimal? Number(in Utf8JsonReader reader, ReadOnlySpan<byte> json)
     {
         ReadOnlySpan<byte> text = reader.TokenType == JsonTokenType.String ? Encoding.UTF8.GetBytes(Text(reader, json)) : reader.ValueSpan;
         return IsNumber(text) && decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && decimal.IsInteger(number) ? number : null;
     }
 
-    /// <summary>Whether text is a number by JSON's grammar, and nothing else: no blanks, no plus, no zeros in front.</summary>
+    /// <summary>Whether text is exactly a JSON number: no spaces, no plus sign, no leading zeros.</summary>
     private static bool IsNumber(ReadOnlySpan<byte> text)
     {
         if (text is [] or [<= (byte)' ', ..])
@@ -161,7 +161,7 @@ internal static class JsonMessageReader
         }
     }
 
-    /// <summary>Either alphabet, with or without padding, line breaks passed over.</summary>
+    /// <summary>Decodes standard or URL-safe base64, with or without padding, ignoring line breaks.</summary>
     private static bool TryReadBase64(string text, out byte[] bytes)
     {
         var plain = text.AsSpan().ContainsAny("-_\r\n") ? text.Replace('-', '+').Replace('_', '/').Replace("\r", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal) : text;
@@ -183,7 +183,7 @@ internal static class JsonMessageReader
         {
             return reader.GetString()!;
         }
-        catch (InvalidOperationException)                      // half of a surrogate pair, escaped
+        catch (InvalidOperationException)                      // an escaped unpaired surrogate
         {
             throw Invalid($"proto: {Place(reader, json)}: invalid escape in text");
         }

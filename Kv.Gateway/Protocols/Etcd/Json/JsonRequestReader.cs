@@ -11,20 +11,19 @@ namespace Kv.Gateway.Json;
 
 /// <summary>Converts a body of JSON objects to gRPC's messages, one at a time.</summary>
 /// <remarks>
-/// An object that is no message of the type fails the read with INVALID_ARGUMENT, which is then the call's answer; those before it have
-/// been served.
+/// An object that is not a valid message fails the read with INVALID_ARGUMENT, which becomes the call's status. Earlier objects have already been served.
 /// </remarks>
-/// <param name="body">What the client sends.</param>
-/// <param name="type">The messages'.</param>
-/// <param name="isStream">Any number of objects; else one, an empty body stands for an empty one, and what follows it is not looked at.</param>
-/// <param name="limits">Bounds of an object.</param>
-/// <param name="memory">Counts an object that has not come as a whole, and a message until the next one is asked for.</param>
+/// <param name="body">The request body.</param>
+/// <param name="type">The message type.</param>
+/// <param name="isStream">Whether the body has any number of objects. Otherwise only the first is read, and an empty body is an empty message.</param>
+/// <param name="limits">Limits of an object.</param>
+/// <param name="memory">Accounts for a partly received object, and for a message until the next is requested.</param>
 internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type, bool isStream, JsonLimits limits, ClientMemory memory) : IDisposable
 {
     /// <summary>Largest ratio of JSON to the message's size: 4/3 for base64, the rest for names and blanks.</summary>
     private const int MaxGrowth = 2;
 
-    private long _held;                                        // bytes of the object or message, as they are counted
+    private long _held;                                        // bytes currently accounted for
 
     /// <summary>Reads the next message, with its prefix; null at the end of a stream of them.</summary>
     public async ValueTask<byte[]?> NextAsync(CancellationToken cancel)
@@ -82,7 +81,7 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
                 Hold(scanned);
                 if (memory.IsBehind)
                 {
-                    throw new RpcException(new Status(StatusCode.ResourceExhausted, "a large request that is not whole, while memory is short"));
+                    throw new RpcException(new Status(StatusCode.ResourceExhausted, "not enough memory to receive the rest of a large request"));
                 }
 
                 if (read.IsCompleted)
@@ -92,7 +91,7 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
             }
             finally
             {
-                body.AdvanceTo(taken, seen);                   // for a refused one too: the web server reads what is left of it
+                body.AdvanceTo(taken, seen);                   // also after an error, because the web server drains the rest of the body
             }
         }
     }

@@ -5,13 +5,13 @@ using GrpcService = Google.Protobuf.Reflection.ServiceDescriptor;
 namespace Kv.Gateway.Json;
 
 /// <summary>Maps the paths of etcd's JSON API to gRPC methods.</summary>
-/// <remarks>Source: etcd's API definition, and <c>takeover.proto</c> for what it has not. A service that is added later gets its JSON by its rows here.</remarks>
+/// <remarks>Source: etcd's API definition, and <c>takeover.proto</c> for this service's own API. A new service gets a JSON API by adding rows here.</remarks>
 internal static class JsonRoutes
 {
     /// <summary>Prefix of all paths.</summary>
     public const string Root = "/v3/";
 
-    /// <summary>Whether a path is of what etcd does not have. There a client's certificate says who the user is, as in a gRPC call.</summary>
+    /// <summary>Whether a path is this service's own rather than etcd's. On such paths a client's certificate identifies the user, as in a gRPC call.</summary>
     public static bool IsOwn(string? path) => path is not null && path.StartsWith(Root + "takeover/", StringComparison.Ordinal);
 
     private static readonly (string Service, (string Method, string[] Paths)[] Methods)[] _table =
@@ -85,7 +85,7 @@ internal static class JsonRoutes
     ];
 
     /// <summary>Every route by its exact path.</summary>
-    /// <param name="services">Descriptors of the services served; of others the table's rows are passed over.</param>
+    /// <param name="services">Descriptors of the served services; rows of other services are skipped.</param>
     public static FrozenDictionary<string, MethodDescriptor> Of(IEnumerable<GrpcService> services)
     {
         var byName = services.ToDictionary(static service => service.FullName);

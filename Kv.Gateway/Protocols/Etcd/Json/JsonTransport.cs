@@ -6,10 +6,10 @@ using Kv.Gateway.Http2.Calls;
 
 namespace Kv.Gateway.Json;
 
-/// <summary>Connects a gRPC call to the request of the JSON API that asks for it: messages wait here until they are converted.</summary>
+/// <summary>Connects a gRPC call to its JSON API request, and buffers the call's messages until they are converted.</summary>
 /// <param name="http">The request.</param>
 /// <param name="headers">The call's headers.</param>
-/// <param name="memory">Counts an only answer, which lies here as a whole: a long one is refused while memory is short.</param>
+/// <param name="memory">Accounts for a unary response, which is buffered whole. A large response is refused while memory is short.</param>
 internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers, ClientMemory memory) : HttpCallClient(http, headers), ICallTransport, IDisposable
 {
     private readonly HttpContext _http = http;
@@ -17,7 +17,7 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     private readonly Pipe _answer = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isOver;
-    private long _held;                                        // bytes of the answer, as they are counted
+    private long _held;                                        // bytes of the response currently accounted for
 
     /// <summary>The service's messages with their prefixes. They end when the service has returned.</summary>
     public PipeReader Answer => _answer.Reader;
@@ -25,7 +25,7 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     /// <summary>Ends when the service has returned.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>How the call ended. Only a deadline's timer may say so after the service has returned.</summary>
+    /// <summary>The call's final status. Only the deadline timer can set it after the service has returned.</summary>
     public Status Status { get; private set; } = new(StatusCode.DeadlineExceeded, JsonCall.TooLate);
 
     /// <inheritdoc/>
@@ -52,13 +52,13 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
     /// <inheritdoc/>
     public void Consume(int bytes)
     {
-        // The next object is read when the call has taken the one before.
+        // No flow control is needed: the next object is read only after the call has taken the previous object.
     }
 
     /// <inheritdoc/>
     public void SendHeaders(Metadata headers)
     {
-        // JSON answers have the same headers whatever the service adds.
+        // JSON responses have fixed headers, so the service's headers are dropped.
     }
 
     /// <inheritdoc/>
@@ -104,7 +104,7 @@ internal sealed class JsonTransport(HttpContext http, IHeaderDictionary headers,
         _answer.Writer.Complete();
     }
 
-    /// <summary>Reads no further messages: the service need not write any.</summary>
+    /// <summary>Stops reading messages, so the service need not write any more.</summary>
     public void Close()
     {
         _isOver = true;

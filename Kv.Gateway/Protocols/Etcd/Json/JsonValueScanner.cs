@@ -10,10 +10,10 @@ internal struct JsonValueScanner
     private bool _isInText;
     private bool _isEscaped;
 
-    /// <summary>Takes the next bytes, from the object's brace on.</summary>
-    /// <param name="bytes">They follow those of the last call.</param>
-    /// <param name="end">Behind the object's last brace if it is among them, else behind them all.</param>
-    /// <returns>Whether it is.</returns>
+    /// <summary>Scans the next bytes; the first call starts at the object's opening brace.</summary>
+    /// <param name="bytes">The bytes that follow those of the last call.</param>
+    /// <param name="end">The index after the closing brace, or the length of <paramref name="bytes"/> if it was not found.</param>
+    /// <returns>Whether the closing brace was found.</returns>
     public bool TryFindEnd(ReadOnlySpan<byte> bytes, out int end)
     {
         for (end = 0; end < bytes.Length; end++)

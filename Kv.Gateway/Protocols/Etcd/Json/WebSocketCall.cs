@@ -5,15 +5,17 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Json;
 
-/// <summary>A request of the JSON API over a WebSocket: each received message is an object of the request's body, each sent one a line of the answer.</summary>
+/// <summary>
+/// A JSON API request over a WebSocket. Each received message is an object of the request body, and each sent message is a line of the response.
+/// </summary>
 internal static class WebSocketCall
 {
-    /// <summary>Time that a client has to confirm the end of the connection.</summary>
+    /// <summary>How long a client has to confirm the close.</summary>
     private static readonly TimeSpan _farewell = TimeSpan.FromSeconds(5);
 
-    /// <summary>Serves one.</summary>
+    /// <summary>Serves one WebSocket connection.</summary>
     /// <param name="http">The upgrade request.</param>
-    /// <param name="answer">What answers JSON requests.</param>
+    /// <param name="answer">The handler of JSON requests.</param>
     public static async Task RunAsync(HttpContext http, RequestDelegate answer)
     {
         // Browsers cannot set headers of WebSockets, so a token comes as the second of two subprotocols, "Bearer, TOKEN".
@@ -35,7 +37,7 @@ internal static class WebSocketCall
         var receiving = ReceiveAsync(socket, requests.Writer, left);
         var running = AnswerAsync(Request(http, headers, requests.Reader, answers.Writer, left.Token), answers.Writer, answer);
 
-        // A message that is cut off breaks the connection, so one that is on its way when the client closes gets time to leave.
+        // A truncated message breaks the connection, so a message in flight gets time to finish when the client closes.
         using var sending = new CancellationTokenSource();
         using var leaving = left.Token.UnsafeRegister(static sending => ((CancellationTokenSource)sending!).CancelAfter(_farewell), sending);
         try
@@ -44,7 +46,7 @@ internal static class WebSocketCall
         }
         catch (Exception gone) when (IsEnd(gone))
         {
-            await left.CancelAsync().ConfigureAwait(false);    // the client has left: nobody is left to tell
+            await left.CancelAsync().ConfigureAwait(false);    // the client has disconnected
         }
 
         await answers.Reader.CompleteAsync().ConfigureAwait(false);
@@ -52,7 +54,10 @@ internal static class WebSocketCall
         await running.ConfigureAwait(false);
     }
 
-    /// <summary>Makes a request of the messages: all but its headers, body, answer and end is that of the upgrade request, such as the certificate.</summary>
+    /// <summary>
+    /// Builds an HTTP request from the messages. It has its own headers, bodies and lifetime, and shares the other features, such as the certificate, with the
+    /// upgrade request.
+    /// </summary>
     private static DefaultHttpContext Request(HttpContext http, IHeaderDictionary headers, PipeReader body, PipeWriter answer, CancellationToken left)
     {
         var features = new FeatureCollection(http.Features);
@@ -129,13 +134,13 @@ internal static class WebSocketCall
 
                 if ((await body.FlushAsync().ConfigureAwait(false)).IsCompleted)
                 {
-                    return;                                    // the answer is complete: nobody reads on
+                    return;                                    // the response is complete, and the body is no longer read
                 }
             }
         }
         catch (Exception gone) when (IsEnd(gone))
         {
-            return;                                            // broken off, in the midst of a frame perhaps: the same as leaving
+            return;                                            // the connection broke, perhaps in mid-frame: same as a disconnect
         }
         finally
         {
@@ -146,7 +151,7 @@ internal static class WebSocketCall
 
     private static async Task SendAsync(WebSocket socket, PipeReader answer, CancellationToken cancelReading, CancellationToken cancelSending)
     {
-        var isWithin = false;                                  // a message
+        var isWithin = false;                                  // whether a message is partly sent
         while (true)
         {
             var read = await answer.ReadAsync(cancelReading).ConfigureAwait(false);

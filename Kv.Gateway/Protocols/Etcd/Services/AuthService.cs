@@ -12,7 +12,7 @@ using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Services;
 
-/// <summary>Implements etcdserverpb.Auth: users, roles and logins. Changes go through the log with hashes in the place of passwords.</summary>
+/// <summary>Implements etcdserverpb.Auth: users, roles and logins. Changes go through the log with hashes instead of passwords.</summary>
 internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, PasswordHasher passwords, ILogger<AuthService> log) : Protos.Etcdserverpb.Auth.AuthBase
 {
     private const string SecretLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -36,10 +36,10 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
         return new AuthStatusResponse { Header = node.Status.Header(root.Kv.CurrentRevision), Enabled = root.Auth.IsEnabled, AuthRevision = root.Auth.Revision };
     }
 
-    /// <summary>Checks a password and gives out a token for it.</summary>
+    /// <summary>Checks a password and issues a token.</summary>
     /// <remarks>
-    /// The password is compared with what a majority knows. It may be changed before the token's entry is applied: then it is compared again, so that no
-    /// token of an old password is given out.
+    /// The password is checked after a linearizable read. If it changes before the token's entry is applied, it is checked again, so no token is issued for an
+    /// old password.
     /// </remarks>
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
@@ -135,7 +135,7 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
     {
         await authorizer.RequireAdminAsync(context).ConfigureAwait(false);
         var hashed = new AuthUserChangePasswordRequest { Name = request.Name };
-        if (request.Password.Length > 0)                       // as in etcd an empty one locks the user out
+        if (request.Password.Length > 0)                       // as in etcd, an empty password locks the user out
         {
             hashed.HashedPassword = await HashAsync(request.Password).ConfigureAwait(false);
         }
@@ -205,7 +205,7 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
 
         if (request.Name.Length > MaxCredentialLength || request.Password.Length > MaxCredentialLength)
         {
-            return KvError.AuthFailed;                         // nobody's, and too much to keep for each who waits for bcrypt
+            return KvError.AuthFailed;                         // cannot be valid, and is too large to hold while waiting for bcrypt
         }
 
         var login = state.Users.GetValueOrDefault(request.Name)?.Login;
@@ -222,7 +222,7 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
         };
     }
 
-    /// <summary>The hash as requests carry it.</summary>
+    /// <summary>Hashes a password into the base64 form that requests carry.</summary>
     private async Task<string> HashAsync(string password)
     {
         if (Encoding.UTF8.GetByteCount(password) > PasswordHasher.MaxPasswordBytes)

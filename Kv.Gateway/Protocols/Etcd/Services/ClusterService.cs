@@ -14,7 +14,7 @@ namespace Kv.Gateway.Services;
 /// <summary>etcdserverpb.Cluster: lists, adds, updates, removes and promotes members. Response headers have no revision.</summary>
 public sealed class ClusterService(KvNode node, RequestAuthorizer authorizer) : Protos.Etcdserverpb.Cluster.ClusterBase
 {
-    /// <summary>Time for which a cluster that is too weak for a change may take to agree on who asks for it: etcdctl gives up after 5 s.</summary>
+    /// <summary>Timeout of the permission check when the cluster is too unhealthy for the change. It is short because etcdctl gives up after 5 s.</summary>
     private static readonly TimeSpan _longestWeakCheck = TimeSpan.FromSeconds(3);
 
     /// <inheritdoc/>
@@ -76,10 +76,12 @@ public sealed class ClusterService(KvNode node, RequestAuthorizer authorizer) : 
         return response;
     }
 
-    /// <summary>Checks in a linearizable state: a member that lags may not know yet that auth is enabled, or that a user is no administrator any more.</summary>
+    /// <summary>
+    /// Requires an administrator, after a linearizable read: a lagging member may not know yet that auth is enabled, or that a user has lost the root role.
+    /// </summary>
     /// <param name="context">The call.</param>
     /// <param name="weakness">
-    /// Why the cluster is too weak for the change, which is said in place of a timeout: without a quorum there is no linearizable state.
+    /// Why the cluster is too unhealthy for the change. Reported instead of a timeout, because a linearizable read fails without a quorum.
     /// </param>
     private async ValueTask RequireAdminAsync(ServerCallContext context, KvError weakness = KvError.None)
     {
@@ -95,7 +97,7 @@ public sealed class ClusterService(KvNode node, RequestAuthorizer authorizer) : 
         }
     }
 
-    /// <summary>Checks peer URLs as etcd does when a member is added. etcd does not check them in an update, and crashes on a bad one later.</summary>
+    /// <summary>Validates peer URLs as etcd does when a member is added. Updates are validated too; etcd skips that and later crashes on a bad URL.</summary>
     private static List<string> Urls(RepeatedField<string> texts)
     {
         var urls = new List<string>(texts.Count);

@@ -16,7 +16,7 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
 {
     private const string NotLeader = "election: not leader", NoLeader = "election: no leader", NoLeaderKey = "\"leader\" field must be provided";
 
-    /// <summary>Answers when the lease leads. <c>rev</c> is a fencing token: that of every later leader is higher.</summary>
+    /// <summary>Returns when the lease is the leader. <c>rev</c> is a fencing token: every later leader has a higher value.</summary>
     public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
         var (owner, header, _) = await waiter.OwnAsync(request.Name, request.Lease, request.Value, NotLeader, context).ConfigureAwait(false);
@@ -49,7 +49,7 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
         return leader.Kv is not null ? leader : throw LockWaiter.Error(NoLeader);
     }
 
-    /// <summary>Sends the leader, everything it proclaims, and each leader after it. Says nothing while there is none.</summary>
+    /// <summary>Streams the leader, its proclamations, and each later leader. Sends nothing while there is no leader.</summary>
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
@@ -79,7 +79,7 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
         return new LeaderResponse { Header = found.Header, Kv = found.Responses[0].ResponseRange.Kvs.FirstOrDefault() };
     }
 
-    /// <summary>Sends what the leader proclaims until it is gone. Where there is none, the first to come is it.</summary>
+    /// <summary>Streams the leader's proclamations until its key is deleted. If there is no leader, follows the next candidate.</summary>
     private async Task FollowAsync(ByteString name, LeaderResponse leader, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken over)
     {
         var gone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -90,7 +90,7 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
             {
                 if (response.Kind == WatchResponseKind.Refused)
                 {
-                    gone.TrySetException(LockWaiter.Refusal(response.CancelReason));       // another would be refused too
+                    gone.TrySetException(LockWaiter.Refusal(response.CancelReason));       // a retry would be refused too
                 }
 
                 for (var i = 0; i < response.Count; i++)
@@ -114,7 +114,7 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
             var spec = new WatchSpec { Range = KvMapper.RangeOf(all.Key, all.RangeEnd), StartRevision = leader.Header.Revision + 1 };
             await watch.CreateAsync(await waiter.SignAsync(spec, context).ConfigureAwait(false)).ConfigureAwait(false);
             var first = await Task.WhenAny(gone.Task, watch.Ended).WaitAsync(over).ConfigureAwait(false);
-            await first.ConfigureAwait(false);                 // fails with the failure of a write, or the refusal of the watcher
+            await first.ConfigureAwait(false);                 // throws if a write failed or the watcher was refused
         }
         finally
         {

@@ -7,12 +7,12 @@ using ServingStatus = Kv.Gateway.Protos.GrpcHealthV1.HealthCheckResponse.Types.S
 namespace Kv.Gateway.Services;
 
 /// <summary>
-/// <c>grpc.health.v1.Health</c>. The server as a whole has the name <c>""</c>; it starts as SERVING, as etcd's does. Safe for
-/// use from several threads. A watcher that is slow sees the latest status and not every one in between.
+/// <c>grpc.health.v1.Health</c>. The server as a whole has the name <c>""</c> and starts as SERVING, as in etcd. A slow watcher sees the latest status and may
+/// miss earlier changes. Thread-safe.
 /// </summary>
 public sealed class HealthService : Health.HealthBase
 {
-    /// <summary>The longest list that <see cref="List"/> gives out.</summary>
+    /// <summary>Maximum number of services that <see cref="List"/> returns.</summary>
     private const int MaxListed = 100;
 
     private readonly Lock _gate = new();
@@ -35,7 +35,7 @@ public sealed class HealthService : Health.HealthBase
         }
     }
 
-    /// <summary>Sets everything to NOT_SERVING for good, so that clients go elsewhere before the server closes.</summary>
+    /// <summary>Sets everything to NOT_SERVING permanently, so that clients move to other members before the server closes.</summary>
     public void Shutdown()
     {
         lock (_gate)

@@ -8,7 +8,7 @@ using Kv.Gateway.Http2.Calls;
 
 namespace Kv.Gateway.Services;
 
-/// <summary>etcdserverpb.KV as gRPC methods: like generated code, but answers with many keys go from the store's versions straight to the wire.</summary>
+/// <summary>Binds etcdserverpb.KV like generated code, except that responses with many keys are encoded directly from the store's versions.</summary>
 public static class KvBinding
 {
     /// <summary>The service's name on the wire.</summary>
@@ -43,12 +43,12 @@ public static class KvBinding
             reply.WriteTo(context.GetBufferWriter());
             context.Complete();
         },
-        static _ => throw new InvalidOperationException("These answers are written here, never read."));
+        static _ => throw new InvalidOperationException("These responses are written here, never read."));
 
-    /// <summary>Adds the service's methods to what a server serves.</summary>
+    /// <summary>Adds the service's methods to a server.</summary>
     /// <param name="binder">The server.</param>
     /// <param name="service">Implements the methods.</param>
-    /// <param name="maxTxnParts">Compares and operations of a transaction beyond which it is refused before it is parsed.</param>
+    /// <param name="maxTxnParts">A transaction with more compares and operations than this is refused before it is parsed.</param>
     public static void BindService(ServiceBinderBase binder, KvBase service, int maxTxnParts)
     {
         binder.AddMethod(RangeMethod, service.Range);

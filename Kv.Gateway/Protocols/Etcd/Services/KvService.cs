@@ -156,8 +156,8 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
     }
 
     /// <param name="root">The state.</param>
-    /// <param name="request">What to read.</param>
-    /// <param name="asked">When the leader was asked for that state; 0 if it was not.</param>
+    /// <param name="request">The range request.</param>
+    /// <param name="asked">Timestamp at which the linearizable read began; 0 if the call did not wait for one.</param>
     private Outcome<RangeResult> RangeOf(StoreRoot root, RangeRequest request, long asked = 0)
     {
         var started = Stopwatch.GetTimestamp();

@@ -76,7 +76,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         var root = node.PublishedState.Current;
         if (lease.Value is { Keys.Count: > 0 })
         {
-            // The leader named the keys, and may be further on than this member: permissions are checked in a state after that.
+            // The keys came from the leader, which may be ahead of this member, so permissions are checked after a linearizable read.
             root = (await authorizer.FindRootAsync(context, linearizable: true).ConfigureAwait(false)).OrThrow();
             var error = authorizer.FindAccess(context, root.Auth, out var access);
             if (error != KvError.None || !lease.Value.Keys.All(key => access.CanRead(key)))
@@ -119,7 +119,10 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         return response;
     }
 
-    /// <summary>Refuses a call whose user may not access the keys of a lease, or of all. The state applied here answers, on this thread: a call waits for nobody.</summary>
+    /// <summary>
+    /// Refuses a call whose user may not access the keys of a lease, or of all leases. It checks the local state on this thread, so a permitted call does not
+    /// wait.
+    /// </summary>
     private async ValueTask CheckKeysAsync(ServerCallContext context, LeaseId lease, Func<KeyAccess, LeaseTable, LeaseId, bool> isPermitted)
     {
         if (!node.PublishedState.Current.Auth.IsEnabled)
@@ -130,7 +133,7 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         var error = await CheckAsync(linearizable: false).ConfigureAwait(false);
         if (error == KvError.PermissionDenied)
         {
-            error = await CheckAsync(linearizable: true).ConfigureAwait(false);        // what permits it may not be applied here yet
+            error = await CheckAsync(linearizable: true).ConfigureAwait(false);        // the local state may be stale
         }
 
         error.ThrowIfError();

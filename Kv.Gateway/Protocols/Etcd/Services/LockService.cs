@@ -9,7 +9,7 @@ public sealed class LockService(LockWaiter waiter, KvService kv) : Protos.V3Lock
 {
     private const string Expired = "mutex: session is expired";
 
-    /// <summary>Answers when the lease holds the lock. The header's revision is a fencing token: no earlier holder was told as high a one.</summary>
+    /// <summary>Returns when the lease holds the lock. The header's revision is a fencing token: it is higher than that of any earlier holder.</summary>
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
         var (owner, _, header) = await waiter.OwnAsync(request.Name, request.Lease, value: null, Expired, context).ConfigureAwait(false);

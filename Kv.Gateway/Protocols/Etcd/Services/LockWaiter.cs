@@ -12,9 +12,9 @@ namespace Kv.Gateway.Services;
 
 /// <summary>Executes the transactions of a <see cref="Contender"/> on behalf of the calling client.</summary>
 /// <remarks>
-/// Everything goes through the KV and lease services with the caller's own context, so that their checks hold here too. Their errors come
-/// out as UNKNOWN with the same text, except a deadline's, as from etcd, whose lock and election services are clients of its own. RESOURCE_EXHAUSTED is
-/// what etcd has no bound for: too many watches of long keys.
+/// All requests go through the KV and lease services with the caller's context, so their checks apply. Their errors, except deadlines, become UNKNOWN with the
+/// same text. That matches etcd, whose lock and election services use an in-process client. RESOURCE_EXHAUSTED reports a limit that etcd does not have: too
+/// many watches of long keys.
 /// </remarks>
 public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, RequestAuthorizer authorizer, CancellationToken stopping)
 {
@@ -22,12 +22,12 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
     private const long DefaultTtlSeconds = 60;
 
     /// <summary>Enters the queue under a name and waits until the lease owns it.</summary>
-    /// <param name="name">Of the lock or election.</param>
-    /// <param name="lease">The caller's; 0 for a new one.</param>
-    /// <param name="value">What the key is to hold; null for nothing, or what it held before.</param>
-    /// <param name="gone">The error's text if the lease ends, or the key is removed, while it waits.</param>
-    /// <param name="call">The caller. If it leaves before it owns, its key goes with it.</param>
-    /// <returns>The owner, the header of the answer that let it into the queue, and of the one that said that it owns.</returns>
+    /// <param name="name">Name of the lock or election.</param>
+    /// <param name="lease">The caller's lease; 0 to grant a new lease.</param>
+    /// <param name="value">The key's value; null keeps an existing value, or writes an empty value.</param>
+    /// <param name="gone">The error text if the lease expires or the key is deleted during the wait.</param>
+    /// <param name="call">The call. If it is cancelled before it becomes the owner, its key is deleted.</param>
+    /// <returns>The owner, and the headers of the responses that entered it into the queue and confirmed its ownership.</returns>
     internal async Task<(Contender Owner, ResponseHeader Entered, ResponseHeader Owned)> OwnAsync(ByteString name, long lease, ByteString? value, string gone, ServerCallContext call)
     {
         var contender = new Contender(name, lease != 0 ? lease : await GrantAsync(call).ConfigureAwait(false));
@@ -44,7 +44,7 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
             var header = isOwner ? entered.Header : await UntilOwnerAsync(contender, gone, call, over.Token).ConfigureAwait(false);
             if (!isOwner || contender.IsNew)
             {
-                over.Token.ThrowIfCancellationRequested();     // nobody is left to tell
+                over.Token.ThrowIfCancellationRequested();     // the caller has disconnected
             }
 
             return (contender, entered.Header, header);
@@ -75,7 +75,7 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
         }
     }
 
-    /// <summary>A watcher in the caller's name: it ends when the caller may no longer read the keys.</summary>
+    /// <summary>Adds the caller's user to a watcher, so that the watch ends when the user may no longer read the keys.</summary>
     internal async Task<WatchSpec> SignAsync(WatchSpec spec, ServerCallContext call)
     {
         var signed = await authorizer.SignAsync(spec, call).ConfigureAwait(false);
@@ -85,7 +85,7 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
     /// <summary>UNKNOWN with a text.</summary>
     internal static RpcException Error(string text) => new(new Status(StatusCode.Unknown, text));
 
-    /// <summary>The error of a call that was made on behalf of the caller, as the caller gets it.</summary>
+    /// <summary>Converts the error of a call made on the caller's behalf to the error that the caller gets.</summary>
     internal static RpcException Error(RpcException refused) => refused.StatusCode == StatusCode.DeadlineExceeded ? refused : Error(refused.Status.Detail);
 
     /// <summary>The error of a watcher that was refused.</summary>
@@ -114,7 +114,9 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
         }
     }
 
-    /// <summary>Waits until one of the keys is deleted at or after a revision. May return earlier: the caller looks again. Fails if a key cannot be watched.</summary>
+    /// <summary>
+    /// Waits until one of the keys is deleted at or after a revision. May return early, so the caller must check again. Fails if a key cannot be watched.
+    /// </summary>
     private async Task UntilDeletedAsync(ByteString[] keys, long revision, ServerCallContext call, CancellationToken over)
     {
         var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -124,7 +126,7 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
             {
                 if (response.Kind == WatchResponseKind.Refused)
                 {
-                    deleted.TrySetException(Refusal(response.CancelReason));               // looking again would end here again, without a pause
+                    deleted.TrySetException(Refusal(response.CancelReason));               // a retry would be refused again, in a tight loop
                 }
                 else if (response.Kind != WatchResponseKind.Created)
                 {

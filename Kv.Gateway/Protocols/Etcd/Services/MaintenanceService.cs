@@ -18,7 +18,7 @@ namespace Kv.Gateway.Services;
 /// <summary>etcdserverpb.Maintenance: status, hashes, snapshot, alarms; nothing here stops reads or writes.</summary>
 public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer, ILogger<MaintenanceService> log) : Protos.Etcdserverpb.Maintenance.MaintenanceBase
 {
-    /// <summary>Header by which a client has a follower pass the transfer of leadership on to the leader: the page under <c>/ui/</c> can call one member only.</summary>
+    /// <summary>Header that makes a follower forward a leadership transfer to the leader. The web UI needs it because it can call only one member.</summary>
     internal const string PassesOn = "kv-pass-on";
 
     private const int SnapshotChunkBytes = 32 * 1024;
@@ -131,7 +131,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
     {
         try
         {
-            // Whoever restored a part of the keys would have lost the others without a word.
+            // Refuse a partial store: restoring its snapshot would silently lose the other keys.
             return await node.OpenSnapshotAsync(cancel, () => node.PublishedState.Current is { Kv.IsPartial: false } root ? root : throw ErrorMap.Exception(KvError.TakeoverCopying)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
@@ -177,7 +177,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
     /// <inheritdoc/>
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        // An undefined action or alarm has no effect in etcd but an empty answer; it must not enter the log.
+        // In etcd an undefined action or alarm only returns an empty response, so it must not enter the log.
         if (!Enum.IsDefined(request.Action) || (!Enum.IsDefined(request.Alarm) && request.Action != AlarmRequest.Types.AlarmAction.Get))
         {
             var root = await authorizer.RequireUserAsync(context).ConfigureAwait(false);
@@ -239,7 +239,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
                 (change.Enabled, change.Version) = (true, target);
                 break;
             case DowngradeRequest.Types.DowngradeAction.Cancel:
-                break;                                         // also of none, as in etcd 3.6
+                break;                                         // succeeds even without a downgrade in progress, as in etcd 3.6
             default:
                 throw ErrorMap.Exception(KvError.UnknownMethod);
         }

@@ -4,10 +4,10 @@ using Kv.Actors.Watch;
 
 namespace Kv.Gateway.Services;
 
-/// <summary>The open watch streams with their calls, so that those whose clients are slow can be named. Thread-safe.</summary>
+/// <summary>Tracks the open watch streams and their calls, to report slow clients. Thread-safe.</summary>
 internal sealed class OpenWatches
 {
-    /// <summary>Bytes in the queue of a stream from which on its client is slow. What is under way to a quick one is less.</summary>
+    /// <summary>Queued bytes from which a stream's client counts as slow. A fast client has less in flight.</summary>
     private const int SlowBytes = 64 * 1024;
 
     private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(300);
@@ -20,9 +20,9 @@ internal sealed class OpenWatches
     /// <summary>Removes a stream.</summary>
     public void Remove(WatchStream stream) => _open.TryRemove(stream, out _);
 
-    /// <summary>Returns the streams whose clients are furthest behind. Only those with most events in their queues are asked.</summary>
-    /// <param name="most">Number of them.</param>
-    /// <param name="clock">Limits the wait for a busy one.</param>
+    /// <summary>Returns the streams whose clients are furthest behind. Only the streams with the most queued events are queried.</summary>
+    /// <param name="most">Maximum number of streams.</param>
+    /// <param name="clock">Limits the wait for a busy stream.</param>
     public async Task<IReadOnlyList<(string Client, WatchBacklog Backlog)>> SlowestAsync(int most, TimeProvider clock)
     {
         var busiest = _open.Select(static open => (Stream: open.Key, Call: open.Value, Pending: open.Key.PendingEvents)).Where(static open => open.Pending > 0)

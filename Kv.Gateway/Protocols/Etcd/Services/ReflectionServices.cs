@@ -6,7 +6,9 @@ using V1Alpha = Grpc.Reflection.V1Alpha;
 
 namespace Kv.Gateway.Services;
 
-/// <summary><c>grpc.reflection.v1.ServerReflection</c>, which tells grpcurl what is served. Descriptors are read with the first question.</summary>
+/// <summary>
+/// <c>grpc.reflection.v1.ServerReflection</c>, which lists the services for tools such as grpcurl. Descriptors are loaded on the first request.
+/// </summary>
 internal sealed class ReflectionService(Func<IEnumerable<ServiceDescriptor>> services) : V1.ServerReflection.ServerReflectionBase
 {
     private readonly Lazy<ReflectionV1ServiceImpl> _answers = new(() => new ReflectionV1ServiceImpl([.. services()]));
@@ -17,7 +19,7 @@ internal sealed class ReflectionService(Func<IEnumerable<ServiceDescriptor>> ser
         _answers.Value.ServerReflectionInfo(requestStream, responseStream, context);
 }
 
-/// <summary>The same under the name that older clients ask for, <c>grpc.reflection.v1alpha.ServerReflection</c>.</summary>
+/// <summary>The same service under the name that older clients use, <c>grpc.reflection.v1alpha.ServerReflection</c>.</summary>
 internal sealed class AlphaReflectionService(Func<IEnumerable<ServiceDescriptor>> services) : V1Alpha.ServerReflection.ServerReflectionBase
 {
     private readonly Lazy<ReflectionServiceImpl> _answers = new(() => new ReflectionServiceImpl([.. services()]));

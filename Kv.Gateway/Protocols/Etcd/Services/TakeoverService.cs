@@ -9,10 +9,13 @@ using Kv.Gateway.Takeover;
 
 namespace Kv.Gateway.Services;
 
-/// <summary>kvactorspb.Takeover: how far taking over from another etcd has come, and its end. Any member answers.</summary>
+/// <summary>kvactorspb.Takeover: reports the progress of a takeover from etcd, and switches over. Any member serves it.</summary>
 internal sealed class TakeoverService(KvNode node, RequestAuthorizer authorizer, TakeoverOptions? options) : Protos.Kvactorspb.Takeover.TakeoverBase
 {
-    /// <summary>The other cluster's revision. Anybody may ask for the status as long as auth is off, and each question is a connection and a login there.</summary>
+    /// <summary>
+    /// The other cluster's revision. It is cached because anyone may request the status while auth is off, and each lookup costs a connection and a login
+    /// there.
+    /// </summary>
     private readonly CachedResult<(long Revision, string Failure)> _source = new(
         () => options is null ? Task.FromResult((0L, "")) : FindRevisionAsync(options), TimeSpan.FromSeconds(1), TimeProvider.System);
 
@@ -30,7 +33,7 @@ internal sealed class TakeoverService(KvNode node, RequestAuthorizer authorizer,
         };
         if (source > 0)
         {
-            source = Math.Max(source, root.Kv.CurrentRevision);                                // what is here was there before
+            source = Math.Max(source, root.Kv.CurrentRevision);                                // the source has every revision that this cluster has
             (status.SourceRevision, status.Behind) = (source, source - root.Kv.CurrentRevision);
         }
 
@@ -54,7 +57,7 @@ internal sealed class TakeoverService(KvNode node, RequestAuthorizer authorizer,
 
         return root.Takeover.Phase == TakeoverPhase.Done
             ? new TakeoverSwitchResponse { Header = node.Status.Header(root.Kv.CurrentRevision) }
-            : throw new RpcException(new Status(StatusCode.FailedPrecondition, $"kvactors: the other etcd goes on as the writer: {root.Takeover.Failure}"));
+            : throw new RpcException(new Status(StatusCode.FailedPrecondition, $"kvactors: the other etcd remains the writer: {root.Takeover.Failure}"));
     }
 
     /// <summary>Asks the other cluster for its revision.</summary>

@@ -31,7 +31,7 @@ public static class WatchBinding
         MessageMarshaller.Of(WatchRequest.Parser, Check),
         Marshallers.Create<WatchFrame>(Write, static _ => throw new InvalidOperationException("Watch responses are written here, never read.")));
 
-    /// <summary>Adds the service's method to what a server serves.</summary>
+    /// <summary>Adds the service's method to a server.</summary>
     public static void BindService(ServiceBinderBase binder, WatchBase service) => binder.AddMethod(WatchMethod, service.Watch);
 
     private static void Check(ReadOnlyMemory<byte> watch)

@@ -38,7 +38,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
                 }
             }
 
-            await (stream?.Ended ?? Task.Delay(Timeout.InfiniteTimeSpan, over.Token)).ConfigureAwait(false);       // half-closed: watchers stay, events go on
+            await (stream?.Ended ?? Task.Delay(Timeout.InfiniteTimeSpan, over.Token)).ConfigureAwait(false);       // half-closed: the watchers stay, and events continue
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested || leaderLost.IsCancellationRequested || !context.CancellationToken.IsCancellationRequested)
         {
@@ -58,7 +58,7 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
 
         if (!context.CancellationToken.IsCancellationRequested)
         {
-            // A half-closed stream of which the leader is lost, or the node ended it: the client goes elsewhere.
+            // The leader was lost during a half-closed stream, or the node ended the stream: the error makes the client try another member.
             throw ErrorMap.Exception(leaderLost.IsCancellationRequested ? KvError.NoLeader : KvError.Stopped);
         }
     }
@@ -71,7 +71,8 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
     }
 
     /// <summary>
-    /// Handles a request of a call that has no watcher yet, and so nothing to cancel and no progress. It costs the node no stream until somebody known asks to watch.
+    /// Handles a request on a call without watchers, where cancel and progress requests have no effect. The node's stream is opened only when an authenticated
+    /// client creates a watcher.
     /// </summary>
     /// <returns>The first watcher; null while there is none.</returns>
     private async Task<WatchSpec?> FirstAsync(WatchRequest request, IServerStreamWriter<WatchFrame> responseStream, ServerCallContext context)
@@ -96,10 +97,10 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
         WatchRequest.RequestUnionOneofCase.CreateRequest => CreateAsync(stream, WatchSpec.From(request.CreateRequest), context),
         WatchRequest.RequestUnionOneofCase.CancelRequest => stream.CancelAsync(request.CancelRequest.WatchId),
         WatchRequest.RequestUnionOneofCase.ProgressRequest => stream.RequestProgressAsync(),
-        _ => Task.CompletedTask,                               // nothing we know: ignored, the stream stays open
+        _ => Task.CompletedTask,                               // unknown request: ignored, and the stream stays open
     };
 
-    /// <summary>The call's credentials are looked at for each watcher.</summary>
+    /// <summary>Creates a watcher. The call's credentials are checked again for each watcher.</summary>
     private async Task CreateAsync(WatchStream stream, WatchSpec spec, ServerCallContext context)
     {
         var signed = await authorizer.SignAsync(spec, context).ConfigureAwait(false);

@@ -55,7 +55,7 @@ public sealed class StatefulSetReaderTests
     public async Task A_process_that_is_in_no_pod_is_told_so()
     {
         var reader = new StatefulSetReader("/nowhere", static _ => null);
-        Assert.Contains("does not run in a pod", (await Assert.ThrowsAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message, StringComparison.Ordinal);
+        Assert.Contains("does not run in a Kubernetes pod", (await Assert.ThrowsAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message, StringComparison.Ordinal);
     }
 
     [Fact]
