@@ -8,10 +8,10 @@ internal static class BinaryMetadata
 {
     private static readonly SearchValues<char> _digits = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
 
-    /// <summary>Whether a field of that name holds bytes.</summary>
+    /// <summary>Whether a field with this name is binary.</summary>
     public static bool IsName(ReadOnlySpan<byte> name) => name.EndsWith("-bin"u8);
 
-    /// <summary>Reads the bytes of a value; false when it is no base64.</summary>
+    /// <summary>Decodes a value; false when it is not base64.</summary>
     public static bool TryDecode(string text, out byte[] bytes)
     {
         bytes = [];
@@ -26,17 +26,17 @@ internal static class BinaryMetadata
         return true;
     }
 
-    /// <summary>Describes what is wrong with a field in grpc-go's words; null for nothing.</summary>
+    /// <summary>Validates a field; returns grpc-go's error text, or null.</summary>
     public static string? Problem(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         var text = Encoding.Latin1.GetString(value);
         return Problem(text) is { } wrong ? $"malformed binary metadata {GoText.Quote(text)} in header {GoText.Quote(Encoding.Latin1.GetString(name))}: {wrong}" : null;
     }
 
-    /// <summary>Describes what is wrong with a value in Go's words; null for nothing.</summary>
+    /// <summary>Validates a value; returns Go's error text, or null.</summary>
     public static string? Problem(string value) => BadDigit(value) is var at and >= 0 ? $"illegal base64 data at input byte {at}" : null;
 
-    /// <summary>Finds the first character that cannot stand where it does; -1 for none.</summary>
+    /// <summary>Returns the index of the first invalid character, or -1.</summary>
     private static int BadDigit(string text)
     {
         var digits = text.AsSpan().IndexOfAnyExcept(_digits);
@@ -45,7 +45,7 @@ internal static class BinaryMetadata
             return text.Length % 4 == 1 ? text.Length - 1 : -1;
         }
 
-        // Padding fills the last four characters, or there is none.
+        // Padding is valid only at the end, and must complete a group of four characters.
         return text.Length % 4 == 0 && text.Length - digits <= 2 && text.AsSpan(digits).TrimStart('=').IsEmpty ? -1 : digits;
     }
 }

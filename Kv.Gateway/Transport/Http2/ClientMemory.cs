@@ -2,42 +2,45 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>Counts the <see cref="ResponseMemory"/> that one connection holds, and tells whether its client reads its answers.</summary>
-/// <remarks>A feature of the connection, and so of its requests. Thread-safe, but for <see cref="HasStalled"/>, which one timer asks.</remarks>
-/// <param name="all">What all connections hold.</param>
-/// <param name="clock">Its timestamps are the time.</param>
+/// <summary>Accounts for the <see cref="ResponseMemory"/> that one connection holds, and detects clients that do not read their responses.</summary>
+/// <remarks>A feature of the connection, and so of its requests. Thread-safe, except for <see cref="HasStalled"/>, which only one timer may call.</remarks>
+/// <param name="all">The total over all connections.</param>
+/// <param name="clock">The clock.</param>
 internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
 {
-    /// <summary>A client has to take at least one part in so many of what it holds within <see cref="ResponseMemory.MaxStall"/>.</summary>
+    /// <summary>Within <see cref="ResponseMemory.MaxStall"/>, a client must read at least the bytes it holds divided by this number.</summary>
     private const int LeastPart = 8;
 
     private long _held;
     private long _heads;                                       // part of _held that the client cannot reduce by reading
-    private long _taken;                                       // bytes of answers that had to wait, and of requests that ended
+    private long _taken;                                       // bytes of delayed responses that were read, and of requests that ended
     private long _takenBefore;                                 // _taken when the client had last read enough, or held little
     private long? _progressed;                                 // timestamp of that moment; null while the client holds little
 
-    /// <summary>Why a connection is given up when <see cref="HasStalled"/> says so.</summary>
-    public static ConnectionAbortedException Stall => new($"next to nothing was read for {ResponseMemory.MaxStall.TotalSeconds:0} s while memory is short");
+    /// <summary>The reason for aborting a connection when <see cref="HasStalled"/> is true.</summary>
+    public static ConnectionAbortedException Stall => new($"the client read almost nothing for {ResponseMemory.MaxStall.TotalSeconds:0} s while memory is short");
 
-    /// <summary>Whether the client has left so much unread, or unfinished, that further answers have to wait.</summary>
+    /// <summary>Whether the client has so much unread or unfinished data that further responses must wait.</summary>
     public bool IsBehind => !HasRoomFor(0);
 
-    /// <summary>Whether an answer may be held for the client that takes so many bytes.</summary>
+    /// <summary>Whether a response of this size may be held for the client.</summary>
     public bool HasRoomFor(long bytes) => Volatile.Read(ref _held) + bytes <= ResponseMemory.Share || !all.IsFull;
 
-    /// <summary>Waits until the client is no longer behind, or has gone, but not for long.</summary>
-    /// <returns>Whether it may have its answer now.</returns>
+    /// <summary>Waits until the client is no longer behind or has disconnected, for at most <see cref="ResponseMemory.WaitTimeout"/>.</summary>
+    /// <returns>False if the wait timed out.</returns>
     public Task<bool> WaitAsync(CancellationToken gone) => ResponseMemory.WaitAsync(() => IsBehind && !gone.IsCancellationRequested, clock);
 
-    /// <summary>Counts memory that answers hold, or, when negative, hold no longer.</summary>
+    /// <summary>Accounts for memory that responses hold; a negative number releases it.</summary>
     public void Hold(long bytes)
     {
         Interlocked.Add(ref _held, bytes);
         all.Hold(bytes);
     }
 
-    /// <summary>Counts memory that requests hold, or, when negative, hold no longer: a client whose requests end is no stalled one, though it has little to read.</summary>
+    /// <summary>
+    /// Accounts for memory that requests hold; a negative number releases it. A release counts as progress, so a client with large requests and small responses
+    /// is not taken for stalled.
+    /// </summary>
     public void HoldRequest(long bytes)
     {
         Hold(bytes);
@@ -47,17 +50,19 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
         }
     }
 
-    /// <summary>Counts the head of an open request, or, when negative, of one that ended. A stream may be open for days: its head says nothing about who reads.</summary>
+    /// <summary>
+    /// Accounts for the headers of an open request; a negative number releases them. Stall detection ignores them, because a stream may be open for days.
+    /// </summary>
     public void HoldHead(long bytes)
     {
         Interlocked.Add(ref _heads, bytes);
         Hold(bytes);
     }
 
-    /// <summary>Counts bytes of answers that the client has taken after a wait. Those that it did not want any more are no progress.</summary>
+    /// <summary>Records progress: the client has read bytes of delayed responses. Bytes of cancelled responses do not count.</summary>
     public void Take(long bytes) => Interlocked.Add(ref _taken, bytes);
 
-    /// <summary>Whether memory is short and the client has long taken next to nothing of the much that it holds. To be asked about once a second.</summary>
+    /// <summary>Whether memory is short and the client holds much of it, but has read almost nothing for a long time. Call it about once a second.</summary>
     public bool HasStalled()
     {
         var (held, taken) = (Volatile.Read(ref _held) - Volatile.Read(ref _heads), Volatile.Read(ref _taken));

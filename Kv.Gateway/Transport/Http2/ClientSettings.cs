@@ -2,16 +2,16 @@ using System.Buffers.Binary;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>The client's settings that a server heeds (RFC 9113, section 6.5.2); null for those that a frame does not name.</summary>
-/// <remarks>Frames from here are never longer than the least that SETTINGS_MAX_FRAME_SIZE may be, and nothing is pushed: these two are only checked.</remarks>
-/// <param name="HeaderTableSize">Limit of the table of fields that the client keeps for this side.</param>
+/// <summary>The client settings that this server honours (RFC 9113, section 6.5.2); null for those that a frame omits.</summary>
+/// <remarks>SETTINGS_MAX_FRAME_SIZE and SETTINGS_ENABLE_PUSH are only validated: this server never exceeds the minimum frame size and never pushes.</remarks>
+/// <param name="HeaderTableSize">Limit of the client's HPACK table for this server's headers.</param>
 /// <param name="InitialWindowSize">Window of each stream.</param>
-/// <param name="MaxHeaderListSize">Size of the longest header list that the client takes.</param>
+/// <param name="MaxHeaderListSize">Largest header list that the client accepts.</param>
 internal readonly record struct ClientSettings(uint? HeaderTableSize, int? InitialWindowSize, uint? MaxHeaderListSize)
 {
     private const int SettingBytes = 6, LargestFrameSize = (1 << 24) - 1;
 
-    /// <summary>Reads a frame's payload. Of a setting that comes twice the last one counts.</summary>
+    /// <summary>Parses a frame's payload. If a setting is repeated, the last value wins.</summary>
     /// <exception cref="Http2ConnectionException">A value is not allowed.</exception>
     public static ClientSettings Read(ReadOnlySpan<byte> payload)
     {
@@ -22,7 +22,7 @@ internal readonly record struct ClientSettings(uint? HeaderTableSize, int? Initi
             var value = BinaryPrimitives.ReadUInt32BigEndian(payload[2..]);
             switch ((Http2Setting)BinaryPrimitives.ReadUInt16BigEndian(payload))
             {
-                case Http2Setting.HeaderTableSize:             // the least counts: the table has to shrink to it before it may grow
+                case Http2Setting.HeaderTableSize:             // the smallest value wins: the table must shrink to it before it may grow
                     settings = settings with { HeaderTableSize = Math.Min(value, settings.HeaderTableSize ?? uint.MaxValue) };
                     break;
                 case Http2Setting.EnablePush:

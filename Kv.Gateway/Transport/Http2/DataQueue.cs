@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>Bytes in arrays of the shared pool, and behind them some that are not encoded yet. They are added at the end and taken from the beginning.</summary>
+/// <summary>A FIFO queue of bytes in pooled arrays, optionally followed by data that is not encoded yet.</summary>
 internal sealed class DataQueue
 {
     /// <summary>Bytes that are encoded at a time.</summary>
@@ -16,13 +16,13 @@ internal sealed class DataQueue
     private int _encoded;                                      // bytes in the arrays
     private IDeferredData? _rest;
 
-    /// <summary>Bytes in it.</summary>
+    /// <summary>Number of queued bytes, including those not encoded yet.</summary>
     public int Length => _encoded + (_rest?.Length ?? 0);
 
-    /// <summary>Memory that they take.</summary>
+    /// <summary>Memory that the queue holds, in bytes.</summary>
     public long HeldBytes => _encoded + (_rest?.HeldBytes ?? 0);
 
-    /// <summary>Adds the first <paramref name="length"/> bytes of a rented array, which belongs to the queue from here on.</summary>
+    /// <summary>Adds the first <paramref name="length"/> bytes of a rented array, and takes ownership of it.</summary>
     public void Add(byte[] rented, int length)
     {
         while (_rest is not null)
@@ -33,7 +33,7 @@ internal sealed class DataQueue
         Enqueue(rented, length);
     }
 
-    /// <summary>Adds bytes that are encoded when their turn has come.</summary>
+    /// <summary>Adds data that is encoded when it reaches the front of the queue.</summary>
     public void Add(IDeferredData rest)
     {
         while (_rest is not null)
@@ -73,7 +73,7 @@ internal sealed class DataQueue
         }
     }
 
-    /// <summary>Gives all arrays back.</summary>
+    /// <summary>Empties the queue and returns its arrays to the pool.</summary>
     public void Clear()
     {
         while (_arrays.Count > 0)

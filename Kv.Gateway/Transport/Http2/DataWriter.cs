@@ -2,14 +2,16 @@ using System.Buffers;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>Collects the data of one response before they are sent: short ones in a buffer that is kept, long ones in pooled arrays that are sent as they are.</summary>
-/// <remarks>Not thread-safe; used again and again by one thread.</remarks>
+/// <summary>
+/// Buffers one response before it is sent: a short response in a reused buffer, a long response in pooled arrays that are queued without copying.
+/// </summary>
+/// <remarks>Not thread-safe; one thread reuses it.</remarks>
 internal sealed class DataWriter : IBufferWriter<byte>
 {
     /// <summary>Size of a frame.</summary>
     private const int ShortBytes = FrameHead.MaxPayload;
 
-    /// <summary>Below the size from which on arrays are large objects.</summary>
+    /// <summary>Below the large object heap threshold.</summary>
     private const int ArrayBytes = 64 * 1024;
 
     private readonly byte[] _short = new byte[ShortBytes];
@@ -21,20 +23,20 @@ internal sealed class DataWriter : IBufferWriter<byte>
 
     public DataWriter() => _current = _short;
 
-    /// <summary>Bytes written, and those that were put off.</summary>
+    /// <summary>Number of written and deferred bytes.</summary>
     public int Length => _before + _written + (_rest?.Length ?? 0);
 
     /// <summary>Whether all of it is in <see cref="Short"/>.</summary>
     public bool IsShort => _current == _short && _rest is null;
 
-    /// <summary>The bytes, when they are few.</summary>
+    /// <summary>The bytes, if <see cref="IsShort"/>.</summary>
     public ReadOnlySpan<byte> Short => _short.AsSpan(0, _written);
 
-    /// <summary>The first bytes, to be filled in at the end.</summary>
+    /// <summary>The start of the data, so that a prefix can be filled in at the end.</summary>
     public Span<byte> First => _full.Count > 0 ? _full[0].Array : _current;
 
-    /// <summary>Begins anew. Bytes that were not moved away are dropped.</summary>
-    /// <param name="expected">About how many bytes will come.</param>
+    /// <summary>Starts a new response. Any remaining bytes are dropped.</summary>
+    /// <param name="expected">Estimated size in bytes.</param>
     public void Begin(int expected)
     {
         Clear();
@@ -61,10 +63,10 @@ internal sealed class DataWriter : IBufferWriter<byte>
         return _current.AsSpan(_written);
     }
 
-    /// <summary>Puts the rest of the bytes off until the client takes them. Nothing may be written behind this.</summary>
+    /// <summary>Defers encoding of the remaining bytes until the client reads them. Nothing may be written afterwards.</summary>
     public void Defer(IDeferredData rest) => _rest = rest;
 
-    /// <summary>Moves the bytes to the end of a queue; arrays change hands.</summary>
+    /// <summary>Moves the bytes to the end of a queue, which takes ownership of the arrays.</summary>
     public void MoveTo(DataQueue queue)
     {
         foreach (var (array, length) in _full)

@@ -3,14 +3,16 @@ using System.Text;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>Collects the frames that leave a connection next, and keeps to the settings of its client that concern them.</summary>
+/// <summary>Buffers a connection's outgoing frames, and applies the client's settings to them.</summary>
 /// <remarks>Not thread-safe: <see cref="Http2Output"/> holds its lock.</remarks>
 internal sealed class FrameWriter
 {
-    /// <summary>Number of the latest resets that are remembered; frames that were under way at an older one are answered with another.</summary>
+    /// <summary>Number of recent resets that are remembered. Late frames of an older reset stream get another reset.</summary>
     private const int RememberedResets = 256;
 
-    /// <summary>A byte of a header block stands for no more than so many of the list (RFC 9113, section 6.5.2), such as <c>:status: 200</c>.</summary>
+    /// <summary>
+    /// One byte of a header block adds at most this much to the header list size (RFC 9113, section 6.5.2), for example for <c>:status: 200</c>.
+    /// </summary>
     private const int MaxListBytesPerByte = 64;
 
     private const byte EmptyTable = 0x20;                      // an update of the table's size to 0
@@ -29,19 +31,20 @@ internal sealed class FrameWriter
     /// <summary>The frames that are ready.</summary>
     public ReadOnlySpan<byte> Ready => _ready.Unread.Span;
 
-    /// <summary>Removes what was ready, as it is sent.</summary>
+    /// <summary>Removes the ready frames after they have been sent.</summary>
     public void Clear() => _ready.Take(_ready.Length);
 
-    /// <summary>Drops what is ready, and whatever comes.</summary>
+    /// <summary>Drops the ready frames and all later frames.</summary>
     public void Close()
     {
         _isClosed = true;
         _ready.Dispose();
     }
 
-    /// <summary>Takes the client's settings for header blocks; null for those that it does not change.</summary>
-    /// <param name="tableBytes">Limit of the table that it keeps of our fields. There are none in it, but from 4,096 bytes down it has to be told that the table is smaller (RFC 7541, section 4.2).</param>
-    /// <param name="maxListBytes">Size of the longest header list that it takes.</param>
+    /// <summary>Applies the client's settings for header blocks; null leaves a setting unchanged.</summary>
+    /// <param name="tableBytes">Limit of the client's HPACK table for our headers. We never use the table, but a limit below 4,096 bytes must be confirmed with
+    /// a size update (RFC 7541, section 4.2).</param>
+    /// <param name="maxListBytes">Largest header list that the client accepts.</param>
     public void Adopt(uint? tableBytes, uint? maxListBytes)
     {
         if (tableBytes < _tableBytes)
@@ -52,7 +55,7 @@ internal sealed class FrameWriter
         _maxListBytes = maxListBytes ?? _maxListBytes;
     }
 
-    /// <summary>Whether the client takes a header block of that size.</summary>
+    /// <summary>Whether a header block is within the client's size limit.</summary>
     public bool MayWrite(ReadOnlySpan<byte> block)
     {
         if ((long)block.Length * MaxListBytesPerByte <= _maxListBytes)
@@ -111,7 +114,7 @@ internal sealed class FrameWriter
         WriteNumber(FrameType.Reset, stream, (int)error);
     }
 
-    /// <summary>Whether a stream was reset from here, so that frames may come which the client sent before it knew.</summary>
+    /// <summary>Whether this server reset a stream, so that frames the client sent earlier may still arrive.</summary>
     public bool WasReset(int stream) => _resets.AsSpan().Contains(stream);
 
     /// <summary>Writes WINDOW_UPDATE.</summary>

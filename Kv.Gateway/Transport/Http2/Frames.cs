@@ -64,12 +64,12 @@ internal enum Http2Error
     EnhanceYourCalm = 11,
 }
 
-/// <summary>A mistake of the client that ends its connection with GOAWAY.</summary>
+/// <summary>A protocol error by the client, which ends the connection with GOAWAY.</summary>
 internal sealed class Http2ConnectionException(Http2Error error, string message) : Exception(message)
 {
     public Http2Error Error { get; } = error;
 
-    /// <summary>Ends the connection over a frame that breaks a rule.</summary>
+    /// <summary>Throws a connection error unless a frame meets a condition.</summary>
     public static void ThrowUnless(bool isKept, Http2Error error)
     {
         if (!isKept)
@@ -95,7 +95,7 @@ internal readonly record struct FrameHead(int Length, FrameType Type, FrameFlags
 {
     public const int Bytes = 9;
 
-    /// <summary>The longest payload either side may send, as neither asks for longer ones (SETTINGS_MAX_FRAME_SIZE).</summary>
+    /// <summary>The largest payload that either side sends: the default of SETTINGS_MAX_FRAME_SIZE.</summary>
     public const int MaxPayload = 16 * 1024;
 
     /// <summary>Reads the head of the next frame; false when fewer than nine bytes are there.</summary>

@@ -5,7 +5,7 @@ namespace Kv.Gateway.Http2;
 /// <summary>Texts as Go prints them, for errors that clients compare.</summary>
 internal static class GoText
 {
-    /// <summary>The text in quotation marks, as <c>%q</c> has it.</summary>
+    /// <summary>Quotes a text as Go's <c>%q</c> does.</summary>
     public static string Quote(string text)
     {
         var quoted = new StringBuilder(text.Length + 2).Append('"');

@@ -7,10 +7,10 @@ internal static class GrpcTimeout
 {
     private const int MaxDigits = 8;
 
-    /// <summary>Timers take no more than 49 days; nobody waits so long.</summary>
+    /// <summary>Timers accept at most 49 days; longer timeouts are capped.</summary>
     private static TimeSpan MaxTimer => TimeSpan.FromDays(49);
 
-    /// <summary>False when it is no such time.</summary>
+    /// <summary>Parses a timeout; false when it is invalid.</summary>
     public static bool TryParse(string text, out TimeSpan timeout)
     {
         timeout = default;
@@ -25,7 +25,7 @@ internal static class GrpcTimeout
         return true;
     }
 
-    /// <summary>Describes what is wrong with a time in grpc-go's words; null for nothing.</summary>
+    /// <summary>Validates a timeout; returns grpc-go's error text, or null.</summary>
     public static string? Problem(string text)
     {
         var quoted = GoText.Quote(text);
@@ -36,7 +36,7 @@ internal static class GrpcTimeout
             : null;
     }
 
-    /// <summary>Ticks of a unit, 0 for nanoseconds, which are shorter than one; null when it is none.</summary>
+    /// <summary>Ticks per unit; 0 for nanoseconds, which are shorter than a tick; null for an unknown unit.</summary>
     private static long? TicksPer(char unit) => unit switch
     {
         'n' => 0,

@@ -8,28 +8,28 @@ namespace Kv.Gateway.Http2;
 /// </code>
 /// Used by the connection's reader only.
 /// </remarks>
-/// <param name="memory">Counts a field that is cut off.</param>
+/// <param name="memory">Accounts for a partly received field.</param>
 /// <param name="knownFields">Names of the fields that the application reads.</param>
 internal sealed class HeaderBlockReader(ClientMemory memory, byte[][] knownFields) : IDisposable
 {
     private readonly HpackDecoder _decoder = new(knownFields);
     private readonly PooledBuffer _partialField = new();       // a field whose rest comes with the next frame
-    private int _partialHeld;                                  // bytes of it, as they are counted
+    private int _partialHeld;                                  // bytes of that field currently accounted for
     private int _parseAgainAt;                                 // length at which the field is parsed again
 
     /// <summary>Stream of the block that is being read; 0 between blocks.</summary>
     public int Stream { get; private set; }
 
-    /// <summary>Whether the client sends nothing behind the block.</summary>
+    /// <summary>Whether the block ends the stream (END_STREAM).</summary>
     public bool EndsStream { get; private set; }
 
-    /// <summary>Whether the block is a request's head, and no trailers.</summary>
+    /// <summary>Whether the block has a request's headers rather than trailers.</summary>
     public bool IsRequest { get; private set; }
 
     /// <summary>The request's head.</summary>
     public RequestHead Head { get; } = new();
 
-    /// <summary>Whether all fields of the trailers may stand there.</summary>
+    /// <summary>Whether all fields are allowed in trailers.</summary>
     public bool AreTrailersValid { get; private set; }
 
     /// <summary>Begins a block.</summary>
@@ -37,9 +37,9 @@ internal sealed class HeaderBlockReader(ClientMemory memory, byte[][] knownField
 
     /// <summary>Reads the next part of the block.</summary>
     /// <param name="part">Its bytes.</param>
-    /// <param name="isLast">Nothing follows.</param>
-    /// <returns>Whether the block is whole.</returns>
-    /// <exception cref="Http2ConnectionException">It is no HPACK, or takes much memory while there is little.</exception>
+    /// <param name="isLast">Whether this is the last part (END_HEADERS).</param>
+    /// <returns>Whether the block is complete.</returns>
+    /// <exception cref="Http2ConnectionException">The block is not valid HPACK, or holds much memory while memory is short.</exception>
     public bool Read(ReadOnlySpan<byte> part, bool isLast)
     {
         if (_partialField.Length > 0)
@@ -100,7 +100,7 @@ internal sealed class HeaderBlockReader(ClientMemory memory, byte[][] knownField
         CountPartialField();
     }
 
-    /// <summary>Counts the memory of a field that is cut off, and ends a connection that takes much of it while memory is short.</summary>
+    /// <summary>Accounts for a partly received field, and ends the connection if the field is large while memory is short.</summary>
     private void CountPartialField()
     {
         if (_partialField.Length == _partialHeld)

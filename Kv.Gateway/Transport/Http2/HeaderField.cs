@@ -30,21 +30,21 @@ internal enum FieldKind
     /// <summary>The field <c>content-type</c>.</summary>
     ContentType,
 
-    /// <summary>A field that the application reads, or gRPC's own, so it is passed on however long the header is.</summary>
+    /// <summary>A field that gRPC or the application reads. It is kept even when the header list is very long.</summary>
     Known,
 
     /// <summary>Other metadata of the client.</summary>
     Other,
 }
 
-/// <summary>A header field with its kind, which is determined once and kept with the connection's table.</summary>
-/// <param name="name">Bytes of the name; kept.</param>
-/// <param name="value">Bytes of the value; kept.</param>
-/// <param name="staticIndex">Where HPACK's static table has the name, 1 to 61; 0 if it was spelt out.</param>
+/// <summary>A header field with its kind, which is determined once and cached in the connection's HPACK table.</summary>
+/// <param name="name">Bytes of the name; not copied.</param>
+/// <param name="value">Bytes of the value; not copied.</param>
+/// <param name="staticIndex">Index of the name in HPACK's static table, 1 to 61; 0 for a literal name.</param>
 /// <param name="known">Names of the fields that the application reads, in lower case.</param>
 internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, byte[][] known)
 {
-    /// <summary>Bytes of a table that an entry takes beside its texts (RFC 7541, section 4.1).</summary>
+    /// <summary>Size of a table entry in addition to its name and value (RFC 7541, section 4.1).</summary>
     private const int Overhead = 32;
 
     private string? _nameText, _text;
@@ -66,7 +66,7 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
     /// <summary>Why a gRPC call with this field is refused; null for a field that is well-formed.</summary>
     public string? Problem { get; } = ProblemOf(name, value);
 
-    /// <summary>Whether it is one of HTTP/2's own, whose names begin with a colon.</summary>
+    /// <summary>Whether this is a pseudo-header, whose name begins with a colon.</summary>
     public bool IsPseudo => Name is [(byte)':', ..];
 
     /// <summary>The name as text.</summary>
@@ -75,13 +75,13 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
     /// <summary>The value as text.</summary>
     public string Text => _text ??= Encoding.Latin1.GetString(Value);
 
-    /// <summary>The route of the path that is the value, found once for all requests that repeat the field; null when there is none.</summary>
+    /// <summary>The route for this field's path, cached for all requests that repeat the field; null when there is none.</summary>
     public object? Route { get; set; }
 
     /// <summary>Whether this is the field of that name, in lower case.</summary>
     public bool IsNamed(string name) => Ascii.Equals(Name, name);
 
-    /// <summary>Go's rules for names and values, then who reads it.</summary>
+    /// <summary>Validates the name and value by Go's rules, then classifies the field.</summary>
     private static FieldKind Classify(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, byte[][] known)
     {
         if (value.ContainsAny(_controls))

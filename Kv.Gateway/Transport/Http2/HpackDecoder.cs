@@ -8,7 +8,7 @@ internal enum HpackRead
     /// <summary>A field was read.</summary>
     Field,
 
-    /// <summary>The block ends here or within a field, of which nothing was taken.</summary>
+    /// <summary>The block ends here or in mid-field; none of that field was consumed.</summary>
     Incomplete,
 
     /// <summary>The data is not HPACK. The connection cannot continue, as the tables of both sides differ from here on.</summary>
@@ -17,12 +17,12 @@ internal enum HpackRead
 
 /// <summary>Decodes the header blocks of one connection, field by field (HPACK, RFC 7541).</summary>
 /// <remarks><code>
-///  1xxxxxxx                         a field that a table has                             6.1
-///  01xxxxxx  name, value            a new field, which then stands first in the table    6.2.1
-///  0000xxxx  0001xxxx  name, value  a new field, not to be kept                          6.2.2, 6.2.3
-///  001xxxxx                         how much the table may hold                          6.3
+///  1xxxxxxx                         an indexed field                                     6.1
+///  01xxxxxx  name, value            a literal field, added to the table                  6.2.1
+///  0000xxxx  0001xxxx  name, value  a literal field, not added                           6.2.2, 6.2.3
+///  001xxxxx                         a table size update                                  6.3
 /// </code>
-/// Field 1 to 61 is the static table's, 62 the newest of the client's own. Not thread-safe.
+/// Indexes 1 to 61 are the static table, and 62 is the newest entry of the dynamic table. Not thread-safe.
 /// </remarks>
 /// <param name="known">Names of the fields that the application reads.</param>
 internal sealed class HpackDecoder(params byte[][] known)
@@ -44,7 +44,7 @@ internal sealed class HpackDecoder(params byte[][] known)
     private static readonly HeaderField[] _static = [.. StaticTable.Split(';').Select(static (text, i) =>
         text.Split('=') is var parts && parts.Length == 2 ? Field(parts[0], parts[1], i + 1) : Field(text, "", i + 1))];
 
-    private HeaderField?[] _table = new HeaderField?[8];       // a ring: the newest is at _newest, older ones behind it
+    private HeaderField?[] _table = new HeaderField?[8];       // a ring: the newest entry is at _newest, followed by older entries
     private int _newest, _count, _bytes;
     private int _mostBytes = TableBytes;
     private bool _hasField;                                    // in the block that is being read
@@ -100,7 +100,7 @@ internal sealed class HpackDecoder(params byte[][] known)
         return HpackRead.Incomplete;
     }
 
-    /// <summary>Is to be called when a block was read to its end.</summary>
+    /// <summary>Call this at the end of each block.</summary>
     public void EndBlock() => _hasField = false;
 
     private static HeaderField Field(string name, string value, int index) => new(Encoding.ASCII.GetBytes(name), Encoding.ASCII.GetBytes(value), index, []);
@@ -179,7 +179,7 @@ internal sealed class HpackDecoder(params byte[][] known)
         return HpackRead.Field;
     }
 
-    /// <summary>Reads an integer whose first bits share a byte with something else (section 5.1).</summary>
+    /// <summary>Reads an integer with a prefix of <paramref name="bits"/> bits (section 5.1).</summary>
     private static HpackRead ReadInteger(ref ReadOnlySpan<byte> rest, int bits, out int number)
     {
         var all = (1 << bits) - 1;

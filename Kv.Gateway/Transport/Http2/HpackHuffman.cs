@@ -2,8 +2,8 @@ namespace Kv.Gateway.Http2;
 
 /// <summary>Decodes the Huffman code of HPACK (RFC 7541, section 5.2 and appendix B).</summary>
 /// <remarks>
-/// The code is canonical: codes of one length follow each other, and longer ones go on where the shorter ended. So the number of codes of
-/// each length and the symbols in that order say everything:
+/// The code is canonical: codes of one length are consecutive, and longer codes continue where the shorter ended. So the number of codes of each length and the
+/// symbols in code order define it completely:
 /// <code>
 ///  length 5: 00000 '0'  00001 '1'  00010 '2'  00011 'a'  00100 'c' …
 ///  length 6: 010100 ' '  010101 '%' …
@@ -13,7 +13,7 @@ internal static class HpackHuffman
 {
     private const int MinBits = 5, MaxBits = 30;
 
-    /// <summary>Number of codes with 0, 1, 2 … 30 bits; the last one of 30 ends a text and may not be sent.</summary>
+    /// <summary>Number of codes with 0, 1, 2 … 30 bits. The last 30-bit code is EOS, which must not be sent.</summary>
     private static ReadOnlySpan<byte> Counts => [0, 0, 0, 0, 0, 10, 26, 32, 6, 0, 5, 3, 2, 6, 2, 3, 0, 0, 0, 3, 8, 13, 26, 29, 12, 4, 15, 19, 29, 0, 4];
 
     /// <summary>The bytes in the order of their codes.</summary>
@@ -27,7 +27,7 @@ internal static class HpackHuffman
     public static int MaxBytes(int length) => (int)(length * 8L / MinBits);
 
     /// <summary>Decodes <paramref name="coded"/> into <paramref name="text"/>, which has room for <see cref="MaxBytes"/>.</summary>
-    /// <returns>How many bytes were written; -1 when it is no such code, or is not padded with up to seven ones.</returns>
+    /// <returns>The number of bytes written; -1 when the code is invalid or is not padded with up to seven 1 bits.</returns>
     public static int Decode(ReadOnlySpan<byte> coded, Span<byte> text)
     {
         ulong bits = 0;                                        // the next bits, from the highest on

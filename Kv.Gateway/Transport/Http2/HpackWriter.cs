@@ -4,14 +4,14 @@ using System.Text;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>Writes the header blocks of responses, with fields that no table keeps (RFC 7541, section 6.2.2): a block means the same on every connection.</summary>
+/// <summary>Writes the header blocks of responses without indexing (RFC 7541, section 6.2.2), so a block is valid on every connection.</summary>
 internal sealed class HpackWriter
 {
     private const byte Status200 = 0x88;
     private const int StatusName = 8, ContentTypeName = 31;
     private readonly ArrayBufferWriter<byte> _block = new();
 
-    /// <summary>The block as it is.</summary>
+    /// <summary>Returns the block written so far.</summary>
     public byte[] ToArray() => _block.WrittenSpan.ToArray();
 
     /// <summary><c>:status</c>, which has to come first.</summary>
@@ -38,7 +38,7 @@ internal sealed class HpackWriter
 
     /// <summary>Any other field.</summary>
     /// <param name="name">In lower case.</param>
-    /// <param name="value">What Latin-1 has not becomes a question mark.</param>
+    /// <param name="value">Characters outside Latin-1 become question marks.</param>
     public HpackWriter Field(string name, string value)
     {
         WriteInteger(4, 0);

@@ -62,7 +62,7 @@ internal sealed partial class Http2Connection
                 break;
             case FrameType.Continuation or FrameType.PushPromise:
                 throw new Http2ConnectionException(Http2Error.Protocol, $"an unexpected frame of type {(int)head.Type}");
-            case FrameType.Priority:                           // it asks for nothing any more
+            case FrameType.Priority:                           // deprecated: only validated
                 Expect(head.Stream != 0, Http2Error.Protocol);
                 if (head.Length != 5)
                 {
@@ -74,7 +74,7 @@ internal sealed partial class Http2Connection
                 }
 
                 break;
-            case FrameType.GoAway:                             // it only says that no request will come
+            case FrameType.GoAway:                             // only announces that no more requests will come
                 Expect(head.Stream == 0, Http2Error.Protocol);
                 Expect(head.Length >= 8, Http2Error.FrameSize);
                 break;
@@ -134,7 +134,7 @@ internal sealed partial class Http2Connection
         Receive(stream, payload, isLast);
     }
 
-    /// <summary>Hands data to a request; one that fails is reset, and the others go on.</summary>
+    /// <summary>Passes data to a request. If that throws, only this stream is reset.</summary>
     private void Receive(Http2Stream stream, in ReadOnlySequence<byte> data, bool isLast)
     {
         try
@@ -148,7 +148,7 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>Ends one request for a mistake that concerns no other.</summary>
+    /// <summary>Ends one request with a stream error.</summary>
     private void ResetStream(Http2Stream stream, Http2Error error)
     {
         Output.SendReset(stream, error);
@@ -212,7 +212,7 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>Handles the head that ends a request, which no gRPC client sends, or one that should not have come.</summary>
+    /// <summary>Handles trailers, which no gRPC client sends, and unexpected HEADERS frames on an earlier stream.</summary>
     private void ProcessTrailers(int id)
     {
         var stream = Output.Find(id);

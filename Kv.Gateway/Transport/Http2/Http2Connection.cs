@@ -12,18 +12,18 @@ namespace Kv.Gateway.Http2;
 ///                                                                                                             │ on this thread or any other
 ///  socket ◄── Http2Output: frames that are ready, data that waits for its window ◄────────────────────────────┘
 /// </code>
-/// A request that is answered at once is answered on the reader's thread, and all answers to what one read brought leave with one write.
-/// One thread reads, and the fields here are its own; everything about sending is under the lock of <see cref="Output"/>.
+/// A request that completes synchronously is served on the reader's thread, and all responses to one read are sent in one write. The fields here belong to the
+/// single reader; all sending state is under the lock of <see cref="Output"/>.
 /// </remarks>
 internal sealed partial class Http2Connection
 {
-    /// <summary>Bytes of frames that may be ready and not sent before the client's requests have to wait.</summary>
+    /// <summary>Bytes of unsent frames above which the client's requests are no longer read.</summary>
     private const int MaxReadyBytes = 1024 * 1024;
 
-    /// <summary>Requests under way with which a client that is behind gets no further ones: each of them waits for room, which costs time and memory.</summary>
+    /// <summary>A client that is behind and has this many open requests gets no more, because each waiting request costs time and memory.</summary>
     private const int MaxRequestsBehind = 1000;
 
-    /// <summary>Longest time that a connection's last frames may take to leave.</summary>
+    /// <summary>Timeout for sending a connection's last frames.</summary>
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConnectionContext _connection;
@@ -41,10 +41,10 @@ internal sealed partial class Http2Connection
     private int _begun;                                        // number of requests so far
     private volatile ConnectionState _state;
 
-    /// <param name="connection">The connection; nothing but the preface's first bytes may have been looked at.</param>
+    /// <param name="connection">The connection; none of its input may have been consumed.</param>
     /// <param name="application">Serves the requests.</param>
-    /// <param name="limits">Bounds.</param>
-    /// <param name="clock">Its timestamps are the time.</param>
+    /// <param name="limits">The connection's limits.</param>
+    /// <param name="clock">The clock.</param>
     public Http2Connection(ConnectionContext connection, IHttp2Application application, Http2ConnectionLimits limits, TimeProvider clock)
     {
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);
@@ -63,7 +63,7 @@ internal sealed partial class Http2Connection
         /// <summary>Requests are served.</summary>
         Open,
 
-        /// <summary>The server is to stop: the client was told to begin nothing here, and the connection ends with its last request.</summary>
+        /// <summary>The server is stopping: the client was told to start no more requests, and the connection ends after the last.</summary>
         ShuttingDown,
 
         /// <summary>Nothing more is read.</summary>
@@ -79,13 +79,13 @@ internal sealed partial class Http2Connection
     /// <summary>Sends responses.</summary>
     public Http2Output Output { get; }
 
-    /// <summary>Counts what is held for this client.</summary>
+    /// <summary>Accounts for the memory held for this client.</summary>
     public ClientMemory Memory { get; }
 
-    /// <summary>Whether the client takes its answers too slowly to be asked for more requests.</summary>
+    /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
     private bool IsClogged => Output.ReadyBytes > MaxReadyBytes;
 
-    /// <summary>Serves until the client has gone, has made a mistake, or the server is to stop and no request is left.</summary>
+    /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
     {
         SendSettings();
@@ -112,17 +112,17 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>Takes a request in, before it is served. To be called by the application within <see cref="IHttp2Application.Begin"/>.</summary>
+    /// <summary>Registers a request before it is served. The application calls this from <see cref="IHttp2Application.Begin"/>.</summary>
     public void Open(Http2Stream stream)
     {
-        stream.IsInputOver = _block.EndsStream;                // before anything can answer
+        stream.IsInputOver = _block.EndsStream;                // before any response can be sent
         Output.Open(stream);
     }
 
-    /// <summary>Answers a request with headers alone, in place of <see cref="Open"/>.</summary>
+    /// <summary>Sends a headers-only response; an alternative to <see cref="Open"/>.</summary>
     public void SendOnlyHeaders(int stream, ReadOnlySpan<byte> block) => Output.SendOnlyHeaders(stream, block, _block.EndsStream);
 
-    /// <summary>Lets the client send as much more as was taken of a stream.</summary>
+    /// <summary>Returns consumed bytes to the stream's and the connection's flow-control windows.</summary>
     public void Consume(Http2Stream stream, int bytes)
     {
         Consume(bytes);
@@ -132,7 +132,7 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>Data of a stream that is over count for the connection's window alone.</summary>
+    /// <summary>Returns bytes to the connection's window only, as for data of a closed stream.</summary>
     private void Consume(int bytes)
     {
         if (_receiveWindow.Consume(bytes) is > 0 and var more)
@@ -191,7 +191,7 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>The server is to stop: the client is told to begin nothing here, and the connection ends with its last request.</summary>
+    /// <summary>Sends GOAWAY because the server is stopping. The connection ends after its last request.</summary>
     private void BeginGracefulShutdown()
     {
         SendGoAway(int.MaxValue, Http2Error.None, "");
@@ -211,7 +211,7 @@ internal sealed partial class Http2Connection
         }
     }
 
-    /// <summary>Tells the requests that are left, and waits for the last frames to leave.</summary>
+    /// <summary>Aborts the remaining requests, and waits until the last frames are sent.</summary>
     private async Task EndAsync()
     {
         var isShutdown = _state != ConnectionState.Open;
@@ -255,7 +255,7 @@ internal sealed partial class Http2Connection
         Output.Flush();
     }
 
-    /// <summary>Called about once a second: gives up a client that reads next to nothing while memory is short, and checks whether it is there at all.</summary>
+    /// <summary>Called about once a second. Disconnects a stalled client while memory is short, and runs the keep-alive check.</summary>
     private void CheckTimeouts()
     {
         if (Memory.HasStalled())

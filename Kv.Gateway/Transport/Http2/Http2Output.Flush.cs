@@ -3,21 +3,23 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.Http2;
 
-/// <content>Hands frames and waiting data to the network: one flush at a time, on the thread that asks for it or on the pool.</content>
+/// Writes frames and queued data to the network, one flush at a time, on the calling thread or the thread pool.
 internal sealed partial class Http2Output : IThreadPoolWorkItem
 {
-    /// <summary>Waiting data that one write takes along.</summary>
+    /// <summary>Maximum bytes of queued data in one write.</summary>
     private const int TurnBytes = 128 * 1024;
 
-    private TaskCompletionSource? _sent;                       // completed when nothing is being sent any more
+    private TaskCompletionSource? _sent;                       // completed when the current flush has finished
     private bool _isSending;
-    private bool _hasLongOutput;                               // the last write had as much data as one may have
+    private bool _hasLongOutput;                               // the last write reached TurnBytes
     private bool _isFlushQueued;                               // on the thread pool
 
-    /// <summary>Flushes the ready frames now, or leaves that to the connection's reader or a queued work item, so that many answers leave in one write.</summary>
+    /// <summary>
+    /// Flushes the ready frames now, or leaves that to the connection's reader or a queued work item, so that many responses share one write.
+    /// </summary>
     /// <remarks>
-    /// The reader sends once it has taken all that came. Thread-pool threads often complete many requests in a row: where more than one is under
-    /// way, sending becomes a work item of its own behind them. So there is one system call for many answers.
+    /// The reader flushes after it has processed all input. Thread-pool threads often complete many requests in a row, so when several requests are open, the
+    /// flush is queued as a work item after them. Many responses then need only one system call.
     /// </remarks>
     public void FlushSoon()
     {
@@ -37,7 +39,7 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
                 ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
             }
         }
-        else if (tryQueueHere?.Invoke(this) != true)           // all but the first of these find nothing to send
+        else if (tryQueueHere?.Invoke(this) != true)           // if several flushes are queued, the first sends everything
         {
             Flush();
         }
@@ -50,7 +52,7 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         Flush();
     }
 
-    /// <summary>Sends what is ready, unless that is being done.</summary>
+    /// <summary>Sends the ready output, unless a flush is already running.</summary>
     public void Flush()
     {
         lock (_gate)
@@ -66,7 +68,7 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         _ = FlushAsync();
     }
 
-    /// <summary>Ends when what is ready has been taken by the network, or cannot be.</summary>
+    /// <summary>Completes when the running flush has finished or failed.</summary>
     public Task SentAsync()
     {
         lock (_gate)
@@ -96,13 +98,13 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         }
         catch (Exception lost) when (lost is IOException or ConnectionAbortedException or InvalidOperationException or OperationCanceledException)
         {
-            Disconnect();                                      // the reader finds out by itself, and ends the connection
+            Disconnect();                                      // the reader notices too, and ends the connection
             TakeOutput();
             CompleteDrained();
         }
     }
 
-    /// <summary>Hands what may be sent to the output; false when there is nothing, and nobody sends any more.</summary>
+    /// <summary>Copies the sendable data to the output. Returns false and ends the flush when there is none.</summary>
     private bool TakeOutput()
     {
         TaskCompletionSource? sent;
@@ -174,7 +176,7 @@ internal sealed partial class Http2Output : IThreadPoolWorkItem
         return bytes;
     }
 
-    /// <summary>Lets services write on whose data have left, or are not wanted.</summary>
+    /// <summary>Resumes the services whose queued data has been sent or discarded.</summary>
     private void CompleteDrained()
     {
         if (_drained.Count == 0)

@@ -3,7 +3,9 @@ namespace Kv.Gateway.Http2;
 /// <content>The open streams and their windows.</content>
 internal sealed partial class Http2Output
 {
-    /// <summary>Changes of streams' windows by settings that a connection may ask for: 15 bytes change the window of every stream.</summary>
+    /// <summary>
+    /// Limit of stream window changes that a connection may cause with SETTINGS frames. One 15-byte frame changes the window of every stream.
+    /// </summary>
     private const long MaxWindowChanges = 10_000_000;
 
     private readonly Dictionary<int, Http2Stream> _streams = [];
@@ -13,10 +15,10 @@ internal sealed partial class Http2Output
     private int _requests;                                     // requests that were started and not yet released by their handler
     private Action? _onIdle;
 
-    /// <summary>Requests that are begun, and not yet released by what serves them.</summary>
+    /// <summary>Requests that were started and not yet released by their handler.</summary>
     public int Requests => Volatile.Read(ref _requests);
 
-    /// <summary>Takes a request in, before it is served.</summary>
+    /// <summary>Registers a request before it is served.</summary>
     public void Open(Http2Stream stream)
     {
         Interlocked.Increment(ref _requests);
@@ -27,10 +29,10 @@ internal sealed partial class Http2Output
         }
     }
 
-    /// <summary>Releases a request, as nothing works on it any more.</summary>
+    /// <summary>Releases a request after all work on it has finished.</summary>
     public void ReleaseRequest() => Interlocked.Decrement(ref _requests);
 
-    /// <summary>Whether the client has as many requests open as it may; those that it reset count until nothing works on them any more.</summary>
+    /// <summary>Whether the client has reached its limit of open requests. Requests that it has reset count until their handlers finish.</summary>
     public bool IsFull(uint maxStreams)
     {
         lock (_gate)
@@ -48,7 +50,7 @@ internal sealed partial class Http2Output
         }
     }
 
-    /// <summary>Whether a stream was reset from here, so that frames may come which the client sent before it knew.</summary>
+    /// <summary>Whether this server reset a stream, so that frames the client sent earlier may still arrive.</summary>
     public bool WasReset(int stream)
     {
         lock (_gate)
@@ -58,7 +60,7 @@ internal sealed partial class Http2Output
     }
 
     /// <summary>Closes a stream that the client has reset.</summary>
-    /// <returns>The stream, whose service is to be told; null when it was closed before.</returns>
+    /// <returns>The stream, which the caller must abort; null when it was already closed.</returns>
     public Http2Stream? Close(int id)
     {
         Http2Stream? stream;
@@ -79,7 +81,7 @@ internal sealed partial class Http2Output
     }
 
     /// <summary>Closes all streams, as the connection ends.</summary>
-    /// <returns>Those that were open, whose services are to be told.</returns>
+    /// <returns>The streams that were open, which the caller must abort.</returns>
     public Http2Stream[] CloseAll()
     {
         Http2Stream[] left;
@@ -107,7 +109,7 @@ internal sealed partial class Http2Output
         }
     }
 
-    /// <summary>Lets more data be sent on a stream or, with number 0, on the connection; false when that is more than a window can be.</summary>
+    /// <summary>Enlarges the send window of a stream or, for id 0, of the connection. Returns false if the window would overflow.</summary>
     public bool TryEnlargeWindow(int id, int bytes)
     {
         lock (_gate)
@@ -139,8 +141,8 @@ internal sealed partial class Http2Output
     }
 
     /// <summary>Adopts the client's settings and acknowledges them (RFC 9113, section 6.5.3).</summary>
-    /// <returns>False when a window would be larger than one can be.</returns>
-    /// <exception cref="Http2ConnectionException">The client changes windows without end.</exception>
+    /// <returns>False when a window would overflow.</returns>
+    /// <exception cref="Http2ConnectionException">The client has changed the windows too often.</exception>
     public bool TryAdopt(in ClientSettings settings)
     {
         lock (_gate)
@@ -183,7 +185,7 @@ internal sealed partial class Http2Output
         return true;
     }
 
-    /// <summary>Forgets a stream, and what waits of its response.</summary>
+    /// <summary>Removes a stream and discards its queued data.</summary>
     private void Remove(Http2Stream stream)
     {
         stream.IsOutputOver = true;

@@ -2,26 +2,25 @@ using System.IO.Pipelines;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>The sending half of a connection: frames that are ready, data that waits for its window, and who sends when.</summary>
+/// <summary>The sending half of a connection: ready frames, data that waits for its flow-control window, and the scheduling of flushes.</summary>
 /// <remarks>
-/// It owns the lock of the connection: all that any thread may ask of a response goes through here, and the fields of <see cref="Http2Stream"/> for sending are
-/// its own. The lock is held for no longer than it takes to copy a frame.
-/// What is short and fits the windows becomes frames at once. The rest waits with its stream, and streams take turns of one frame, so that an
-/// event does not wait behind a list of megabytes.
+/// It owns the connection's lock. Every thread sends through this class, and the lock also guards the sending fields of <see cref="Http2Stream"/>. The lock is
+/// held only for as long as it takes to copy a frame. Short data that fits the windows is framed at once. Other data is queued on its stream, and streams send
+/// one frame each in turn, so an event does not wait behind a response of megabytes.
 /// <code>
-///  _frames       HEADERS 5 | DATA 5 | HEADERS 5 end | PING ack      leaves first, as it is
-///  _sendQueue    stream 7 (3 MB wait), stream 9 (40 kB wait)        a frame each, then again, as far as the windows allow
+///  _frames       HEADERS 5 | DATA 5 | HEADERS 5 end | PING ack      sent first, unchanged
+///  _sendQueue    stream 7 (3 MB wait), stream 9 (40 kB wait)        one frame each in turn, as far as the windows allow
 /// </code>
 /// </remarks>
-/// <param name="output">Goes to the client.</param>
-/// <param name="memory">Counts what waits for the client.</param>
-/// <param name="tryQueueHere">Queues a flush on a thread that is none of the pool's; null if there is no such thread.</param>
+/// <param name="output">The connection's output.</param>
+/// <param name="memory">Accounts for the queued data.</param>
+/// <param name="tryQueueHere">Queues a flush on the calling non-pool thread; null if there are no such threads.</param>
 internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory, Predicate<IThreadPoolWorkItem>? tryQueueHere)
 {
-    /// <summary>With so many bytes ready, further data have to wait with their stream: the client, or its network, is slow.</summary>
+    /// <summary>With this many bytes of ready frames, the client or its network is slow, and further data is queued on its stream.</summary>
     private const int ReadyHighWaterBytes = 64 * 1024;
 
-    /// <summary>Waiting data of one stream up to which its service may go on writing.</summary>
+    /// <summary>Queued bytes of one stream up to which its service may keep writing.</summary>
     private const int WaitingHighWaterBytes = 64 * 1024;
 
     private readonly Lock _gate = new();
@@ -37,7 +36,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
     /// <summary>Bytes of frames that are ready.</summary>
     public int ReadyBytes => _frames.Length;                   // reading it without the lock is exact enough for a limit
 
-    /// <summary>Id of the thread that reads the connection and flushes when it has read all; 0 while it waits.</summary>
+    /// <summary>Id of the thread that is processing the connection's input and will flush afterwards; 0 while the reader waits.</summary>
     public int ReadingThread { get; set; }
 
     /// <summary>Sends a whole response: headers, data, trailers.</summary>
@@ -68,7 +67,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
     }
 
     /// <summary>Sends data of a response, with the next flush.</summary>
-    /// <returns>Ends when the client can take more; cancelled when it does not want any.</returns>
+    /// <returns>Completes when the client can take more; cancelled when the stream is closed.</returns>
     public Task SendData(Http2Stream stream, DataWriter data)
     {
         lock (_gate)
@@ -85,7 +84,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         }
     }
 
-    /// <summary>Ends a response behind what was sent of it.</summary>
+    /// <summary>Ends a response after its queued data.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="trailers">A header block; empty for none.</param>
     public void SendLast(Http2Stream stream, ReadOnlyMemory<byte> trailers)
@@ -101,7 +100,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         FlushSoon();
     }
 
-    /// <summary>Gives a stream up, and what waits of its response.</summary>
+    /// <summary>Resets a stream and discards its queued data.</summary>
     public void SendReset(Http2Stream stream, Http2Error error)
     {
         lock (_gate)
@@ -116,7 +115,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         FlushSoon();
     }
 
-    /// <summary>Refuses a request that was not begun.</summary>
+    /// <summary>Refuses a request that was never opened.</summary>
     public void SendReset(int stream, Http2Error error)
     {
         lock (_gate)
@@ -125,7 +124,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         }
     }
 
-    /// <summary>Answers a request that was not begun: headers alone.</summary>
+    /// <summary>Sends a headers-only response to a request that was never opened.</summary>
     /// <param name="stream">Number of its stream.</param>
     /// <param name="block">The headers.</param>
     /// <param name="isInputOver">The client has sent all of the request.</param>
@@ -143,7 +142,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
             _frames.WriteBlock(stream, block, FrameFlags.EndStream);
             if (!isInputOver)
             {
-                _frames.WriteReset(stream, Http2Error.None);   // nobody reads what follows
+                _frames.WriteReset(stream, Http2Error.None);   // the rest of the request is not needed
             }
         }
     }
@@ -157,7 +156,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         }
     }
 
-    /// <summary>Allows the client to send more, on a stream or, with number 0, on all.</summary>
+    /// <summary>Sends WINDOW_UPDATE for a stream or, for id 0, for the connection.</summary>
     public void SendWindowUpdate(int stream, int bytes)
     {
         lock (_gate)
@@ -169,8 +168,8 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
     }
 
     /// <summary>Answers a ping.</summary>
-    /// <param name="payload">The client's.</param>
-    /// <returns>Whether headers or data were sent since the ping before.</returns>
+    /// <param name="payload">The payload of the client's ping.</param>
+    /// <returns>Whether headers or data were sent since the previous ping.</returns>
     public bool AnswerPing(ReadOnlySpan<byte> payload)
     {
         lock (_gate)
@@ -182,7 +181,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         }
     }
 
-    /// <summary>Drops what is ready, and whatever comes: nobody receives it.</summary>
+    /// <summary>Drops the ready frames and all later frames, because the client has disconnected.</summary>
     public void Disconnect()
     {
         lock (_gate)
@@ -203,7 +202,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         }
     }
 
-    /// <summary>Writes a header block, or resets the stream if the client takes none so long: its other streams go on.</summary>
+    /// <summary>Writes a header block. If it exceeds the client's limit, resets only this stream.</summary>
     private bool TryWriteBlock(Http2Stream stream, ReadOnlySpan<byte> block, FrameFlags flags)
     {
         if (!_frames.MayWrite(block))
@@ -235,7 +234,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         Queue(stream);
     }
 
-    /// <summary>Counts what a stream's waiting data hold by now.</summary>
+    /// <summary>Updates the memory accounted for a stream's queued data.</summary>
     private void Count(Http2Stream stream)
     {
         var held = stream.Waiting is { Length: > 0 } waiting ? waiting.HeldBytes + ResponseMemory.StreamBytes : 0;
@@ -246,7 +245,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
         }
     }
 
-    /// <summary>Writes the end of a response, once none of its data waits.</summary>
+    /// <summary>Writes the end of a response, or defers it until the stream's queued data is sent.</summary>
     private void WriteLast(Http2Stream stream, ReadOnlyMemory<byte> trailers)
     {
         if (stream.Waiting is { Length: > 0 })
@@ -266,7 +265,7 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
 
         if (!stream.IsInputOver)
         {
-            _frames.WriteReset(stream.Id, Http2Error.None);    // nobody reads what the client may still send
+            _frames.WriteReset(stream.Id, Http2Error.None);    // the rest of the request is not needed
         }
 
         Remove(stream);

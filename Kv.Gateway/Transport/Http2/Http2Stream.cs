@@ -4,15 +4,15 @@ namespace Kv.Gateway.Http2;
 
 /// <summary>One request of an HTTP/2 connection and its response.</summary>
 /// <remarks>
-/// The connection's reader calls <see cref="Receive"/> and <see cref="Abort"/>, one at a time. What is sent goes through the methods of
-/// <see cref="Http2Output"/>, from any thread; the fields for that belong to it and its lock.
+/// The connection's reader calls <see cref="Receive"/> and <see cref="Abort"/>, one at a time. Any thread may send through <see cref="Http2Output"/>, whose
+/// lock guards the sending fields.
 /// </remarks>
 internal abstract class Http2Stream(Http2Connection connection, int id)
 {
-    /// <summary>Its number.</summary>
+    /// <summary>The stream id.</summary>
     public int Id => id;
 
-    /// <summary>The client has sent all it will.</summary>
+    /// <summary>Whether the client has ended its side of the stream.</summary>
     public bool IsInputOver { get; set; }
 
     /// <summary>Nothing more is sent: the response is complete, or either side has reset the stream.</summary>
@@ -21,22 +21,22 @@ internal abstract class Http2Stream(Http2Connection connection, int id)
     /// <summary>Bytes of data that the client lets us send.</summary>
     public int SendWindow { get; set; }
 
-    /// <summary>Response data for which there was no room yet; null when there never was any.</summary>
+    /// <summary>Queued response data; null until some had to be queued.</summary>
     public DataQueue? Waiting { get; set; }
 
-    /// <summary>Memory that <see cref="Waiting"/> was last counted with.</summary>
+    /// <summary>Memory currently accounted for <see cref="Waiting"/>.</summary>
     public long HeldBytes { get; set; }
 
-    /// <summary>The trailers behind <see cref="Waiting"/>, as a header block; null while the response goes on.</summary>
+    /// <summary>The trailers to send after <see cref="Waiting"/>, as a header block; null until the response is complete.</summary>
     public ReadOnlyMemory<byte>? LastBlock { get; set; }
 
-    /// <summary>Its place among the connection's streams that have data to send; null when it is not among them.</summary>
+    /// <summary>The stream's node in the connection's send queue; null when it is not queued.</summary>
     public LinkedListNode<Http2Stream>? Turn { get; set; }
 
     /// <summary>Completed when <see cref="Waiting"/> is short again.</summary>
     public TaskCompletionSource? Drained { get; set; }
 
-    /// <summary>Bytes that the client may send until it is allowed more.</summary>
+    /// <summary>The flow-control window for request data.</summary>
     public ReceiveWindow ReceiveWindow = new(Http2ConnectionLimits.StreamWindow);
 
     /// <summary>The connection it belongs to.</summary>
@@ -45,9 +45,11 @@ internal abstract class Http2Stream(Http2Connection connection, int id)
     /// <summary>Sends the response.</summary>
     protected Http2Output Output => connection.Output;
 
-    /// <summary>Takes request data. The implementation says <see cref="Http2Connection.Consume(Http2Stream, int)"/> once it holds on to them no longer.</summary>
-    /// <param name="data">Good until this returns; may be empty.</param>
-    /// <param name="isLast">Nothing follows.</param>
+    /// <summary>
+    /// Receives request data. The implementation must call <see cref="Http2Connection.Consume(Http2Stream, int)"/> when it no longer holds the data.
+    /// </summary>
+    /// <param name="data">Valid only during this call; may be empty.</param>
+    /// <param name="isLast">Whether this is the end of the request.</param>
     public abstract void Receive(in ReadOnlySequence<byte> data, bool isLast);
 
     /// <summary>The client has reset the stream, or the connection is lost. Called at most once.</summary>

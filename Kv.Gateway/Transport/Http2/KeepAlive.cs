@@ -3,23 +3,23 @@ namespace Kv.Gateway.Http2;
 /// <summary>States of a connection's keep-alive.</summary>
 internal enum KeepAliveState
 {
-    /// <summary>The client was heard of lately.</summary>
+    /// <summary>The client has sent something recently.</summary>
     Alive,
 
-    /// <summary>The client has been silent for long: a ping is to be sent now.</summary>
+    /// <summary>The client has been idle too long: send a ping now.</summary>
     SendPing,
 
-    /// <summary>A ping is under way.</summary>
+    /// <summary>A ping is awaiting its reply.</summary>
     PingSent,
 
     /// <summary>The ping was not answered in time: the client is gone.</summary>
     TimedOut,
 }
 
-/// <summary>Decides when a silent client is pinged, and when it is given up.</summary>
-/// <param name="interval">Silence after which the client is pinged; infinite for never.</param>
-/// <param name="timeout">Wait for anything from the client after that; infinite for ever.</param>
-/// <param name="clock">Its timestamps are the time.</param>
+/// <summary>Decides when an idle client is pinged, and when it is disconnected.</summary>
+/// <param name="interval">Idle time after which the client is pinged; infinite for never.</param>
+/// <param name="timeout">How long to wait for any data after that ping; infinite for no limit.</param>
+/// <param name="clock">The clock.</param>
 internal sealed class KeepAlive(TimeSpan interval, TimeSpan timeout, TimeProvider clock)
 {
     private KeepAliveState _state;

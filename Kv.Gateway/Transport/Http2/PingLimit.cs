@@ -2,16 +2,16 @@ namespace Kv.Gateway.Http2;
 
 /// <summary>Limits how often a client may ping, by the rule of gRPC's servers.</summary>
 /// <remarks>
-/// A ping that comes too soon after the one before is a strike; with one strike more than <see cref="Allowed"/> the connection is
-/// ended. Without a call under way, pings have to be <see cref="IdleMinTime"/> apart. Anything the server sent of a call since the
-/// ping before takes the strikes back: clients ping to measure the way that data takes.
+/// A ping that follows the previous ping too soon is a strike, and more than <see cref="Allowed"/> strikes end the connection. Without an open call, pings must
+/// be <see cref="IdleMinTime"/> apart. Any headers or data sent since the previous ping reset the strikes, because clients ping to measure the connection's
+/// bandwidth and delay.
 /// <code>
 ///  call open, min time 5 s     sent   0 s   1 s   2 s   6 s   7 s
 ///  strikes                      –     0     1     2     3: too many
 /// </code>
 /// Not thread-safe, and without a clock.
 /// </remarks>
-/// <param name="minTime">Between pings while calls are under way. Zero or less is gRPC's own default.</param>
+/// <param name="minTime">Minimum time between pings while calls are open. Zero or less means gRPC's default.</param>
 internal sealed class PingLimit(TimeSpan minTime)
 {
     /// <summary>Number of early pings that are tolerated.</summary>
@@ -28,7 +28,7 @@ internal sealed class PingLimit(TimeSpan minTime)
     public static TimeSpan IdleMinTime { get; } = TimeSpan.FromHours(2);
 
     /// <summary>Counts a ping; true if it is one too many.</summary>
-    /// <param name="now">On a clock that only moves forward.</param>
+    /// <param name="now">The time on a monotonic clock.</param>
     /// <param name="hasCalls">Whether a call is under way.</param>
     /// <param name="hasSent">Whether headers or data of a call were sent since the ping before.</param>
     /// <returns>True when it was one too many.</returns>

@@ -7,7 +7,7 @@ internal sealed class PooledBuffer : IDisposable
 {
     private const int FirstBytes = 1024;
 
-    /// <summary>Larger arrays are left to the collector: the pool would keep them for good.</summary>
+    /// <summary>Larger arrays are left to the garbage collector, because the pool would keep them permanently.</summary>
     private const int LargestKept = 1024 * 1024;
     private byte[] _bytes = [];
     private int _from;

@@ -1,7 +1,7 @@
 namespace Kv.Gateway.Http2;
 
-/// <summary>The bytes that a client may send until it is allowed more (RFC 9113, section 5.2), on a stream or on all.</summary>
-/// <remarks>Thread-safe; to be used in place, not as a copy. The client is allowed more once half of the window was taken, not for each frame.</remarks>
+/// <summary>The flow-control window for receiving on a stream or a connection (RFC 9113, section 5.2).</summary>
+/// <remarks>Thread-safe. A mutable struct, so do not copy it. The window is replenished once half of it is consumed, not for each frame.</remarks>
 /// <param name="bytes">Size of the window.</param>
 internal struct ReceiveWindow(int bytes)
 {
@@ -9,11 +9,11 @@ internal struct ReceiveWindow(int bytes)
     private int _left = bytes;
     private int _consumed;
 
-    /// <summary>Counts bytes that came; false when they are more than the client may send.</summary>
+    /// <summary>Records received bytes; false when they exceed the window.</summary>
     public bool TryReceive(int length) => Interlocked.Add(ref _left, -length) >= 0;
 
-    /// <summary>Counts bytes that nobody holds any longer.</summary>
-    /// <returns>How many more the client is to be allowed now; 0 for none yet.</returns>
+    /// <summary>Records consumed bytes.</summary>
+    /// <returns>The increment to send in WINDOW_UPDATE now; 0 for none yet.</returns>
     public int Consume(int length)
     {
         if (Interlocked.Add(ref _consumed, length) < _enough)

@@ -4,20 +4,20 @@ using System.Text;
 
 namespace Kv.Gateway.Http2;
 
-/// <summary>The head of one request, checked as grpc-go does. One for a connection, used for one head after the other.</summary>
+/// <summary>The headers of one request, validated as grpc-go does. Each connection reuses one instance.</summary>
 /// <remarks>
-/// A proxy or a client library may send any <c>:authority</c>, or metadata by the thousand: that costs nobody the connection. Of a very long
-/// head only the first fields and those that this server reads are kept.
+/// A proxy or client library may send any <c>:authority</c> or thousands of metadata fields, and neither ends the connection. Of a very long header list, only
+/// the first fields and those that this server reads are kept.
 /// </remarks>
 internal sealed class RequestHead
 {
-    /// <summary>Bytes that a head may have, all fields together as HPACK counts them: grpc-go's limit.</summary>
+    /// <summary>Limit of the header list size as HPACK counts it; the same as in grpc-go.</summary>
     public const int MaxListBytes = 16 * 1024 * 1024;
 
-    /// <summary>Bounds on the fields that are kept: of all, and of those that this server reads.</summary>
+    /// <summary>Limits of the kept fields: for ordinary fields, and for those that this server reads.</summary>
     private const int MaxFields = 64, MaxKnownFields = 96, MaxBytes = 16 * 1024, MaxKnownBytes = 1024 * 1024;
 
-    /// <summary>Size up to which a head is not counted as memory.</summary>
+    /// <summary>Headers up to this size are not accounted for as memory.</summary>
     private const int FreeBytes = 1024;
 
     private static readonly SearchValues<byte> _methodBytes = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-"u8);
@@ -28,7 +28,7 @@ internal sealed class RequestHead
     private long _bytes;
     private bool _hasRegular;
 
-    /// <summary>Why the stream is to be reset; none when it is not.</summary>
+    /// <summary>The error to reset the stream with, or none.</summary>
     public Http2Error Reset { get; private set; }
 
     /// <summary>The HTTP status and the text with which the request is refused; null when it is not.</summary>
@@ -46,16 +46,16 @@ internal sealed class RequestHead
     /// <summary><c>content-type</c>; null when there is none.</summary>
     public HeaderField? ContentType => _contentType;
 
-    /// <summary><c>:authority</c>, or <c>host</c> where there is none; pages may look at it, calls do not.</summary>
+    /// <summary><c>:authority</c>, or else <c>host</c>. HTTP endpoints may use it; gRPC calls do not.</summary>
     public string Host => _authority?.Text ?? "";
 
-    /// <summary>The other fields, in order. The same array as for the request before when the fields are the same.</summary>
+    /// <summary>The other fields, in order. The previous request's array is reused when the fields are the same.</summary>
     public HeaderField[] Fields { get; private set; } = [];
 
     /// <summary>Memory that the head takes for this request alone; 0 for a small one.</summary>
     public int HeldBytes { get; private set; }
 
-    /// <summary>Takes the next field of the head.</summary>
+    /// <summary>Adds the next header field.</summary>
     public void Add(HeaderField field)
     {
         _bytes += field.Size;
@@ -113,7 +113,7 @@ internal sealed class RequestHead
         }
     }
 
-    /// <summary>Checks the head as a whole, once all fields are there.</summary>
+    /// <summary>Validates the headers as a whole, after the last field.</summary>
     public void Finish()
     {
         IsCall = _contentType is not null && IsGrpcType(_contentType.Value);
@@ -145,7 +145,7 @@ internal sealed class RequestHead
         }
     }
 
-    /// <summary>Gets ready for the next head.</summary>
+    /// <summary>Resets the instance for the next request.</summary>
     public void Clear()
     {
         _fields.Clear();

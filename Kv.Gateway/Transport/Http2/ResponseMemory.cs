@@ -1,23 +1,23 @@
 namespace Kv.Gateway.Http2;
 
-/// <summary>The memory that responses hold until they are read, and large requests until their calls end, counted against one limit for the process.</summary>
+/// <summary>Accounts for the memory of unread responses, and of large requests until their calls end, against one limit for the process.</summary>
 /// <remarks>
-/// When it is used up, a client that holds much of it has to wait for further answers, and is refused after <see cref="WaitTimeout"/>; one that reads next to
-/// nothing for <see cref="MaxStall"/> is disconnected. Whoever reads what was asked for goes on as before. Thread-safe.
+/// When the limit is reached, a client that holds much memory must wait for further responses, and is refused after <see cref="WaitTimeout"/>. A client that
+/// reads almost nothing for <see cref="MaxStall"/> is disconnected. Clients that read their responses are not affected. Thread-safe.
 /// </remarks>
-/// <param name="limit">Bytes from which on it is used up.</param>
+/// <param name="limit">Returns the limit in bytes.</param>
 internal sealed class ResponseMemory(Func<long> limit)
 {
     /// <summary>Bytes that any connection may hold, however little memory is left.</summary>
     public const int Share = 256 * 1024;
 
-    /// <summary>Bytes that each waiting answer counts with beside its own: the memory of its stream.</summary>
+    /// <summary>Bytes added for each waiting response, for the memory of its stream.</summary>
     public const int StreamBytes = 1024;
 
-    /// <summary>Longest wait for room.</summary>
+    /// <summary>Longest wait for free memory.</summary>
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Longest time without reading a fair part: see <see cref="ClientMemory"/>.</summary>
+    /// <summary>Longest time that a client may go without reading enough: see <see cref="ClientMemory"/>.</summary>
     public static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
@@ -26,11 +26,11 @@ internal sealed class ResponseMemory(Func<long> limit)
     /// <summary>Bytes that are held.</summary>
     public long Held => Volatile.Read(ref _held);
 
-    /// <summary>Whether it is used up.</summary>
+    /// <summary>Whether the limit is reached.</summary>
     public bool IsFull => Held >= limit();
 
     /// <summary>Waits until a client is no longer behind, for at most <see cref="WaitTimeout"/>.</summary>
-    /// <returns>Whether it may have its answer now.</returns>
+    /// <returns>False if the wait timed out.</returns>
     public static async Task<bool> WaitAsync(Func<bool> isBehind, TimeProvider clock)
     {
         var began = clock.GetTimestamp();
@@ -47,6 +47,6 @@ internal sealed class ResponseMemory(Func<long> limit)
         return true;
     }
 
-    /// <summary>Counts bytes that are held from now on, or, when negative, no longer.</summary>
+    /// <summary>Accounts for held bytes; a negative number releases them.</summary>
     public void Hold(long bytes) => Interlocked.Add(ref _held, bytes);
 }

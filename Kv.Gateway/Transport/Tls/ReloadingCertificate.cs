@@ -4,14 +4,14 @@ using Kv.Gateway.Tls.Chains;
 namespace Kv.Gateway.Tls;
 
 /// <summary>A certificate and its key in PEM files, which are read again when they have changed. Thread-safe.</summary>
-/// <remarks>While the new certificate does not fit the key, because the files are being written, the one before is used.</remarks>
+/// <remarks>While the files are being replaced and certificate and key do not match, the previous pair stays in use.</remarks>
 internal sealed class ReloadingCertificate
 {
     private readonly ReloadingFiles<SslStreamCertificateContext> _files;
     private volatile SslStreamCertificateContext _current;
 
     /// <summary>Reads the files.</summary>
-    /// <exception cref="InvalidDataException">The files are missing or are no certificate and key.</exception>
+    /// <exception cref="InvalidDataException">The files are missing or do not hold a certificate and its key.</exception>
     public ReloadingCertificate(string certFile, string keyFile)
     {
         _files = new ReloadingFiles<SslStreamCertificateContext>(Parse, certFile, keyFile);
@@ -36,7 +36,7 @@ internal sealed class ReloadingCertificate
             }
             catch (InvalidDataException)
             {
-                return _current;                               // half of it is written: the next connection looks again
+                return _current;                               // the files are half written; the next connection tries again
             }
         }
     }

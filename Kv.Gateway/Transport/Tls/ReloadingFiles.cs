@@ -4,10 +4,10 @@ namespace Kv.Gateway.Tls;
 
 /// <summary>An object read from one or several files, which are read again when their content has changed. Thread-safe.</summary>
 /// <remarks>
-/// Bytes, not times, are compared: Kubernetes renews a secret by changing a link in the middle of its path, which leaves the time of the file's own link as it was.
-/// Costs a read of each file at every call.
+/// Contents are compared rather than modification times, because Kubernetes renews a secret by switching a directory symlink, which leaves the time of the
+/// file's own link unchanged. Every call reads each file.
 /// </remarks>
-/// <param name="parse">Makes the object of the files' bytes.</param>
+/// <param name="parse">Parses the files' contents.</param>
 /// <param name="files">Their paths.</param>
 internal sealed class ReloadingFiles<T>(Func<byte[][], T> parse, params string[] files)
     where T : class
@@ -16,8 +16,8 @@ internal sealed class ReloadingFiles<T>(Func<byte[][], T> parse, params string[]
     private byte[][]? _bytes;
     private T? _current;
 
-    /// <summary>The object as the files have it now.</summary>
-    /// <exception cref="InvalidDataException">A file cannot be read, or holds something else.</exception>
+    /// <summary>Returns the object for the files' current contents.</summary>
+    /// <exception cref="InvalidDataException">A file cannot be read or parsed.</exception>
     public T Read()
     {
         lock (_gate)

@@ -5,13 +5,13 @@ using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Tls;
 
-/// <summary>The serial numbers in a file of revocation lists, PEM or DER. Several lists are one: each authority of a chain has its own.</summary>
+/// <summary>The serial numbers in a file of revocation lists, PEM or DER. Several lists are merged, because each CA of a chain has its own.</summary>
 internal sealed class RevokedCertificates
 {
     private readonly HashSet<BigInteger> _numbers = [];
 
     /// <summary>Reads a file.</summary>
-    /// <exception cref="CryptographicException">It has no list, or a damaged one.</exception>
+    /// <exception cref="CryptographicException">The file has no list, or a damaged list.</exception>
     public RevokedCertificates(byte[] file)
     {
         var lists = Pem.IsBinary(file) ? [file] : Pem.Read(file).Where(static block => block.Label == "X509 CRL").Select(static block => block.Bytes).ToList();
@@ -31,7 +31,7 @@ internal sealed class RevokedCertificates
     }
 
     /// <summary>Whether a number is listed.</summary>
-    /// <param name="serialNumber">As certificates have it, the highest byte first.</param>
+    /// <param name="serialNumber">Big-endian, as in certificates.</param>
     public bool Contains(ReadOnlySpan<byte> serialNumber) => _numbers.Contains(new BigInteger(serialNumber, isBigEndian: true));
 
     private void Read(byte[] list)

@@ -9,9 +9,11 @@ internal static class SelfSignedCertificate
 {
     private const string ServerAuth = "1.3.6.1.5.5.7.3.1", ClientAuth = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Gives the one in <paramref name="folder"/>, or makes it as etcd does: P-521, with the hosts as subject alternative names.</summary>
+    /// <summary>
+    /// Reuses the unexpired certificate in <paramref name="folder"/>, or creates one as etcd does: P-521, with the hosts as subject alternative names.
+    /// </summary>
     /// <returns>The paths of certificate and key.</returns>
-    /// <exception cref="InvalidDataException">The folder holds something else.</exception>
+    /// <exception cref="InvalidDataException">The existing files are not a certificate and its key.</exception>
     public static (string Cert, string Key) Ensure(string folder, IEnumerable<string> hosts, int years, TimeProvider clock)
     {
         var (cert, key) = (Path.Combine(folder, "cert.pem"), Path.Combine(folder, "key.pem"));

@@ -11,10 +11,10 @@ using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Tls;
 
-/// <summary>Certificates of one set of listeners: this member's own, from PEM files, and the checks of those of the other side.</summary>
+/// <summary>The certificates of one set of listeners: loads this member's own from PEM files, and verifies those of the other side.</summary>
 /// <remarks>
-/// Every connection has the files as they are then: a renewed certificate, key, authority or revocation list counts from the next one on. What is wrong with a certificate
-/// is said in the words of Go's TLS, which etcd logs.
+/// Each new connection uses the current files, so a renewed certificate, key, CA or revocation list applies from the next connection. Errors use the texts of
+/// Go's TLS, which etcd logs.
 /// </remarks>
 internal sealed class TlsCertificates
 {
@@ -29,12 +29,12 @@ internal sealed class TlsCertificates
     private readonly VerifiedCertificates _verified = new();
     private volatile Server? _server;
 
-    /// <summary>Reads this member's certificate, or makes one if that is asked for. Without one it can connect, but not listen.</summary>
+    /// <summary>Reads this member's certificate, or creates one with auto TLS. Without a certificate the member can connect but not listen.</summary>
     /// <param name="settings">Files and rules.</param>
-    /// <param name="folder">Where a certificate of our own making is kept.</param>
-    /// <param name="hosts">Addresses and names that it is good for.</param>
+    /// <param name="folder">Where a self-signed certificate is kept.</param>
+    /// <param name="hosts">Addresses and names for a self-signed certificate.</param>
     /// <param name="clock">For its validity.</param>
-    /// <exception cref="InvalidDataException">The files are missing or are no certificates and key.</exception>
+    /// <exception cref="InvalidDataException">The files are missing or invalid.</exception>
     public TlsCertificates(TlsSettings settings, string folder, IEnumerable<string> hosts, TimeProvider clock)
     {
         (_settings, _clock) = (settings, clock);
@@ -49,21 +49,21 @@ internal sealed class TlsCertificates
         _client = settings.ClientCertFile.Length > 0 ? new ReloadingCertificate(settings.ClientCertFile, settings.ClientKeyFile) : _own;
         _authorities = settings.TrustedCaFile.Length == 0 ? null : new ReloadingFiles<CertificateChains>(static files => new CertificateChains(CertificateFile.Read(files[0])), settings.TrustedCaFile);
         _revoked = settings.CrlFile.Length == 0 ? null : new ReloadingFiles<RevokedCertificates>(static files => new RevokedCertificates(files[0]), settings.CrlFile);
-        ReadAuthorities();                                     // a member that trusts nobody had better not start
+        ReadAuthorities();                                     // fail at start if the CA file is unreadable
     }
 
     /// <summary>Files and rules.</summary>
     public TlsSettings Settings => _settings;
 
     /// <summary>
-    /// The certificate for incoming connections, with the names of the authorities that clients' certificates may come from: whoever has several chooses by them.
+    /// The certificate for incoming connections, with the names of the accepted CAs, by which a client with several certificates chooses one.
     /// </summary>
     public SslStreamCertificateContext Own
     {
         get
         {
             var own = ForListeners;
-            if (_authorities is null || OperatingSystem.IsWindows())        // where only the system's own list can be sent
+            if (_authorities is null || OperatingSystem.IsWindows())        // Windows can send only the system's own list
             {
                 return own;
             }
@@ -83,7 +83,7 @@ internal sealed class TlsCertificates
             }
             catch (InvalidDataException)
             {
-                return own;                                    // whoever connects is refused for it
+                return own;                                    // the client's verification then fails with this error
             }
         }
     }
@@ -93,15 +93,15 @@ internal sealed class TlsCertificates
 
     private SslStreamCertificateContext ForListeners => _own?.Current ?? throw new InvalidOperationException("A TLS listener needs a certificate.");
 
-    /// <summary>Returns the Unix time at which the certificate for incoming connections ends, or one that came with it.</summary>
+    /// <summary>Returns the earliest expiry, in Unix time, of the certificate for incoming connections and its intermediates.</summary>
     public double FindEnd()
     {
         var own = ForListeners;
         return own.IntermediateCertificates.Append(own.TargetCertificate).Min(static certificate => new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
     }
 
-    /// <summary>Returns why the other side refuses this member's own certificate; null if its time is right.</summary>
-    /// <remarks>The other side does not tell: it closes the connection, for .NET sends no TLS alert on Linux.</remarks>
+    /// <summary>Returns an error if this member's own certificate is expired or not yet valid; otherwise null.</summary>
+    /// <remarks>The other side gives no reason: it just closes the connection, because .NET sends no TLS alert on Linux.</remarks>
     public string? WhyNotOwn()
     {
         var (own, now) = (Client?.TargetCertificate, _clock.GetUtcNow().UtcDateTime);
@@ -110,8 +110,8 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Returns the reason for refusing a connection with this certificate; null if it is valid.</summary>
-    /// <param name="certificate">The certificate; null when none was shown.</param>
-    /// <param name="sent">Certificates of intermediate authorities that came with it.</param>
+    /// <param name="certificate">The certificate; null when none was presented.</param>
+    /// <param name="sent">The intermediates that came with it.</param>
     /// <param name="from">Address that the connection comes from.</param>
     public string? WhyNotClient(X509Certificate? certificate, X509Certificate2Collection sent, IPAddress from)
     {
@@ -127,9 +127,9 @@ internal sealed class TlsCertificates
                 ?? (_settings.SkipClientSanVerification || _settings.AllowedHostNames.Length > 0 ? null : WhyNotFrom(shown, from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from));
     }
 
-    /// <summary>Returns the reason for not accepting the certificate of a member that was connected to; null if it is valid.</summary>
+    /// <summary>Returns the reason for refusing a member's certificate on an outgoing connection; null if it is valid.</summary>
     /// <param name="certificate">The certificate.</param>
-    /// <param name="sent">Certificates of intermediate authorities that came with it.</param>
+    /// <param name="sent">The intermediates that came with it.</param>
     /// <param name="host">Name or address that was connected to.</param>
     public string? WhyNotServer(X509Certificate? certificate, X509Certificate2Collection sent, string host)
     {
@@ -145,10 +145,12 @@ internal sealed class TlsCertificates
                 ?? (_settings.AllowedHostNames.Length > 0 || ServerCertificate.WhyNotOf(shown, host) is not { } other ? null : $"tls: failed to verify certificate: {other}");
     }
 
-    /// <summary>Whether a client's certificate says who he is. Not where any is taken: whoever makes his own would be whom he likes.</summary>
+    /// <summary>
+    /// Whether a client's certificate identifies its user. False when any certificate is accepted, because a client could then claim any name.
+    /// </summary>
     public bool IdentifiesClients => _settings.ClientCertAuth && !TakesAny;
 
-    /// <summary>Returns what is wrong with the encoding of the names in a certificate, which .NET reads only when asked for them; null when all can be read.</summary>
+    /// <summary>Checks the encoding of a certificate's names, which .NET parses lazily; returns the error, or null.</summary>
     public static string? WhyNotReadable(X509Certificate2 certificate)
     {
         try
@@ -162,7 +164,7 @@ internal sealed class TlsCertificates
         }
     }
 
-    /// <summary>The last common name of a certificate's subject, which is the one that Go takes; empty without.</summary>
+    /// <summary>The last common name in a certificate's subject, which is the name that Go uses; empty if there is none.</summary>
     public static string CommonNameOf(X509Certificate2 certificate)
     {
         var name = "";
@@ -182,7 +184,7 @@ internal sealed class TlsCertificates
         return name;
     }
 
-    /// <summary>Reads a text as Go does: a printable string may have * and &amp;, which the standard forbids and old authorities write.</summary>
+    /// <summary>Reads a string as Go does: a PrintableString may contain * and &amp;, which the standard forbids but old CAs use.</summary>
     private static string ReadText(AsnReader element)
     {
         var tag = element.PeekTag();
@@ -194,17 +196,17 @@ internal sealed class TlsCertificates
         return bytes.Span.ContainsAnyExcept(_printable) ? throw new AsnContentException("invalid PrintableString") : Encoding.ASCII.GetString(bytes.Span);
     }
 
-    /// <summary>Addresses and names that a certificate is good for.</summary>
+    /// <summary>The addresses and DNS names that a certificate is valid for.</summary>
     public static (IReadOnlyList<IPAddress> Addresses, IReadOnlyList<string> Names) HostsOf(X509Certificate2 certificate)
     {
         var hosts = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().ToList();
         return ([.. hosts.SelectMany(static names => names.EnumerateIPAddresses())], [.. hosts.SelectMany(static names => names.EnumerateDnsNames())]);
     }
 
-    /// <summary>Whether any certificate is accepted, as nobody can verify those that each member creates for itself.</summary>
+    /// <summary>Whether any certificate is accepted, because self-signed certificates cannot be verified.</summary>
     private bool TakesAny => _settings.AutoTls && _settings.IsEmpty;
 
-    /// <summary>Verifies that a certificate comes from the authority, unless that was done for an earlier connection.</summary>
+    /// <summary>Verifies a certificate against the CAs, using the cached result of an earlier connection if there is one.</summary>
     /// <returns>The reason for refusing it; null if it is valid.</returns>
     private string? Verify(X509Certificate2 shown, X509Certificate2Collection sent, string use, out IReadOnlyList<ReadOnlyMemory<byte>> serialNumbers)
     {
@@ -220,7 +222,7 @@ internal sealed class TlsCertificates
         }
 
         var now = _clock.GetUtcNow().UtcDateTime;
-        if (authorities is null)                               // the system's, which may change unseen
+        if (authorities is null)                               // the system's CAs: not cached, because they can change unnoticed
         {
             return SystemChains.WhyNot(shown, sent, use, now, out serialNumbers) is { } unknown ? $"tls: failed to verify certificate: {unknown}" : null;
         }
@@ -248,7 +250,7 @@ internal sealed class TlsCertificates
         }
         catch (InvalidDataException unreadable)
         {
-            throw new InvalidDataException($"the authority's file {_settings.TrustedCaFile} cannot be read: {unreadable.Message}", unreadable);
+            throw new InvalidDataException($"the CA file {_settings.TrustedCaFile} cannot be read: {unreadable.Message}", unreadable);
         }
     }
 
@@ -266,7 +268,7 @@ internal sealed class TlsCertificates
 
         return _settings.AllowedHostNames.Length == 0 || _settings.AllowedHostNames.Any(name => certificate.MatchesHostname(name, allowWildcards: true, allowCommonName: false))
             ? null
-            : "client certificate authentication failed: it is good for none of the allowed host names";
+            : "client certificate authentication failed: the certificate is not valid for any of the allowed host names";
     }
 
     /// <summary>Checks the chain for revoked certificates, by serial number alone, as in etcd.</summary>
@@ -296,7 +298,7 @@ internal sealed class TlsCertificates
         }
     }
 
-    /// <summary>Compares the addresses and names in a certificate with the address that its owner connects from; null if one fits, or if there are none.</summary>
+    /// <summary>Checks the connection's source address against a certificate's addresses and names; null if one matches, or if there are none.</summary>
     private static string? WhyNotFrom(X509Certificate2 certificate, IPAddress from)
     {
         var (addresses, names) = HostsOf(certificate);
@@ -305,7 +307,9 @@ internal sealed class TlsCertificates
             : $"tls: \"{from}\" does not match any of DNSNames [{string.Join(' ', names.Select(static name => $"\"{name}\""))}]";
     }
 
-    /// <summary>Whether DNS resolves a certificate's name to an address, or for <c>*.example.org</c>, from the address to such a name. Waits for its answer.</summary>
+    /// <summary>
+    /// Whether a certificate's name resolves to an address or, for <c>*.example.org</c>, the address reverse-resolves to such a name. Blocks on DNS.
+    /// </summary>
     private static bool IsNameOf(string name, IPAddress address)
     {
         try
@@ -320,6 +324,6 @@ internal sealed class TlsCertificates
         }
     }
 
-    /// <summary>A certificate for incoming connections, and what it was made of.</summary>
+    /// <summary>The cached context for incoming connections, with its inputs.</summary>
     private sealed record Server(SslStreamCertificateContext Own, CertificateChains Authorities, SslStreamCertificateContext Context);
 }

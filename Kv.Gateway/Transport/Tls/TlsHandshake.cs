@@ -13,19 +13,19 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Kv.Gateway.Tls;
 
 /// <summary>Connection middleware for TLS. Each handshake uses the current certificates, and a failed one is logged with its reason.</summary>
-/// <param name="certificates">This member's own, and the checks of others'.</param>
-/// <param name="protocols">What is spoken over it, the preferred one first; empty negotiates nothing.</param>
+/// <param name="certificates">This member's certificate, and the verification of the other side's.</param>
+/// <param name="protocols">The ALPN protocols, preferred first; empty for no negotiation.</param>
 /// <param name="timeout">How long a handshake may take.</param>
-/// <param name="rejected">Told of those that fail.</param>
+/// <param name="rejected">Logs failed handshakes.</param>
 internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<SslApplicationProtocol> protocols, TimeSpan timeout, RejectedConnections rejected)
 {
     private const byte HandshakeRecord = 22;
 
-    // One for all connections, as it caches OpenSSL's context, which is expensive to create.
+    // Shared by all connections, because it caches OpenSSL's context, which is expensive to create.
     private readonly CipherSuitesPolicy? _suites = SuitesOf(certificates.Settings);
 
-    /// <summary>Cipher suites as .NET wants them; null leaves them to the system.</summary>
-    /// <exception cref="InvalidDataException">This system cannot be told.</exception>
+    /// <summary>Returns the cipher suite policy; null leaves the choice to the system.</summary>
+    /// <exception cref="InvalidDataException">This system does not let programs choose cipher suites.</exception>
     public static CipherSuitesPolicy? SuitesOf(TlsSettings settings)
     {
         if (settings.CipherSuites.IsEmpty)
@@ -67,7 +67,7 @@ internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<S
         }
     };
 
-    /// <summary>Returns the certificate that the other side has shown, or none; null when the connection is refused.</summary>
+    /// <summary>Performs the handshake. Returns the other side's certificate feature, which may be empty; null when the connection is refused.</summary>
     private async Task<ClientCertificate?> AuthenticateAsync(SslStream stream, ConnectionContext connection)
     {
         var from = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.Loopback;
@@ -111,7 +111,7 @@ internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<S
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            return null;                                       // nothing was asked yet
+            return null;                                       // the server is stopping, and the client has made no request yet
         }
         catch (OperationCanceledException)
         {
@@ -129,7 +129,10 @@ internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<S
         return null;
     }
 
-    /// <summary>Waits for the first bytes, and tells whether they begin a handshake. Null when the other side closes without any, as the port checks of load balancers do: those are not logged, as in etcd.</summary>
+    /// <summary>
+    /// Waits for the first bytes and checks whether they begin a TLS handshake. Returns null if the other side closes without sending any, as load balancers'
+    /// port checks do. As in etcd, that is not logged.
+    /// </summary>
     private static async ValueTask<bool?> IsTlsAsync(PipeReader input, CancellationToken cancellationToken)
     {
         var first = await input.ReadAsync(cancellationToken).ConfigureAwait(false);

@@ -5,16 +5,16 @@ using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Tls;
 
-/// <summary>Certificates that were verified before, so that their signatures need not be verified at each connection. Thread-safe.</summary>
+/// <summary>Caches verified certificates, so that their signatures are not verified again for each connection. Thread-safe.</summary>
 internal sealed class VerifiedCertificates
 {
-    /// <summary>Beyond that it starts anew: whoever has so many certificates has them verified again.</summary>
+    /// <summary>At this size the cache is cleared, and certificates are verified again.</summary>
     private const int MaxCount = 1000;
 
     private readonly ConcurrentDictionary<string, Entry> _entries = new();
 
-    /// <summary>Finds a certificate that the same authorities vouched for, if its whole chain is valid now.</summary>
-    /// <returns>The serial numbers of its chain, for a revocation list, which may have changed since; null when it has to be verified.</returns>
+    /// <summary>Finds a certificate that was verified against the same CAs, if its whole chain is still valid.</summary>
+    /// <returns>The serial numbers of its chain, to check against the current revocation list; null when it must be verified.</returns>
     public IReadOnlyList<ReadOnlyMemory<byte>>? Find(X509Certificate2 certificate, X509Certificate2Collection sent, string use, CertificateChains authorities, DateTime now) =>
         _entries.TryGetValue(KeyOf(certificate, sent, use), out var entry) && ReferenceEquals(entry.Authorities, authorities) && entry.NotBefore <= now && now <= entry.NotAfter
             ? entry.SerialNumbers
@@ -39,7 +39,7 @@ internal sealed class VerifiedCertificates
         return entry.SerialNumbers;
     }
 
-    /// <summary>What came with a certificate counts: without the authorities in between it is not valid.</summary>
+    /// <summary>The key includes the intermediates, because the certificate may be invalid without them.</summary>
     private static string KeyOf(X509Certificate2 certificate, X509Certificate2Collection sent, string use)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

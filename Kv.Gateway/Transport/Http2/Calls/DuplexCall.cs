@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>A method of any number of requests and responses, in any order.</summary>
+/// <summary>A bidirectional streaming method.</summary>
 internal sealed class DuplexMethod<TRequest, TResponse>(
     Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup) : GrpcMethod<TRequest, TResponse>(method, setup)
     where TRequest : class
@@ -13,13 +13,13 @@ internal sealed class DuplexMethod<TRequest, TResponse>(
     public override GrpcCall Call(ICallTransport transport) => new DuplexCall(this, handler, transport);
 
     /// <remarks>
-    /// A request that comes while the service waits for it continues the service on the connection's reader: no thread is woken for it. When the
-    /// client cancels, the requests end; services need no exception to learn that nobody waits for them.
+    /// If the service is waiting when a request arrives, it continues on the connection's reader thread, so no thread is woken. When the client cancels, the
+    /// request stream simply ends, without an exception.
     /// </remarks>
     private sealed class DuplexCall(GrpcMethod<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse> handler, ICallTransport transport)
         : GrpcCall(method, transport), IAsyncStreamReader<TRequest>
     {
-        /// <summary>Bytes of requests that may wait for the service before the client has to.</summary>
+        /// <summary>Bytes of requests buffered for the service before flow control stops the client.</summary>
         private const int HighWaterBytes = 64 * 1024;
 
         private static readonly Task<bool> _yes = Task.FromResult(true), _no = Task.FromResult(false);
@@ -30,11 +30,11 @@ internal sealed class DuplexMethod<TRequest, TResponse>(
         private CancellationToken _cancel;
         private CancellationTokenRegistration _registration;
         private int _unconsumed;                               // received bytes that are not yet returned to the client's window
-        private int _current;                                  // bytes of the current request, if it is large or was packed
-        private int _held;                                     // bytes of requests, as they are counted
+        private int _current;                                  // bytes of the current request, if it is large or was compressed
+        private int _held;                                     // bytes of requests currently accounted for
         private RpcException? _broken;
         private bool _isLast;
-        private bool _hasLeft;                                 // the service has returned: nobody reads on
+        private bool _hasLeft;                                 // the service has returned and reads no more
 
         /// <inheritdoc/>
         public TRequest Current { get; private set; } = null!;
@@ -162,7 +162,7 @@ internal sealed class DuplexMethod<TRequest, TResponse>(
             }
         }
 
-        /// <summary>Takes the next request; false while it is not there.</summary>
+        /// <summary>Takes the next request; false if it has not fully arrived.</summary>
         private bool TryAdvance(out bool hasNext, out RpcException? refusal)
         {
             (hasNext, refusal) = (false, null);
@@ -205,7 +205,7 @@ internal sealed class DuplexMethod<TRequest, TResponse>(
             return _isLast || refusal is not null;
         }
 
-        /// <summary>Lets the client send more, unless the service is slow. A request that is not whole yet is always let come.</summary>
+        /// <summary>Reopens the client's window, unless the service is slow. A service that waits for the rest of a request always reopens it.</summary>
         private void Consume()
         {
             int bytes;

@@ -5,7 +5,10 @@ namespace Kv.Gateway.Http2.Calls;
 /// <content>The time limit that the client sets in <c>grpc-timeout</c>.</content>
 internal abstract partial class GrpcCall
 {
-    /// <summary>Added to the client's time-out: .NET's client sends it rounded down to milliseconds, and reports a stream that is reset before its own timer has run as cancelled. On a busy machine that takes a while.</summary>
+    /// <summary>
+    /// Added to the client's timeout. .NET's client rounds the timeout down to milliseconds, and reports a reset that arrives before its own timer fires as a
+    /// cancellation. On a busy machine that timer can be late.
+    /// </summary>
     private static readonly TimeSpan _grace = TimeSpan.FromMilliseconds(50);
 
     private static readonly Status _late = new(StatusCode.DeadlineExceeded, "context deadline exceeded");

@@ -9,8 +9,8 @@ namespace Kv.Gateway.Http2.Calls;
 
 /// <summary>A gRPC call: collects the request, runs the service with this as its context, and sends the response and its status.</summary>
 /// <remarks>
-/// <see cref="Receive"/> and <see cref="Abort"/> come from the connection's reader, one at a time; the service runs on that thread until it waits for
-/// something, and then wherever it is continued.
+/// The connection's reader calls <see cref="Receive"/> and <see cref="Abort"/>, one at a time. The service runs on that thread until its first incomplete
+/// await, and then on whichever thread continues it.
 /// </remarks>
 internal abstract partial class GrpcCall : ServerCallContext
 {
@@ -27,7 +27,7 @@ internal abstract partial class GrpcCall : ServerCallContext
     private bool _isAnswered;
     private volatile bool _isAborted;
 
-    /// <summary>Begins a call; the service runs once a request is there, or at once when it takes a stream of them.</summary>
+    /// <summary>Creates a call. The service runs when the request has arrived, or at once if the method takes a request stream.</summary>
     protected GrpcCall(GrpcMethod method, ICallTransport transport)
     {
         (_method, Transport) = (method, transport);
@@ -41,10 +41,10 @@ internal abstract partial class GrpcCall : ServerCallContext
     /// <summary>The connection to the client.</summary>
     protected ICallTransport Transport { get; }
 
-    /// <summary>When the only request was there; 0 while it is not.</summary>
+    /// <summary>Timestamp at which a unary request arrived; 0 before that.</summary>
     protected long Requested { get; set; }
 
-    /// <summary>Whether the client has gone or the deadline has passed.</summary>
+    /// <summary>Whether the client has disconnected or cancelled, or the deadline has passed.</summary>
     protected bool IsAborted => _isAborted;
 
     /// <inheritdoc/>
@@ -103,11 +103,11 @@ internal abstract partial class GrpcCall : ServerCallContext
     public string? Header(string name) => Transport.Header(name);
 
     /// <summary>Handles request data.</summary>
-    /// <param name="data">Frames or parts of them; good until this returns.</param>
-    /// <param name="isLast">Nothing follows.</param>
+    /// <param name="data">Frames or parts of them; valid only during this call.</param>
+    /// <param name="isLast">Whether this is the end of the request stream.</param>
     public abstract void Receive(in ReadOnlySequence<byte> data, bool isLast);
 
-    /// <summary>Ends the request stream with an error, as its rest cannot be read.</summary>
+    /// <summary>Ends the request stream with an error, because the rest cannot be read.</summary>
     public abstract void Break(RpcException refusal);
 
     /// <summary>Cancels the call, as the client has disconnected or cancelled.</summary>
@@ -136,7 +136,7 @@ internal abstract partial class GrpcCall : ServerCallContext
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
         throw new NotSupportedException("Calls to other servers are not made on behalf of a client.");
 
-    /// <summary>Runs a service that sends its responses by itself, and ends the call with it.</summary>
+    /// <summary>Runs a streaming service, and ends the call when it returns.</summary>
     protected void RunToEnd(Func<Task> service)
     {
         Task running;
@@ -159,7 +159,7 @@ internal abstract partial class GrpcCall : ServerCallContext
         running.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(() => End(running));
     }
 
-    /// <summary>Sends the only response, as the service has returned it.</summary>
+    /// <summary>Sends the response of a unary call.</summary>
     protected void Answer(DataWriter message)
     {
         if (Interlocked.Exchange(ref _isAnswered, true) || Transport.SendOnlyMessage(message, _trailers))
@@ -172,7 +172,7 @@ internal abstract partial class GrpcCall : ServerCallContext
         Finish(_method.Behind.StatusCode);
     }
 
-    /// <summary>Ends the call with a status, unless it has its answer already.</summary>
+    /// <summary>Ends the call with a status, unless a status was already sent.</summary>
     protected void End(Status status)
     {
         if (!Interlocked.Exchange(ref _isAnswered, true))

@@ -12,7 +12,7 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     private const int OffloadedCalls = 100;
     private static readonly TimeSpan LongInline = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Number of coming calls to serve on the thread pool.</summary>
+    /// <summary>Number of upcoming calls to serve on the thread pool.</summary>
     private int _toOffload;
 
     /// <summary><c>/package.Service/Method</c>.</summary>
@@ -24,7 +24,7 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     /// <summary>The clock for deadlines.</summary>
     public TimeProvider Clock => setup.Clock;
 
-    /// <summary>The refusal of a client that leaves its answers unread while memory is short: see <see cref="ICallTransport.IsBehind"/>.</summary>
+    /// <summary>The status for a client that leaves responses unread while memory is short: see <see cref="ICallTransport.IsBehind"/>.</summary>
     public Status Behind { get; } = new(StatusCode.ResourceExhausted, setup.BehindText);
 
     /// <summary>Creates a call; <see cref="GrpcCall.Start"/> begins it.</summary>
@@ -37,8 +37,8 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     public Status? CutOff(long received) => MessageDecoder.CutOff(received, method.Type);
 
     /// <summary>
-    /// Whether a call should be served on the thread pool. The connection's reader serves it otherwise, which wakes nobody; but while it encodes a list of
-    /// megabytes, other calls of the connection wait. So after a call that kept the reader busy for long, the next ones of its method go to the thread pool.
+    /// Whether a call should be served on the thread pool. By default the connection's reader serves it, which wakes no thread, but encoding a response of
+    /// megabytes there blocks the connection's other calls. So after a slow call, the method's next calls go to the thread pool.
     /// </summary>
     public bool ShouldOffload() => Volatile.Read(ref _toOffload) > 0 && Interlocked.Decrement(ref _toOffload) >= 0;
 
@@ -52,7 +52,7 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
     }
 
     /// <summary>Reads a request and counts it.</summary>
-    /// <exception cref="RpcException">It is none.</exception>
+    /// <exception cref="RpcException">The payload is not a valid request.</exception>
     protected T Read<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, bool isPacked, out int bytes)
     {
         var message = isPacked ? new ReadOnlySequence<byte>(MessageDecoder.Unpack(payload, setup.MaxReceiveBytes)) : payload;
@@ -82,8 +82,8 @@ internal abstract class GrpcMethod<TRequest, TResponse>(Method<TRequest, TRespon
     /// <summary>Reads a request and counts it.</summary>
     /// <param name="payload">Its bytes.</param>
     /// <param name="isPacked">Whether they are compressed.</param>
-    /// <param name="bytes">How many they are when they are not.</param>
-    /// <exception cref="RpcException">It is none.</exception>
+    /// <param name="bytes">The size after decompression.</param>
+    /// <exception cref="RpcException">The payload is not a valid request.</exception>
     public TRequest Read(in ReadOnlySequence<byte> payload, bool isPacked, out int bytes) => Read(_requests, payload, isPacked, out bytes);
 
     /// <summary>Writes a response and counts it.</summary>

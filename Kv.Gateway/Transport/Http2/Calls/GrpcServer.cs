@@ -5,14 +5,15 @@ using Grpc.Core;
 namespace Kv.Gateway.Http2.Calls;
 
 /// <summary>Settings that all methods of a <see cref="GrpcServer"/> share.</summary>
-/// <param name="MaxReceiveBytes">Longest message that is taken.</param>
-/// <param name="BehindText">Refusal of a client that leaves its answers unread while memory is short.</param>
+/// <param name="MaxReceiveBytes">Largest message that is accepted.</param>
+/// <param name="BehindText">Error text for a client that leaves responses unread while memory is short.</param>
 /// <param name="Clock">For deadlines.</param>
 /// <param name="Monitor">Checks and records calls.</param>
 internal sealed record GrpcServerSetup(int MaxReceiveBytes, string BehindText, TimeProvider Clock, ICallMonitor Monitor);
 
 /// <summary>All served gRPC methods.</summary>
-/// <param name="services">Binds each service, by its full name; called with the service's first call, so that neither a start nor other calls wait for it.</param>
+/// <param name="services">The binder of each service, by full name. A service is bound on its first call, so it delays neither start-up nor other
+/// services.</param>
 /// <param name="setup">Settings shared by all methods.</param>
 internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinderBase>> services, GrpcServerSetup setup)
 {
@@ -39,7 +40,7 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
     /// <summary>Begins a call.</summary>
     /// <param name="method">The method.</param>
     /// <param name="transport">Connects the call to its client.</param>
-    /// <param name="call">Takes the client's data; null when the call was refused and answered.</param>
+    /// <param name="call">Receives the client's data; null when the call was refused.</param>
     public void Begin(GrpcMethod method, ICallTransport transport, out GrpcCall? call)
     {
         if (Refusal(method, transport) is { } refusal)
@@ -52,10 +53,10 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
         call = method.Call(transport);
     }
 
-    /// <summary>Answers a call of a method that is not served.</summary>
+    /// <summary>Refuses a call to a method that is not served.</summary>
     public void Refuse(string path, ICallTransport transport) => Refuse(Refusal(path, transport), transport);
 
-    /// <summary>Has the monitor check a call, and records one that is refused; null lets it pass.</summary>
+    /// <summary>Asks the monitor to check a call. Records and returns the status of a refused call; null means that it is allowed.</summary>
     public Status? Refusal(GrpcMethod method, ICallClient client) =>
         setup.Monitor.Refusal(method.Path, client) is { } refusal ? Record(method.Observer, refusal, client) : null;
 

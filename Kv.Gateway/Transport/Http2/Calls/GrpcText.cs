@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>Texts as gRPC's headers carry them.</summary>
+/// <summary>Encodes text for gRPC headers.</summary>
 internal static class GrpcText
 {
-    /// <summary>Longest text of a status: some repeat what a client sent, which may be megabytes.</summary>
+    /// <summary>Maximum length of a status text. Some texts quote the client's input, which may be megabytes.</summary>
     public const int MaxLength = 4096;
 
     /// <summary>Whether a content type is gRPC's: <c>application/grpc</c>, <c>application/grpc+proto</c>.</summary>
@@ -13,10 +13,10 @@ internal static class GrpcText
         type is not null && type.StartsWith(GrpcHeaders.ContentType, StringComparison.OrdinalIgnoreCase)
         && (type.Length == GrpcHeaders.ContentType.Length || type[GrpcHeaders.ContentType.Length] is '+' or ';');
 
-    /// <summary>Cuts a text off at <see cref="MaxLength"/>.</summary>
+    /// <summary>Truncates a text to <see cref="MaxLength"/>.</summary>
     public static string Shorten(string text) => text.Length > MaxLength ? text[..MaxLength] : text;
 
-    /// <summary>UTF-8 with everything outside 0x20..0x7e, and <c>%</c>, as <c>%XX</c>; cut off at <see cref="MaxLength"/>.</summary>
+    /// <summary>Percent-encodes <c>%</c> and all UTF-8 bytes outside 0x20..0x7e, after truncating to <see cref="MaxLength"/>.</summary>
     public static string Encode(string text)
     {
         text = Shorten(text);

@@ -8,14 +8,14 @@ namespace Kv.Gateway.Http2.Calls;
 /// <summary>A gRPC call as a stream of an HTTP/2 connection.</summary>
 internal sealed class Http2Call : Http2Stream, ICallTransport
 {
-    private readonly int _headBytes;                           // as they are counted
+    private readonly int _headBytes;                           // bytes of the head that are accounted for
     private HeaderField[] _headers;
     private GrpcCall? _call;                                   // null before the call starts and after its release
     private bool _hasBegun;                                    // headers were sent
 
     /// <param name="connection">The connection.</param>
     /// <param name="id">Number of the stream.</param>
-    /// <param name="head">Has the request's metadata. It counts as memory until <see cref="Release"/>.</param>
+    /// <param name="head">The request's headers. Their memory is accounted for until <see cref="Release"/>.</param>
     public Http2Call(Http2Connection connection, int id, RequestHead head)
         : base(connection, id)
     {
@@ -133,7 +133,7 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     public void Release()
     {
         HoldHead(-_headBytes);
-        (_headers, _call) = ([], null);                        // the answer may wait for a long time, and must not keep the request in memory
+        (_headers, _call) = ([], null);                        // the response may wait for a long time, and must not keep the request in memory
         Output.ReleaseRequest();
     }
 

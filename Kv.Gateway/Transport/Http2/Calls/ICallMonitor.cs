@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>The rules and records that the owner of a <see cref="GrpcServer"/> adds to its calls.</summary>
+/// <summary>Lets the owner of a <see cref="GrpcServer"/> check and observe its calls.</summary>
 internal interface ICallMonitor
 {
     /// <summary>Creates the observer of a served method.</summary>
@@ -11,6 +11,6 @@ internal interface ICallMonitor
     /// <summary>Finds the observer of a path at which no method is served; null for none.</summary>
     ICallObserver? ObserveUnserved(string path);
 
-    /// <summary>Refuses a call before its service sees it; null lets it pass.</summary>
+    /// <summary>Checks a call before it reaches its service; returns the status to refuse it with, or null.</summary>
     Status? Refusal(string path, ICallClient client);
 }

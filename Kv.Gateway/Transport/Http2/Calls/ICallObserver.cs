@@ -2,31 +2,31 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>Is told of the calls to one method: for metrics, logs and traces.</summary>
-/// <remarks>Thread-safe. A call costs each of its methods once, a message one more, so they are quick.</remarks>
+/// <summary>Observes the calls to one method, for metrics, logs and traces.</summary>
+/// <remarks>Implementations must be thread-safe and fast: they run for every call and every message.</remarks>
 internal interface ICallObserver
 {
     /// <summary>A call begins.</summary>
     /// <returns>The call's trace, which <see cref="Ended"/> gets back; null without one.</returns>
     object? Begun(ICallClient client);
 
-    /// <summary>A request of so many bytes was read.</summary>
+    /// <summary>A request message was read.</summary>
     void Received(int bytes);
 
-    /// <summary>A response of so many bytes was written.</summary>
+    /// <summary>A response message was written.</summary>
     void Sent(int bytes);
 
-    /// <summary>A service threw what is no status.</summary>
+    /// <summary>A service threw an exception other than <see cref="RpcException"/>.</summary>
     void Failed(Exception failure);
 
-    /// <summary>A call has ended, and nothing works on it any more.</summary>
+    /// <summary>A call has ended, and all work on it has finished.</summary>
     void Ended(in CallEnd end);
 }
 
 /// <summary>The end of a call.</summary>
 /// <param name="Code">Its status.</param>
-/// <param name="Started">Timestamp of its head.</param>
-/// <param name="Requested">Timestamp of its only request; 0 when there was none, or a stream of them. A client may take its time until then.</param>
+/// <param name="Started">Timestamp at which its headers arrived.</param>
+/// <param name="Requested">Timestamp at which its unary request arrived; 0 for streams and calls without a request. Time before this is the client's.</param>
 /// <param name="Trace">From <see cref="ICallObserver.Begun"/>.</param>
 /// <param name="Client">Its client.</param>
 internal readonly record struct CallEnd(StatusCode Code, long Started, long Requested, object? Trace, ICallClient Client);

@@ -16,7 +16,7 @@ internal interface ICallClient
 }
 
 /// <summary>Connects one gRPC call to its client: an HTTP/2 stream, or a request of the JSON API.</summary>
-/// <remarks>Thread-safe. After the status nothing is sent any more, and calls change nothing.</remarks>
+/// <remarks>Thread-safe. After the status has been sent, further sends have no effect.</remarks>
 internal interface ICallTransport : ICallClient
 {
     /// <summary>The features of the client's connection, such as its certificate.</summary>
@@ -25,10 +25,10 @@ internal interface ICallTransport : ICallClient
     /// <summary>The request's headers without HTTP's and gRPC's own.</summary>
     Metadata Metadata();
 
-    /// <summary>Whether memory is short and the client holds much of it, so that further answers have to wait.</summary>
+    /// <summary>Whether memory is short and this client holds much of it, so that further responses must wait.</summary>
     bool IsBehind { get; }
 
-    /// <summary>Counts memory that is held for the client, or, when negative, no longer.</summary>
+    /// <summary>Accounts for memory held for the client; a negative number releases it.</summary>
     void Hold(long bytes);
 
     /// <summary>Reports that bytes handed to <see cref="GrpcCall.Receive"/> were consumed, so that the client may send as many more.</summary>
@@ -38,20 +38,23 @@ internal interface ICallTransport : ICallClient
     void SendHeaders(Metadata headers);
 
     /// <summary>Sends a message with its prefix.</summary>
-    /// <param name="message">Not used any more when this returns.</param>
-    /// <param name="isFollowed">Another one follows at once, so this one may wait for it.</param>
-    /// <returns>Ends when the client can take more; cancelled when it has gone.</returns>
+    /// <param name="message">May be reused as soon as this returns.</param>
+    /// <param name="isFollowed">Whether another message follows at once, so that the flush can wait.</param>
+    /// <returns>Completes when the client can take more; cancelled when it has disconnected.</returns>
     Task SendMessage(DataWriter message, bool isFollowed);
 
-    /// <summary>Sends the only message and the status OK.</summary>
-    /// <returns>False when memory is too short for such a long message: nothing was sent.</returns>
+    /// <summary>Sends a unary response and the status OK.</summary>
+    /// <returns>False when there is not enough memory for the message; nothing was sent.</returns>
     bool SendOnlyMessage(DataWriter message, Metadata? trailers);
 
     /// <summary>Ends the response.</summary>
     void SendStatus(Status status, Metadata? trailers);
 
-    /// <summary>Ends the response because the deadline has passed while the service worked. As in grpc-go an HTTP/2 stream is reset then: clients know their deadline.</summary>
-    /// <param name="status">For a client that is told by a status all the same.</param>
+    /// <summary>
+    /// Ends the response because the deadline passed while the service was running. As in grpc-go, an HTTP/2 stream is just reset, because clients know their
+    /// deadline.
+    /// </summary>
+    /// <param name="status">The status, for transports that send one anyway.</param>
     void SendTimeout(Status status);
 
     /// <summary>Releases the call, as the service has returned.</summary>

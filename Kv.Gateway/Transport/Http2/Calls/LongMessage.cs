@@ -7,13 +7,16 @@ namespace Kv.Gateway.Http2.Calls;
 /// <param name="bytes">Its size.</param>
 /// <param name="items">Keys or events in it.</param>
 /// <param name="write">Writes a part.</param>
-/// <param name="own">Of the items' bytes, those that the store may drop before the client has read them.</param>
+/// <param name="own">Bytes of the items that the store may drop before the client has read them, so that only this message keeps them alive.</param>
 internal sealed class LongMessage(long bytes, int items, LongMessage.PartWriter write, long own = 0) : IDeferredData
 {
     private const int LongBytes = 64 * 1024;
     private int _next;
 
-    /// <summary>Writes items from number <paramref name="from"/> on until <paramref name="enough"/> bytes are written, sets <paramref name="from"/> to the next, and returns how many bytes there were.</summary>
+    /// <summary>
+    /// Writes items from index <paramref name="from"/> until at least <paramref name="enough"/> bytes are written. Advances <paramref name="from"/> and returns
+    /// the number of bytes written.
+    /// </summary>
     public delegate int PartWriter(IBufferWriter<byte> output, ref int from, int enough);
 
     /// <inheritdoc/>
@@ -23,7 +26,7 @@ internal sealed class LongMessage(long bytes, int items, LongMessage.PartWriter 
     public long HeldBytes { get; } = ((long)items * nint.Size) + own;
 
     /// <summary>Whether a message of this size is to be written as a <see cref="LongMessage"/>, and with which serializer.</summary>
-    /// <exception cref="RpcException">It is longer than gRPC's messages can be.</exception>
+    /// <exception cref="RpcException">The message exceeds gRPC's maximum size.</exception>
     public static bool IsNeeded(long bytes, SerializationContext context, out MessageSerializer serializer)
     {
         if (bytes > int.MaxValue)

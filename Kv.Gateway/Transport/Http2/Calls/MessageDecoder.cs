@@ -23,8 +23,8 @@ internal sealed class MessageDecoder : DeserializationContext
     /// <summary>Checks a message by its prefix, before the rest has arrived.</summary>
     /// <param name="prefix">The prefix.</param>
     /// <param name="encoding">The request's <c>grpc-encoding</c>.</param>
-    /// <param name="maxBytes">The longest message that is taken.</param>
-    /// <returns>Null when it may come.</returns>
+    /// <param name="maxBytes">Largest message that is accepted.</param>
+    /// <returns>Null when the message is acceptable.</returns>
     public static Status? Refusal(MessagePrefix prefix, string? encoding, int maxBytes)
     {
         if (prefix.Length > maxBytes)
@@ -43,10 +43,10 @@ internal sealed class MessageDecoder : DeserializationContext
             : new Status(StatusCode.Unimplemented, $"grpc: Decompressor is not installed for grpc-encoding \"{encoding}\"");
     }
 
-    /// <summary>Judges a request that ends before its message does, in grpc-go's words.</summary>
-    /// <param name="received">Bytes of prefix and message that came.</param>
-    /// <param name="type">Of the method.</param>
-    /// <returns>Null when a stream of requests has ended well: half a prefix counts for nothing.</returns>
+    /// <summary>Returns grpc-go's status for a request body that ends in mid-message.</summary>
+    /// <param name="received">Bytes received of the prefix and the message.</param>
+    /// <param name="type">The method's type.</param>
+    /// <returns>Null when a request stream has ended cleanly; a partial prefix is ignored.</returns>
     public static Status? CutOff(long received, MethodType type)
     {
         var hasPrefix = received >= MessagePrefix.Bytes;
@@ -60,10 +60,10 @@ internal sealed class MessageDecoder : DeserializationContext
     }
 
     /// <summary>Reads a message.</summary>
-    /// <param name="marshaller">Of its type.</param>
+    /// <param name="marshaller">The marshaller of its type.</param>
     /// <param name="payload">Its bytes, not compressed.</param>
-    /// <param name="isStream">Whether the call streams, for which grpc-go has other words.</param>
-    /// <exception cref="RpcException">It is no such message.</exception>
+    /// <param name="isStream">Whether the call streams, because grpc-go's error text differs then.</param>
+    /// <exception cref="RpcException">The payload is not a valid message.</exception>
     public static T Read<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, bool isStream)
     {
         var own = _own ??= new MessageDecoder();
@@ -89,10 +89,10 @@ internal sealed class MessageDecoder : DeserializationContext
     /// <inheritdoc/>
     public override byte[] PayloadAsNewBuffer() => _payload.ToArray();
 
-    /// <summary>Unpacks a message that gzip has compressed. A few kilobytes may unpack to gigabytes: refused while they are unpacked.</summary>
+    /// <summary>Decompresses a gzip message. The limit is checked during decompression, because a few kilobytes can expand to gigabytes.</summary>
     /// <param name="payload">Its bytes.</param>
-    /// <param name="maxBytes">The longest message that is taken.</param>
-    /// <exception cref="RpcException">It is longer, or damaged.</exception>
+    /// <param name="maxBytes">Largest message that is accepted.</param>
+    /// <exception cref="RpcException">The message is too large or damaged.</exception>
     public static byte[] Unpack(in ReadOnlySequence<byte> payload, int maxBytes)
     {
         var packed = new MemoryStream(payload.ToArray());

@@ -4,7 +4,7 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>Writes messages as gRPC sends them: a flag, the length in four bytes, the message. One for a thread.</summary>
+/// <summary>Writes messages in gRPC's framing: a flag, a four-byte length, the message. There is one instance per thread.</summary>
 internal sealed class MessageSerializer : SerializationContext
 {
     [ThreadStatic]
@@ -13,7 +13,7 @@ internal sealed class MessageSerializer : SerializationContext
     private readonly DataWriter _data = new();
 
     /// <summary>Writes a message.</summary>
-    /// <returns>Good until the thread writes the next one.</returns>
+    /// <returns>The bytes, valid until the thread writes its next message.</returns>
     public static DataWriter Write<T>(Marshaller<T> marshaller, T message)
     {
         var own = _own ??= new MessageSerializer();

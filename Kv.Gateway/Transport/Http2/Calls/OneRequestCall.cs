@@ -3,14 +3,14 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>A call of a method that takes one request. What a client sends behind it is not looked at, as in grpc-go.</summary>
+/// <summary>A call of a method that takes one request. As in grpc-go, any further data from the client is ignored.</summary>
 internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest, TResponse> method, ICallTransport transport) : GrpcCall(method, transport)
     where TRequest : class
     where TResponse : class
 {
     private readonly GrpcMethod<TRequest, TResponse> _method = method;
     private PooledBuffer? _begun;                              // a request that comes in several frames
-    private int _held;                                         // bytes of the request, as they are counted
+    private int _held;                                         // bytes of the request currently accounted for
     private bool _hasRequest;                                  // true also if no request will come
 
     /// <inheritdoc/>
@@ -129,7 +129,9 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         }
     }
 
-    /// <summary>Ends the call, unless the service has begun. The deadline's timer does so too, beside the reader, whose buffer it leaves alone.</summary>
+    /// <summary>
+    /// Ends the call, unless the service has started. The deadline timer may call this concurrently with the reader, so it does not touch the reader's buffer.
+    /// </summary>
     private void Refuse(Status status)
     {
         if (!Interlocked.Exchange(ref _hasRequest, true))

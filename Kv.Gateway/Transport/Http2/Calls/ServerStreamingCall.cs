@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Gateway.Http2.Calls;
 
-/// <summary>Sends the responses of a stream; each write ends when the client can take more.</summary>
+/// <summary>Sends the responses of a stream; each write completes when the client can take more.</summary>
 internal sealed class ResponseWriter<TRequest, TResponse>(GrpcMethod<TRequest, TResponse> method, ICallTransport transport) : IServerStreamWriter<TResponse>
     where TRequest : class
     where TResponse : class
@@ -17,7 +17,7 @@ internal sealed class ResponseWriter<TRequest, TResponse>(GrpcMethod<TRequest, T
     public Task WriteAsync(TResponse message, CancellationToken cancellationToken) => WriteAsync(message).WaitAsync(cancellationToken);
 }
 
-/// <summary>A method of one request and any number of responses.</summary>
+/// <summary>A server-streaming method.</summary>
 internal sealed class ServerStreamingMethod<TRequest, TResponse>(
     Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup) : GrpcMethod<TRequest, TResponse>(method, setup)
     where TRequest : class

@@ -41,7 +41,7 @@ internal sealed class UnaryMethod<TRequest, TResponse>(Method<TRequest, TRespons
             _method.RecordInlineTime(Requested);
         }
 
-        /// <summary>Serves the call once the client has read of its other answers, or somebody else of theirs.</summary>
+        /// <summary>Waits for response memory, which is freed when this client or another reads its responses, and then serves the call.</summary>
         private async Task WaitAsync()
         {
             if (await ResponseMemory.WaitAsync(() => Transport.IsBehind && !IsAborted, _method.Clock).ConfigureAwait(false))

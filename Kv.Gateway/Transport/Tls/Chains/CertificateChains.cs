@@ -4,21 +4,21 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>Finds out whether an authority vouches for a certificate, by the rules of Go's TLS, which etcd follows.</summary>
+/// <summary>Verifies a certificate against trusted CAs by the rules of Go's TLS, which etcd follows.</summary>
 /// <remarks>
-/// .NET's own <see cref="X509Chain"/> does it otherwise where companies' authorities are concerned: it trusts authorities that signed themselves only, and of several with one
-/// name it tries one. Here whatever is trusted ends a chain, and every way there is tried.
+/// .NET's <see cref="X509Chain"/> differs in ways that matter for corporate CAs: it trusts only self-signed CAs, and tries only one of several CAs with the
+/// same name. Here any trusted certificate ends a chain, and every path is tried.
 /// <code>
-///  leaf ──► issuer, sent along ──► … ──► trusted certificate       each signed by the next, which may sign it, in its time, for its names and use
+///  leaf ──► intermediate ──► … ──► trusted certificate       each is signed by the next, which must be a valid CA for its names and usage
 /// </code>
 /// </remarks>
 /// <param name="authorities">The trusted certificates.</param>
 internal sealed class CertificateChains(X509Certificate2Collection authorities)
 {
-    /// <summary>Uses of certificates: to serve, and to connect.</summary>
+    /// <summary>Extended key usages: server and client authentication.</summary>
     public const string ServerAuth = "1.3.6.1.5.5.7.3.1", ClientAuth = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Signatures verified for one certificate, so that nobody sends a maze of them.</summary>
+    /// <summary>Limit of signature checks for one certificate, so that a crafted set of intermediates cannot exhaust the CPU.</summary>
     private const int MaxSignatures = 100;
 
     private const string Unknown = "x509: certificate signed by unknown authority";
@@ -28,13 +28,13 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
     /// <summary>The trusted certificates.</summary>
     public X509Certificate2Collection Authorities => authorities;
 
-    /// <summary>Looks for the ways from a certificate to a trusted one.</summary>
+    /// <summary>Builds the chains from a certificate to the trusted certificates.</summary>
     /// <param name="certificate">The certificate.</param>
-    /// <param name="sent">What came with it, perhaps from authorities in between.</param>
-    /// <param name="use">What it is shown for.</param>
+    /// <param name="sent">The other certificates that the peer sent, which may be intermediates.</param>
+    /// <param name="use">The required extended key usage.</param>
     /// <param name="now">The time, UTC.</param>
-    /// <param name="chains">Every valid way, from the certificate to the trusted one.</param>
-    /// <returns>Null when there is one, else the reason why not, in Go's words.</returns>
+    /// <param name="chains">Every valid chain, from the certificate to a trusted certificate.</param>
+    /// <returns>Null when there is a valid chain; otherwise Go's error text.</returns>
     public string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection sent, string use, DateTime now, out IReadOnlyList<IReadOnlyList<X509Certificate2>> chains)
     {
         chains = [];
@@ -47,7 +47,7 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
                 return invalid;
             }
 
-            if (authorities.Any(one => one.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span)))      // .NET calls two equal that only have a number in common
+            if (authorities.Any(one => one.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span)))      // compare the bytes: .NET's Equals compares only issuer and serial number
             {
                 search.Found.Add([leaf]);
             }
@@ -71,7 +71,7 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
 
         public List<List<CertificateInfo>> Found { get; } = [];
 
-        /// <summary>Goes on from the last certificate of a chain; returns why there is no way from here.</summary>
+        /// <summary>Extends a chain from its last certificate; returns the error if no path reaches a trusted certificate.</summary>
         public string? Extend(List<CertificateInfo> chain)
         {
             var (before, last) = (Found.Count, chain[^1]);
@@ -111,7 +111,7 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
             return Found.Count > before ? null : reason ?? Unknown + hint;
         }
 
-        /// <summary>Returns the reason why a certificate may not stand at the end of a chain; null if it may.</summary>
+        /// <summary>Checks that a certificate may be appended to a chain; returns the error, or null.</summary>
         public static string? WhyNotValid(CertificateInfo one, List<CertificateInfo> chain, bool isTrusted, DateTime now)
         {
             var (from, to) = (one.Certificate.NotBefore.ToUniversalTime(), one.Certificate.NotAfter.ToUniversalTime());

@@ -5,13 +5,13 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>Reads certificates and their keys from files: PEM in all the forms that Go's TLS takes, DER, and PKCS#12.</summary>
+/// <summary>Reads certificates and keys from files: PEM in all the forms that Go's TLS accepts, DER, and PKCS#12.</summary>
 internal static class CertificateFile
 {
     private const string Rsa = "1.2.840.113549.1.1.1", EllipticCurve = "1.2.840.10045.2.1", Ed25519 = "1.3.101.112";
 
     /// <summary>All certificates of a file in their order.</summary>
-    /// <exception cref="CryptographicException">It has none, or one that is damaged.</exception>
+    /// <exception cref="CryptographicException">The file has no certificate, or a damaged certificate.</exception>
     public static X509Certificate2Collection Read(byte[] file)
     {
         var certificates = new X509Certificate2Collection();
@@ -30,7 +30,7 @@ internal static class CertificateFile
     {
         try
         {
-            // OpenSSL puts its own notes behind a trusted certificate.
+            // OpenSSL appends trust settings to a TRUSTED CERTIFICATE.
             return X509CertificateLoader.LoadCertificate(new AsnReader(block.Bytes, AsnEncodingRules.BER).PeekEncodedValue().Span);
         }
         catch (AsnContentException damaged)
@@ -39,12 +39,13 @@ internal static class CertificateFile
         }
     }
 
-    /// <summary>Reads a certificate with its key, and the other certificates beside it, which may be those of intermediate authorities.</summary>
+    /// <summary>Reads a certificate with its key, and the file's other certificates, which may be intermediates.</summary>
     /// <param name="certificate">PEM, DER or PKCS#12.</param>
-    /// <param name="key">PEM or DER; may be the same file; null is that. Nothing is read from it for PKCS#12.</param>
-    /// <param name="password">Of an encrypted key or PKCS#12; null for none.</param>
-    /// <param name="keepsKey">Whether the key has to be loaded the way that Windows needs: its TLS takes no key that lives in memory alone. Null is what this system needs.</param>
-    /// <exception cref="CryptographicException">It has none, the key is another's or of a kind that .NET has not; the message says what to do.</exception>
+    /// <param name="key">PEM or DER; null if the key is in the certificate's file. Ignored for PKCS#12.</param>
+    /// <param name="password">Password of an encrypted key or PKCS#12 file; null for none.</param>
+    /// <param name="keepsKey">Whether to load the key as Windows needs it, whose TLS cannot use an in-memory key. Null chooses by the current system.</param>
+    /// <exception cref="CryptographicException">There is no key, or it does not match, or .NET does not support its type; the message says what to
+    /// do.</exception>
     public static (X509Certificate2 Own, X509Certificate2Collection Others) ReadOwn(byte[] certificate, byte[]? key, string? password = null, bool? keepsKey = null)
     {
         if (Pem.IsBinary(certificate) && X509Certificate2.GetCertContentType(certificate) == X509ContentType.Pkcs12)
@@ -73,11 +74,11 @@ internal static class CertificateFile
             keys.ForEach(static secret => secret.Dispose());
         }
 
-        throw new CryptographicException("the private key does not match the certificate's public key: take the key that the certificate was requested with");
+        throw new CryptographicException("the private key does not match the certificate's public key: use the key that the certificate was requested with");
     }
 
-    /// <summary>Prepares a certificate to be shown with the authorities between it and the one that others trust.</summary>
-    /// <remarks>.NET looks for the way itself, and sends one. Authorities that signed themselves would end it early, and nobody needs them from here.</remarks>
+    /// <summary>Prepares a certificate and its intermediates for the handshake.</summary>
+    /// <remarks>.NET builds one chain itself and sends it. Self-signed CAs are left out: they would end that chain early, and peers do not need them.</remarks>
     public static SslStreamCertificateContext Context(X509Certificate2 own, X509Certificate2Collection others) =>
         SslStreamCertificateContext.Create(own, [.. others.Where(static one => !one.SubjectName.RawData.AsSpan().SequenceEqual(one.IssuerName.RawData) || !IsSelfSigned(one))], offline: true);
 
@@ -85,7 +86,7 @@ internal static class CertificateFile
 
     private static X509Certificate2Collection Without(X509Certificate2Collection all, X509Certificate2 own) => [.. all.Where(one => !ReferenceEquals(one, own))];
 
-    /// <summary>Puts a certificate through PKCS#12, which stores its key where the system's TLS can reach it.</summary>
+    /// <summary>Round-trips a certificate through PKCS#12, which stores its key where the system's TLS can use it.</summary>
     private static X509Certificate2 Reload(X509Certificate2 certificate)
     {
         using (certificate)
@@ -102,11 +103,11 @@ internal static class CertificateFile
         }
         catch (ArgumentException)
         {
-            return null;                                       // another's
+            return null;                                       // the key belongs to another certificate
         }
     }
 
-    /// <summary>Reads the keys of a file. Labels do not matter, as to Go: the content tells what it is.</summary>
+    /// <summary>Reads the keys of a file. As in Go, a key's format is detected from its content, not from its label.</summary>
     private static List<AsymmetricAlgorithm> ReadKeys(byte[] file, string? password)
     {
         var keys = new List<AsymmetricAlgorithm>();

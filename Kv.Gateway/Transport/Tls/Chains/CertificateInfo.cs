@@ -4,12 +4,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>The parts of a certificate that the rules for chains look at.</summary>
+/// <summary>The parts of a certificate that chain validation needs.</summary>
 internal sealed class CertificateInfo
 {
     private const string EllipticCurve = "1.2.840.10045.2.1", AnyUse = "2.5.29.37.0", NameConstraintsId = "2.5.29.30";
 
-    /// <summary>Extensions that may be critical: whoever does not know one has to refuse the certificate.</summary>
+    /// <summary>Extensions that may be critical. A certificate with any other critical extension must be refused.</summary>
     private static readonly HashSet<string> _known =
     [
         "2.5.29.14", "2.5.29.15", "2.5.29.17", "2.5.29.19", NameConstraintsId, "2.5.29.31", "2.5.29.32", "2.5.29.35", "2.5.29.37", "1.3.6.1.5.5.7.1.1",
@@ -44,19 +44,19 @@ internal sealed class CertificateInfo
     /// <summary>The certificate.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>Addresses, host names and others that it is for.</summary>
+    /// <summary>The subject alternative names.</summary>
     public List<CertificateName> Names { get; } = [];
 
-    /// <summary>The names that it may vouch for; null for any.</summary>
+    /// <summary>The name constraints; null for none.</summary>
     public NameConstraints? Constraints { get; private set; }
 
-    /// <summary>Whether it says that it is an authority's; null when it says nothing.</summary>
+    /// <summary>Whether it is a CA certificate; null when it has no basic constraints.</summary>
     public bool? IsAuthority { get; private set; }
 
-    /// <summary>Number of authorities that may stand between it and the last certificate; null for any.</summary>
+    /// <summary>Maximum number of intermediates between it and the leaf; null for no limit.</summary>
     public int? MaxPath { get; private set; }
 
-    /// <summary>Whether it has a critical extension of which nothing is known here.</summary>
+    /// <summary>Whether it has an unknown critical extension.</summary>
     public bool HasUnknownCritical { get; private set; }
 
     /// <summary>Whether its key may sign certificates.</summary>
@@ -68,16 +68,16 @@ internal sealed class CertificateInfo
 
     private ReadOnlyMemory<byte>? IssuerKeyId { get; set; }
 
-    /// <summary>Whether it is good for a use, which certificates without a list of uses are.</summary>
+    /// <summary>Whether it allows an extended key usage. A certificate without that extension allows all.</summary>
     public bool IsFor(string use) => Uses is null || Uses.Contains(use) || Uses.Contains(AnyUse);
 
-    /// <summary>Whether another's subject is this one's issuer, byte for byte.</summary>
+    /// <summary>Whether this certificate's issuer equals the other's subject, byte for byte.</summary>
     public bool NamesAsIssuer(CertificateInfo other) => Certificate.IssuerName.RawData.AsSpan().SequenceEqual(other.Certificate.SubjectName.RawData);
 
-    /// <summary>Whether this one names another's key as its issuer's. Only a hint for where to look first: authorities make mistakes here.</summary>
+    /// <summary>Whether this certificate's authority key id matches the other's key id. Only used to order candidates, because CAs get it wrong.</summary>
     public bool NamesKeyOf(CertificateInfo other) => IssuerKeyId is { } issuer && other.KeyId is { } key && issuer.Span.SequenceEqual(key.Span);
 
-    /// <summary>Whether both are of the same authority's same key.</summary>
+    /// <summary>Whether both have the same subject and public key.</summary>
     public bool IsSameAuthority(CertificateInfo other) => Certificate.SubjectName.RawData.AsSpan().SequenceEqual(other.Certificate.SubjectName.RawData)
         && Certificate.PublicKey.EncodedKeyValue.RawData.AsSpan().SequenceEqual(other.Certificate.PublicKey.EncodedKeyValue.RawData);
 

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>Kinds of names that a certificate may be for, by their tags in it.</summary>
+/// <summary>Kinds of subject alternative names, with their ASN.1 tags.</summary>
 internal enum NameKind
 {
     /// <summary>A mailbox.</summary>
@@ -21,13 +21,13 @@ internal enum NameKind
     Address = 7,
 }
 
-/// <summary>A name in a certificate, or a range of names in an authority's constraints.</summary>
-/// <param name="Kind">What it names.</param>
+/// <summary>A name in a certificate, or a range of names in a CA's name constraints.</summary>
+/// <param name="Kind">The kind of name.</param>
 /// <param name="Text">The name; empty for addresses.</param>
-/// <param name="Bytes">4 or 16 bytes of an address; twice as many for a network, which has its mask behind.</param>
+/// <param name="Bytes">The 4 or 16 bytes of an address; for a network, followed by its mask.</param>
 internal readonly record struct CertificateName(NameKind Kind, string Text, byte[] Bytes)
 {
-    /// <summary>Reads the next name of a list; null when it is of a kind that nothing is checked for.</summary>
+    /// <summary>Reads the next name of a list; null for kinds that are not checked.</summary>
     public static CertificateName? Read(AsnReader names)
     {
         var tag = names.PeekTag();
@@ -47,7 +47,7 @@ internal readonly record struct CertificateName(NameKind Kind, string Text, byte
         : $"{new IPAddress(Bytes.AsSpan(0, Bytes.Length / 2))}/{Bytes.Skip(Bytes.Length / 2).Sum(static part => int.PopCount(part))}";
 }
 
-/// <summary>The names for which an authority may vouch (RFC 5280, section 4.2.1.10), read and compared as by Go.</summary>
+/// <summary>A CA's name constraints (RFC 5280, section 4.2.1.10), parsed and matched as in Go.</summary>
 internal sealed class NameConstraints
 {
     private readonly List<CertificateName> _permitted = [];
@@ -80,10 +80,10 @@ internal sealed class NameConstraints
         }
     }
 
-    /// <summary>Whether it has ranges of other kinds, such as parts of subjects, which are not compared.</summary>
+    /// <summary>Whether it has constraints of other kinds, such as directory names, which are not checked.</summary>
     public bool HasOthers { get; }
 
-    /// <summary>Returns the reason why the authority may not vouch for a name, in Go's words; null if it may.</summary>
+    /// <summary>Checks a name against the constraints; returns Go's error text, or null.</summary>
     public string? WhyNot(CertificateName name)
     {
         const string Unauthorized = "x509: a root or intermediate certificate is not authorized to sign for this name";
@@ -119,7 +119,7 @@ internal sealed class NameConstraints
         _ => IsWithin(name.Text[(name.Text.LastIndexOf('@') + 1)..], range.Text, isExcluded),
     };
 
-    /// <summary>Whether two mailboxes are the same: letter case counts before the @ only.</summary>
+    /// <summary>Whether two mailboxes are equal; only the part before the @ is case-sensitive.</summary>
     private static bool IsMailbox(string one, string other)
     {
         var (at, second) = (one.LastIndexOf('@') + 1, other.LastIndexOf('@') + 1);
@@ -129,7 +129,9 @@ internal sealed class NameConstraints
     private static bool IsWithin(byte[] address, byte[] network) =>
         network.Length == 2 * address.Length && !address.Where((part, i) => ((part ^ network[i]) & network[address.Length + i]) != 0).Any();
 
-    /// <summary>Whether a host lies in a domain. One that begins with a dot leaves itself out; an excluded one also covers the wildcards that would stand for it.</summary>
+    /// <summary>
+    /// Whether a host is in a domain. A domain with a leading dot matches only subdomains. An excluded domain also matches wildcards that could cover it.
+    /// </summary>
     private static bool IsWithin(string host, string domain, bool isExcluded)
     {
         if (domain.Length == 0)
@@ -154,7 +156,7 @@ internal sealed class NameConstraints
         return true;
     }
 
-    /// <summary>The host of a URI; null without one, and for an address, which no domain has.</summary>
+    /// <summary>The host of a URI; null if it has none or is an IP address, which belongs to no domain.</summary>
     private static string? HostOf(string uri)
     {
         var begin = uri.IndexOf("://", StringComparison.Ordinal) + 3;

@@ -4,15 +4,15 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>Verifies that one certificate was signed with the key of another, which .NET does for whole chains of its own choice only.</summary>
+/// <summary>Verifies that one certificate was signed with another's key. .NET does this only within chains that it builds itself.</summary>
 internal static class CertificateSignature
 {
     private const string Pss = "1.2.840.113549.1.1.10", MaskGeneration = "1.2.840.113549.1.1.8", Ed25519 = "1.3.101.112";
 
-    /// <summary>Fewer bits are factored at home; Go refuses them as well.</summary>
+    /// <summary>Shorter keys are easy to factor; Go refuses them too.</summary>
     private const int MinRsaBits = 1024;
 
-    /// <summary>Returns the reason why a certificate is not signed by another, in Go's words; null if it is.</summary>
+    /// <summary>Checks a certificate's signature against an issuer; returns Go's error text, or null.</summary>
     public static string? WhyNot(X509Certificate2 certificate, X509Certificate2 issuer)
     {
         // Certificate ::= SEQUENCE { what is signed, SEQUENCE { algorithm, … }, BIT STRING }
@@ -49,10 +49,12 @@ internal static class CertificateSignature
         }
     }
 
-    /// <summary>Reads the hash of a PSS signature; null unless the mask has the same and the salt its length, which is all that TLS knows.</summary>
+    /// <summary>
+    /// Reads the hash of a PSS signature. Returns null unless the mask uses the same hash and the salt has its length, the only form that TLS uses.
+    /// </summary>
     private static HashAlgorithmName? ReadPss(AsnReader algorithm)
     {
-        // SEQUENCE { [0] { hash }, [1] { SEQUENCE { mgf1, hash } }, [2] { INTEGER salt } }; what is missing is SHA-1.
+        // SEQUENCE { [0] { hash }, [1] { SEQUENCE { mgf1, hash } }, [2] { INTEGER salt } }; missing fields default to SHA-1.
         var parameters = algorithm.ReadSequence();
         if (!TryOpen(0, out var hash) || !TryOpen(1, out var mask) || !TryOpen(2, out var salt))
         {
@@ -82,7 +84,7 @@ internal static class CertificateSignature
         }
     }
 
-    /// <summary>Asks the system's chain builder, which knows Ed25519 where it is OpenSSL. It gets no other certificate than the one in question.</summary>
+    /// <summary>Verifies with the system's chain builder, which supports Ed25519 when it is OpenSSL. It is given only this issuer.</summary>
     private static bool IsSignedBySystem(X509Certificate2 certificate, X509Certificate2 issuer)
     {
         using var chain = new X509Chain();

@@ -4,17 +4,17 @@ namespace Kv.Gateway.Tls.Chains;
 
 /// <summary>A block of a PEM file.</summary>
 /// <param name="Label">Such as <c>CERTIFICATE</c>.</param>
-/// <param name="IsEncrypted">Whether its content is encrypted in the way of old OpenSSL keys, which their headers tell.</param>
+/// <param name="IsEncrypted">Whether its headers mark the content as encrypted, as in legacy OpenSSL keys.</param>
 /// <param name="Bytes">The content, DER; empty when it is damaged or cut off.</param>
 internal readonly record struct PemBlock(string Label, bool IsEncrypted, byte[] Bytes);
 
-/// <summary>Reads PEM files as people save them: with text around the blocks, any line ends, spaces, headers, and byte order marks, UTF-16 too.</summary>
-/// <remarks>.NET's own <c>PemEncoding</c> skips blocks with headers, and takes no byte order mark before the first one.</remarks>
+/// <summary>Reads PEM files leniently: with text around the blocks, any line endings, spaces, headers, byte order marks, and in UTF-16.</summary>
+/// <remarks>.NET's <c>PemEncoding</c> skips blocks with headers, and does not accept a byte order mark before the first block.</remarks>
 internal static class Pem
 {
     private const string Begin = "-----BEGIN ", End = "-----END ", Dashes = "-----";
 
-    /// <summary>Whether a file is DER and no text: all that is read here begins with a sequence.</summary>
+    /// <summary>Whether a file is DER rather than text. Every DER format read here begins with a SEQUENCE.</summary>
     public static bool IsBinary(ReadOnlySpan<byte> file) => file is [0x30, >= 0x80, ..];
 
     /// <summary>The blocks of a file in their order.</summary>
@@ -42,7 +42,7 @@ internal static class Pem
         return blocks;
     }
 
-    /// <summary>Decodes what is between the two lines: perhaps headers, which an empty line ends, then base64.</summary>
+    /// <summary>Decodes the text between BEGIN and END: optional headers up to an empty line, then base64.</summary>
     private static PemBlock Decode(string label, string content)
     {
         var lines = content.Split('\n', StringSplitOptions.TrimEntries).SkipWhile(static line => line.Length == 0).ToList();

@@ -5,17 +5,19 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>Checks the certificate of a server that was connected to.</summary>
+/// <summary>Verifies a server's certificate on an outgoing connection.</summary>
 internal static class ServerCertificate
 {
-    /// <summary>Rules by which .NET builds a chain in the handshake: it verifies nothing, as <see cref="CertificateChains"/> does, and fetches nothing that a certificate names.</summary>
+    /// <summary>
+    /// A chain policy under which .NET's handshake trusts and downloads nothing. <see cref="CertificateChains"/> does the verification instead.
+    /// </summary>
     public static X509ChainPolicy UnverifiedPolicy() =>
         new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true, TrustMode = X509ChainTrustMode.CustomRootTrust };
 
-    /// <summary>Has the handshake take the certificates of these authorities only. A refusal is an <see cref="AuthenticationException"/> that says what is wrong.</summary>
+    /// <summary>Makes the handshake accept only certificates from these CAs. A failure is an <see cref="AuthenticationException"/> with the reason.</summary>
     /// <param name="options">Options of the handshake.</param>
     /// <param name="host">Name or address that is connected to.</param>
-    /// <param name="authorities">The authorities.</param>
+    /// <param name="authorities">The trusted CAs.</param>
     public static void Require(SslClientAuthenticationOptions options, string host, CertificateChains authorities)
     {
         options.CertificateChainPolicy = UnverifiedPolicy();
@@ -26,7 +28,7 @@ internal static class ServerCertificate
             : true;
     }
 
-    /// <summary>Has the handshake accept the system's authorities, intermediate ones included (<see cref="SystemChains"/>).</summary>
+    /// <summary>Makes the handshake accept the system's CAs, including intermediates (<see cref="SystemChains"/>).</summary>
     /// <returns><paramref name="options"/>.</returns>
     public static SslClientAuthenticationOptions TrustSystem(SslClientAuthenticationOptions options)
     {
@@ -41,8 +43,10 @@ internal static class ServerCertificate
         ? SystemChains.WhyNot(shown, chain?.ChainPolicy.ExtraStore ?? [], CertificateChains.ServerAuth, DateTime.UtcNow, out _) ?? WhyNotOf(shown, host)
         : "tls: server didn't provide a certificate";
 
-    /// <summary>Returns the reason why a certificate is not a host's, in Go's words; null if it is.</summary>
-    /// <remarks>The common name will do in a certificate that names no hosts: Go takes it no more, but members and clients of the first release do.</remarks>
+    /// <summary>Checks that a certificate is valid for a host; returns Go's error text, or null.</summary>
+    /// <remarks>
+    /// The common name is accepted if the certificate lists no hosts. Go no longer does that, but members and clients of the first release do.
+    /// </remarks>
     /// <param name="certificate">The certificate.</param>
     /// <param name="host">Name or address that was connected to.</param>
     public static string? WhyNotOf(X509Certificate2 certificate, string host)

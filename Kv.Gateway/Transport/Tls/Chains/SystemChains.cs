@@ -3,15 +3,15 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Gateway.Tls.Chains;
 
-/// <summary>Asks the system whether one of its authorities vouches for a certificate: where no file with authorities is given.</summary>
+/// <summary>Verifies a certificate against the system's CAs. Used when no CA file is configured.</summary>
 internal static class SystemChains
 {
-    /// <summary>Returns the reason why none does, in Go's words; null if one does.</summary>
+    /// <summary>Verifies a certificate; returns Go's error text, or null.</summary>
     /// <param name="certificate">The certificate.</param>
-    /// <param name="sent">What came with it.</param>
-    /// <param name="use">What it is shown for.</param>
+    /// <param name="sent">The other certificates that the peer sent.</param>
+    /// <param name="use">The required extended key usage.</param>
     /// <param name="now">The time, UTC.</param>
-    /// <param name="serialNumbers">Those of its chain.</param>
+    /// <param name="serialNumbers">The serial numbers of its chain.</param>
     public static string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection sent, string use, DateTime now, out IReadOnlyList<ReadOnlyMemory<byte>> serialNumbers)
     {
         using var chain = new X509Chain();
@@ -38,7 +38,7 @@ internal static class SystemChains
             : $"x509: {string.Join("; ", chain.ChainStatus.Select(static status => status.StatusInformation.Trim()))}";
     }
 
-    /// <summary>Returns the authorities in the system's bundle (<c>SSL_CERT_FILE</c>) that are not self-signed. Go trusts them, .NET does not.</summary>
+    /// <summary>Returns the CAs in the system's bundle (<c>SSL_CERT_FILE</c>) that are not self-signed. Go trusts them, .NET does not.</summary>
     /// <remarks>Linux only: on other systems this store is a cache and says nothing about trust.</remarks>
     private static X509Certificate2Collection TrustedIntermediates()
     {
