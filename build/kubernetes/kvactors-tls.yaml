@@ -1,7 +1,7 @@
 # TLS for clients and members, from the secret kvactors-tls with the keys tls.crt, tls.key and ca.crt, as cert-manager writes them.
 # Apply it BEFORE kvactors.yaml: members keep the URLs with which their cluster began.
 #
-# One certificate serves all members. It needs the common name kvactors and these names, with the namespace in the place of NAMESPACE:
+# One certificate serves all members. It needs the common name kvactors and these names, with your namespace for NAMESPACE:
 #   *.kvactors.NAMESPACE.svc, kvactors-client, kvactors-client.NAMESPACE.svc, localhost
 apiVersion: v1
 kind: ConfigMap
@@ -11,12 +11,12 @@ data:
   ETCD_CERT_FILE: /tls/tls.crt
   ETCD_KEY_FILE: /tls/tls.key
   ETCD_TRUSTED_CA_FILE: /tls/ca.crt
-  ETCD_CLIENT_CERT_AUTH: "true"                                 # clients show a certificate; its common name is the user
+  ETCD_CLIENT_CERT_AUTH: "true"                                 # clients present a certificate; its common name is the user
   ETCD_PEER_CERT_FILE: /tls/tls.crt
   ETCD_PEER_KEY_FILE: /tls/tls.key
   ETCD_PEER_TRUSTED_CA_FILE: /tls/ca.crt
   ETCD_PEER_CLIENT_CERT_AUTH: "true"
-  ETCD_PEER_CERT_ALLOWED_CN: kvactors                           # keeps users out from among the members
+  ETCD_PEER_CERT_ALLOWED_CN: kvactors                           # stops users from connecting as members
   ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: "true"   # a pod's address is in no certificate
   # For etcdctl inside a pod: kubectl exec kvactors-0 -- etcdctl endpoint status
   ETCDCTL_ENDPOINTS: https://localhost:2379

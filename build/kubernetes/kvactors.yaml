@@ -17,7 +17,7 @@ spec:
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "2381" }
     spec:
       serviceAccountName: kvactors
-      terminationGracePeriodSeconds: 300                        # it takes seconds, but a member that is scaled away has to leave the cluster first
+      terminationGracePeriodSeconds: 300                        # a stop takes seconds, but on scale-down a member must leave the cluster first
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -26,7 +26,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       affinity:
-        podAntiAffinity:                                        # on machines of their own where there are enough
+        podAntiAffinity:                                        # on separate nodes where possible
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: *labels } }
@@ -46,22 +46,22 @@ spec:
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --auto-compaction-retention=24h
             - --manage-members                                  # a member whose volume is lost is repaired
-            - --cluster-size=statefulset/kvactors               # the members are as many as the replicas above
+            - --cluster-size=statefulset/kvactors               # the number of members follows replicas above
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-          envFrom:                                              # ETCD_ variables; the later map counts
+          envFrom:                                              # ETCD_ variables; the later map takes precedence
             - configMapRef: { name: kvactors }
             - configMapRef: { name: kvactors-tls, optional: true }
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
-          startupProbe:                                         # loading gigabytes takes its time
+          startupProbe:                                         # loading gigabytes takes a while
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 1
             failureThreshold: 900
-          livenessProbe:                                        # only this process: it is not restarted for want of a leader
+          livenessProbe:                                        # checks only this process: a missing leader causes no restart
             httpGet: { path: /livez, port: metrics }
             timeoutSeconds: 10
             failureThreshold: 6
@@ -88,14 +88,14 @@ spec:
         resources: { requests: { storage: 10Gi } }              # at least three times the store's quota, which is 2 GiB
 ---
 # ETCD_ variables for all members, such as ETCD_QUOTA_BACKEND_BYTES. kubectl rollout restart statefulset/kvactors puts a change into effect.
-# Run it only while all pods are ready: Kubernetes would restart a ready member beside one that is down.
+# Run it only while all pods are ready: Kubernetes would restart a ready member while another is down.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: kvactors }
 data:
   SCHEME: http
 ---
-# The members may read how many they shall be, and nothing else.
+# The members may read the StatefulSet's replica count, and nothing else.
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: kvactors }
@@ -113,7 +113,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: kvactors }
 subjects:
   - { kind: ServiceAccount, name: kvactors }
 ---
-# Names of the members: they find each other by them before they are ready.
+# DNS names of the members, by which they find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata: { name: kvactors, labels: { app.kubernetes.io/name: kvactors } }
@@ -135,7 +135,7 @@ spec:
   ports:
     - { name: client, port: 2379 }
 ---
-# A drain takes away one member at a time.
+# A drain evicts one member at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: kvactors }

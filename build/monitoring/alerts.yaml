@@ -1,20 +1,20 @@
-# Alerts for Prometheus: name the file in rule_files. docs/operating/monitoring.md says what to do about each.
+# Alerts for Prometheus: list this file in rule_files. docs/operating/monitoring.md says what to do about each.
 groups:
   - name: kvactors
     rules:
-      - alert: KvMemberDown                                     # a member is what had the series of one in the last day, or has this alert
+      - alert: KvMemberDown                                     # a target counts as a member if it had member metrics in the last day, or has this alert
         expr: up == 0 and on (job, instance) (last_over_time(etcd_server_has_leader[1d]) or ALERTS{alertname="KvMemberDown"})
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: A cluster of three works on without one member, and without a second one it stops.
+          description: A cluster of three keeps working without one member, but stops if a second fails.
       - alert: KvNoLeader
         expr: etcd_server_has_leader == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} knows no leader: writes wait"
+          summary: "{{ $labels.instance }} has no leader: writes wait"
           description: Fewer than half of the members can reach each other. Their logs name the members that they cannot reach, and why.
       - alert: KvPeerLost
         expr: etcd_network_active_peers == 0 and etcd_network_known_peers == 1
@@ -28,7 +28,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has seen {{ $value | humanize }} changes of leader in 15 minutes"
-          description: A slow disk or network, or a machine without free CPU time. Each change holds up writes for a moment.
+          description: A slow disk or network, or a machine without free CPU time. Each change pauses writes briefly.
       - alert: KvDiskSlow
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.5 or kvactors_disk_wait_seconds > 5
         for: 2m
@@ -48,15 +48,15 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The store of {{ $labels.instance }} has taken {{ $value | humanizePercentage }} of its quota"
+          summary: "The store of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota"
           description: "At 100 % writes are refused. See \"The store is full\" in docs/operating/recovery.md."
       - alert: KvEventsNearlyFull
         expr: kvactors_events_bytes / kvactors_events_quota_bytes > 0.8
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Persistent actors have taken {{ $value | humanizePercentage }} of their quota on {{ $labels.instance }}"
-          description: "At 100 % their new events are rejected; other clients notice nothing. See \"Limits\" in docs/guides/persistence.md."
+          summary: "Persistent actors use {{ $value | humanizePercentage }} of their quota on {{ $labels.instance }}"
+          description: "At 100 % their new events are rejected; other clients are not affected. See \"Limits\" in docs/guides/persistence.md."
       - alert: KvAlarm
         expr: etcd_debugging_server_alarms == 1
         labels: { severity: critical }
@@ -67,34 +67,34 @@ groups:
         expr: increase(kvactors_differing_members_total[1h]) > 0 or etcd_debugging_server_alarms{alarm_type="CORRUPT"} == 1
         labels: { severity: critical }
         annotations:
-          summary: "A member's data differ from the others', says {{ $labels.instance }}"
+          summary: "{{ $labels.instance }} reports that a member's data differs from the others'"
           description: "The leader's log names the member and the first keys that differ (\"found data inconsistency\")."
       - alert: KvClusterSplit
         expr: increase(kvactors_lineage_conflicts_total[1h]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has met a member with the same cluster id and data of another lineage"
+          summary: "{{ $labels.instance }} has found a member with the same cluster id and data of another lineage"
           description: "Its log names that member. One of the two has stopped, and its last log line says what to do. See \"A split cluster\" in docs/operating/recovery.md."
       - alert: KvMemberReplaced
         expr: increase(kvactors_replaced_members_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "A member is being replaced, or was within the last hour, says {{ $labels.instance }}"
-          description: "It had lost its data, or could not use them; its log says why. With --manage-members it gets the others' data by itself."
+          summary: "{{ $labels.instance }} reports a member replacement within the last hour"
+          description: "The member had lost its data or could not use it; its log says why. With --manage-members it copies the others' data automatically."
       - alert: KvCertificateEnds
         expr: kvactors_certificate_end_timestamp_seconds - time() < 14 * 86400
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: Put a new one in the place of its files. It is read without a restart.
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the certificate's files. They are read without a restart.
       - alert: KvFilesNearlyUsedUp
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) etcd_server_has_leader
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its files open"
-          description: It will turn clients away. Raise LimitNOFILE, or find out who opens so many connections.
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file handles in use"
+          description: It will refuse client connections. Raise LimitNOFILE, or find the client that opens so many connections.
       - alert: KvBackupOld
         # The age does not depend on the member's date. Release 0.1.0 only has the timestamp.
         expr: (kvactors_backup_age_seconds or time() - kvactors_backup_newest_timestamp_seconds) > 2 * (kvactors_backup_interval_seconds > 0)
@@ -102,7 +102,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has no new backup"
-          description: "Its log says why (\"failed to save a backup\"). The service itself goes on."
+          description: "Its log says why (\"failed to save a backup\"). The service keeps running."
       - alert: KvBackupsOfOtherHistory
         expr: kvactors_backup_unrelated_histories > 0
         for: 1m
@@ -115,4 +115,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot write its audit log"
-          description: Its log has the reason. Changes go on without being recorded.
+          description: Its log has the reason. Changes are still applied, but not recorded.

@@ -64,7 +64,7 @@ public sealed partial class InstallTests : IDisposable
             journalctl --unit kvactors | grep -o 'need kvactors 9.8.7 or later' | head -1
             """, files);
         Assert.Equal("OK\nOK\nafter-the-package\nbut-before-the-restart\ngreeting\nhello\nmember\nneed kvactors 9.8.7 or later\n", run.Succeeded());
-        Assert.Contains("kvactors: version 0.2.0 goes on serving until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
+        Assert.Contains("kvactors: version 0.2.0 keeps running until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
     }
 
     [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3", IsSlow = true)]
