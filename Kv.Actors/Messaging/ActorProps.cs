@@ -6,7 +6,7 @@ namespace Kv.Actors.Messaging;
 internal static class ActorProps
 {
     /// <summary>Creates <see cref="Props"/>.</summary>
-    /// <param name="create">Creates the actor, at each of its starts.</param>
+    /// <param name="create">Creates the actor, on each start and restart.</param>
     public static Props Of<T>(Func<T> create)
         where T : ActorBase => Props.CreateBy(new Producer<T>(create));
 

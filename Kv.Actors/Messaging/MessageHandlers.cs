@@ -6,8 +6,8 @@ internal sealed class MessageHandlers
     private readonly List<Func<object, bool>> _handlers = [];
 
     /// <summary>Adds a handler for messages of a type.</summary>
-    /// <param name="handle">Handles one.</param>
-    /// <param name="isMeant">Selects those that it handles; null for all.</param>
+    /// <param name="handle">Handles a message.</param>
+    /// <param name="isMeant">Selects the messages to handle; null for all.</param>
     public void Add<T>(Action<T> handle, Predicate<T>? isMeant = null) => _handlers.Add(message =>
     {
         if (message is not T typed || isMeant?.Invoke(typed) == false)
@@ -19,8 +19,8 @@ internal sealed class MessageHandlers
         return true;
     });
 
-    /// <summary>Has the first handler that takes a message handle it.</summary>
-    /// <returns>False if none does.</returns>
+    /// <summary>Passes a message to the first handler that accepts it.</summary>
+    /// <returns>False if no handler accepts it.</returns>
     public bool TryHandle(object message)
     {
         foreach (var handler in _handlers)

@@ -2,15 +2,15 @@ using Akka.Persistence;
 
 namespace Kv.Actors.Messaging;
 
-/// <summary>A persistent actor that names a handler for each kind of command and of recovered event in its constructor; see <see cref="HandlerActor"/>.</summary>
+/// <summary>A persistent actor that registers a handler for each type of command and of recovered event in its constructor; see <see cref="HandlerActor"/>.</summary>
 internal abstract class PersistentHandlerActor : UntypedPersistentActor
 {
     private readonly MessageHandlers _commands = new(), _recovered = new();
 
-    /// <summary>Adds a handler for commands; those added before it come first.</summary>
+    /// <summary>Adds a handler for commands. Handlers are tried in the order in which they were added.</summary>
     protected void Command<T>(Action<T> handle) => _commands.Add(handle);
 
-    /// <summary>Adds a handler for what is read at the start; those added before it come first.</summary>
+    /// <summary>Adds a handler for recovered events and snapshots. Handlers are tried in the order in which they were added.</summary>
     protected void Recover<T>(Action<T> handle) => _recovered.Add(handle);
 
     /// <inheritdoc/>

@@ -1,7 +1,7 @@
 namespace Kv.Actors.Metrics;
 
 /// <summary>Metrics of parts that etcd has and this service does not (bbolt, the v2 store, Go's runtime), each with the nearest equivalent value.</summary>
-/// <remarks>Dashboards, alerts and agents look for these names; what they miss they show as broken. Registered when a page is first read.</remarks>
+/// <remarks>Dashboards, alerts and agents expect these names, and report missing ones as failures. They are registered on the first scrape.</remarks>
 internal static class EtcdCompatibilityMetrics
 {
     private const string NotApplicable = "Always 0: this service does not have this part of etcd.";

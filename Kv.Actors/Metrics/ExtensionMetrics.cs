@@ -23,7 +23,7 @@ public sealed class ExtensionMetrics
     /// <summary>Seconds for which an extension has blocked its thread.</summary>
     public MetricFamily<Gauge> BlockedSeconds { get; }
 
-    /// <summary>Number of transactions and leases that an extension has asked for.</summary>
+    /// <summary>Number of transactions and leases that an extension has requested.</summary>
     public MetricFamily<Counter> Writes { get; }
 
     /// <summary>Bytes that an extension's thread has allocated.</summary>

@@ -24,19 +24,19 @@ public sealed class Counter
     public void Add(long count) => Interlocked.Add(ref _value, count);
 
     /// <summary>
-    /// Takes the count from <paramref name="source"/> from now on, for one that its owner keeps anyway. Called on the thread that
-    /// writes the page.
+    /// Reads the count from <paramref name="source"/> from now on, for a count that its owner already keeps. The source is called on the thread that serves the
+    /// scrape.
     /// </summary>
     public void From(Func<long> source) => Volatile.Write(ref _source, source);
 }
 
-/// <summary>A value that goes up and down; set by its owner, or read from a source when the page is written.</summary>
+/// <summary>A value that goes up and down; set by its owner, or read from a source on each scrape.</summary>
 public sealed class Gauge
 {
     private double _value;
     private Func<double>? _source;
 
-    /// <summary>The current value. An exception of the source is a bug of the source and is not caught here.</summary>
+    /// <summary>The current value. An exception from the source is a bug and is not caught here.</summary>
     public double Value => Volatile.Read(ref _source) is { } source ? source() : Volatile.Read(ref _value);
 
     /// <summary>Sets the number; not for a gauge that has a source.</summary>
@@ -61,12 +61,12 @@ public sealed class Gauge
         }
     }
 
-    /// <summary>Takes the value from <paramref name="source"/> from now on; it is called on the thread that writes the page.</summary>
+    /// <summary>Reads the value from <paramref name="source"/> from now on. The source is called on the thread that serves the scrape.</summary>
     public void From(Func<double> source) => Volatile.Write(ref _source, source);
 }
 
 /// <summary>
-/// Counts values by size: bucket i holds those up to <c>start × factor^i</c>, the last all above. Recording allocates nothing
+/// Counts values by size: bucket i holds those up to <c>start × factor^i</c>, and the last bucket all larger values. Recording allocates nothing
 /// and costs two interlocked additions.
 /// </summary>
 public sealed class Histogram
@@ -75,7 +75,7 @@ public sealed class Histogram
     private readonly long[] _counts;
     private double _sum;
 
-    /// <summary>Buckets at <paramref name="start"/>, <paramref name="start"/> × <paramref name="factor"/>, … (<paramref name="count"/> of them), and one above.</summary>
+    /// <summary>Buckets at <paramref name="start"/>, <paramref name="start"/> × <paramref name="factor"/>, … (<paramref name="count"/> of them), plus an overflow bucket.</summary>
     public Histogram(double start, double factor, int count)
         : this(new double[count])
     {
@@ -86,7 +86,7 @@ public sealed class Histogram
         }
     }
 
-    /// <summary>Buckets at <paramref name="bounds"/>, which ascend, and one above.</summary>
+    /// <summary>Creates buckets at the ascending <paramref name="bounds"/>, plus an overflow bucket.</summary>
     public Histogram(double[] bounds)
     {
         ArgumentNullException.ThrowIfNull(bounds);
@@ -114,14 +114,14 @@ public sealed class Histogram
         }
     }
 
-    /// <summary>Values in bucket <paramref name="index"/> alone; the index after the last bound is the bucket above.</summary>
+    /// <summary>The non-cumulative count of bucket <paramref name="index"/>. The index after the last bound is the overflow bucket.</summary>
     public long InBucket(int index) => Volatile.Read(ref _counts[index]);
 
     /// <summary>Records a value.</summary>
     public void Record(double value)
     {
         var bucket = 0;
-        while (bucket < _bounds.Length && value > _bounds[bucket])          // most values are small: a linear look ends early
+        while (bucket < _bounds.Length && value > _bounds[bucket])          // most values are small: a linear search ends early
         {
             bucket++;
         }
@@ -140,7 +140,7 @@ public sealed class Histogram
         }
     }
 
-    /// <summary>Records a length of time in seconds.</summary>
+    /// <summary>Records a duration in seconds.</summary>
     public void Record(TimeSpan duration) => Record(duration.TotalSeconds);
 
     /// <summary>Records the seconds since <paramref name="startTimestamp"/>, a <see cref="Stopwatch.GetTimestamp"/>.</summary>

@@ -5,7 +5,7 @@ namespace Kv.Actors.Metrics;
 /// <summary>The process's own metrics, under the names that Prometheus's client libraries use; read from <c>/proc</c> where there is one.</summary>
 public static class MetricsProcess
 {
-    /// <summary>Not where the system is another one, and not in a container or <c>chroot</c> without <c>/proc</c>.</summary>
+    /// <summary>False on systems other than Linux, and in a container or <c>chroot</c> without <c>/proc</c>.</summary>
     private static readonly bool _hasProc = OperatingSystem.IsLinux() && File.Exists("/proc/self/limits");
 
     private static readonly double _start =

@@ -39,7 +39,7 @@ public abstract class MetricFamily
     /// <summary>Names of the labels; may be empty.</summary>
     public IReadOnlyList<string> Labels { get; }
 
-    /// <summary>Places of the labels by their names, which is their order on a page.</summary>
+    /// <summary>The indexes of the labels sorted by name, which is their order in the output.</summary>
     internal int[] PageOrder { get; }
 
     /// <summary>Label values and instrument of each series, ordered by the values.</summary>
@@ -86,7 +86,7 @@ public sealed class MetricsRegistry
         }
     }
 
-    /// <summary>Called before each page is written: creates series of value 0 that nothing needs earlier, so that a start does not wait for them.</summary>
+    /// <summary>Called before each scrape. It creates zero-valued series that are not needed earlier, so that they do not slow down the start.</summary>
     public Action? BeforePage { get; set; }
 
     /// <summary>A counter without labels.</summary>
@@ -103,11 +103,11 @@ public sealed class MetricsRegistry
     public MetricFamily<Gauge> Gauges(string name, string help, params string[] labels) =>
         Add(new MetricFamily<Gauge>(name, help, MetricKind.Gauge, labels, static () => new Gauge()));
 
-    /// <summary>Registers a counter whose value is read from <paramref name="source"/> when the page is written.</summary>
+    /// <summary>Registers a counter whose value is read from <paramref name="source"/> on each scrape.</summary>
     public void CounterFrom(string name, string help, Func<double> source) =>
         Add(new MetricFamily<Gauge>(name, help, MetricKind.Counter, [], static () => new Gauge())).With().From(source);
 
-    /// <summary>Registers a gauge whose value is read from <paramref name="source"/> when the page is written.</summary>
+    /// <summary>Registers a gauge whose value is read from <paramref name="source"/> on each scrape.</summary>
     public void GaugeFrom(string name, string help, Func<double> source) => Gauge(name, help).From(source);
 
     /// <summary>A histogram without labels; buckets at start × factor^i, <paramref name="count"/> of them.</summary>
@@ -118,7 +118,7 @@ public sealed class MetricsRegistry
     public void HistogramFrom(string name, string help, Histogram same) =>
         Add(new MetricFamily<Histogram>(name, help, MetricKind.Histogram, [], () => same)).With();
 
-    /// <summary>Registers a summary that is read from <paramref name="source"/> when the page is written.</summary>
+    /// <summary>Registers a summary that is read from <paramref name="source"/> on each scrape.</summary>
     public void SummaryFrom(string name, string help, Func<Summary> source) =>
         Add(new MetricFamily<Func<Summary>>(name, help, MetricKind.Summary, [], () => source)).With();
 
@@ -126,7 +126,7 @@ public sealed class MetricsRegistry
     public MetricFamily<Histogram> Histograms(string name, string help, double start, double factor, int count, params string[] labels) =>
         Add(new MetricFamily<Histogram>(name, help, MetricKind.Histogram, labels, () => new Histogram(start, factor, count)));
 
-    /// <summary>A histogram with labels and the buckets that Go's clients of Prometheus have by default, for seconds: 5 ms to 10 s.</summary>
+    /// <summary>A histogram with labels and the default buckets of Prometheus's Go client, in seconds: 5 ms to 10 s.</summary>
     public MetricFamily<Histogram> DurationHistograms(string name, string help, params string[] labels) =>
         Add(new MetricFamily<Histogram>(name, help, MetricKind.Histogram, labels, static () => new Histogram([.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10])));
 

@@ -11,12 +11,12 @@ namespace Kv.Actors.Metrics;
 /// </code></remarks>
 public static class MetricsText
 {
-    /// <summary>Content type of the page.</summary>
+    /// <summary>The content type of the response.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
     private static readonly string[] _quantiles = ["0", "0.25", "0.5", "0.75", "1"];
 
-    /// <summary>Writes the whole page.</summary>
+    /// <summary>Writes all metrics.</summary>
     public static string Write(MetricsRegistry registry)
     {
         ArgumentNullException.ThrowIfNull(registry);
@@ -67,7 +67,9 @@ public static class MetricsText
         }
     }
 
-    /// <summary>Writes a histogram. Buckets are cumulative and the count is the last of them, so the page is consistent while others record.</summary>
+    /// <summary>
+    /// Writes a histogram. Buckets are cumulative and the count is taken from the last one, so the output is consistent while other threads record.
+    /// </summary>
     private static void Write(StringBuilder page, MetricFamily family, string[] values, Histogram histogram)
     {
         long count = 0;
@@ -118,7 +120,9 @@ public static class MetricsText
         page.Append(' ').Append(number).Append('\n');
     }
 
-    /// <summary>Formats a number as Go does, <c>1.048576e+06</c>: a bucket's bound is a label, and Prometheus adds up servers' buckets by its text.</summary>
+    /// <summary>
+    /// Formats a number as Go does, such as <c>1.048576e+06</c>. A bucket's bound is a label, and Prometheus aggregates buckets across servers by that text.
+    /// </summary>
     private static string Number(double value)
     {
         if (!double.IsFinite(value))

@@ -50,13 +50,13 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_server_slow_apply_total</c>: The total number of slow apply requests (likely overloaded from slow disk).</summary>
     public Counter SlowApplies { get; }
 
-    /// <summary><c>etcd_server_apply_duration_seconds</c>: Seconds that applying one request took, by operation and success. Labels: version, op, success.</summary>
+    /// <summary><c>etcd_server_apply_duration_seconds</c>: Seconds to apply one request, by operation and success. Labels: version, op, success.</summary>
     public MetricFamily<Histogram> ApplyDuration { get; }
 
-    /// <summary><c>etcd_server_range_duration_seconds</c>: Seconds that a range took, by success. Labels: success.</summary>
+    /// <summary><c>etcd_server_range_duration_seconds</c>: Seconds to serve a range request, by success. Labels: success.</summary>
     public MetricFamily<Histogram> RangeDuration { get; }
 
-    /// <summary><c>etcd_server_request_duration_seconds</c>: Seconds that a client's request took, by type and success. Labels: type, success.</summary>
+    /// <summary><c>etcd_server_request_duration_seconds</c>: Seconds to serve a client request, by type and success. Labels: type, success.</summary>
     public MetricFamily<Histogram> RequestDuration { get; }
 
     /// <summary><c>etcd_server_id</c>: Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID. Labels: server_id.</summary>
@@ -71,16 +71,16 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_cluster_version</c>: Which version is running. 1 for 'cluster_version' label with current cluster version. Labels: cluster_version.</summary>
     public MetricFamily<Gauge> ClusterVersion { get; }
 
-    /// <summary><c>etcd_debugging_server_alarms</c>: 1 while that member has that alarm. Labels: server_id, alarm_type.</summary>
+    /// <summary><c>etcd_debugging_server_alarms</c>: 1 while the alarm is raised for the member. Labels: server_id, alarm_type.</summary>
     public MetricFamily<Gauge> Alarms { get; }
 
-    /// <summary><c>kvactors_keys_compared_timestamp_seconds</c>: Unix time at which this member, as leader, had last compared all keys with the others; 0 if it never has.</summary>
+    /// <summary><c>kvactors_keys_compared_timestamp_seconds</c>: Unix time at which this member, as leader, last compared all keys with the others; 0 if it never has.</summary>
     public Gauge KeysCompared { get; }
 
-    /// <summary><c>kvactors_differing_members_total</c>: CORRUPT alarms raised since this member started, each for a member whose data differ.</summary>
+    /// <summary><c>kvactors_differing_members_total</c>: CORRUPT alarms raised since this member started, each for a member whose data has diverged.</summary>
     public Counter DifferingMembers { get; }
 
-    /// <summary><c>kvactors_replaced_members_total</c>: Members without usable data in whose place this member, as leader, put a new one.</summary>
+    /// <summary><c>kvactors_replaced_members_total</c>: Members without usable data that this member replaced as leader.</summary>
     public Counter ReplacedMembers { get; }
 
     /// <summary><c>etcd_debugging_auth_revision</c>: The current revision of auth store.</summary>
@@ -102,7 +102,7 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_disk_wal_write_duration_seconds</c>: The latency distributions of write called by WAL.</summary>
     public Histogram WalWriteDuration { get; }
 
-    /// <summary><c>etcd_disk_backend_commit_duration_seconds</c>: Seconds that making writes durable took: here a commit is the log's write and sync.</summary>
+    /// <summary><c>etcd_disk_backend_commit_duration_seconds</c>: Seconds to make writes durable; a commit here is a WAL write and fsync.</summary>
     public Histogram BackendCommitDuration { get; }
 
     /// <summary><c>kvactors_backup_interval_seconds</c>: Time between two scheduled backups; 0 without any.</summary>
@@ -120,16 +120,16 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_backup_failures_total</c>: Backups that could not be written or verified.</summary>
     public Counter BackupFailures { get; }
 
-    /// <summary><c>kvactors_akka_held_turns_total</c>: Turns of busy actors in the Akka cluster that waited for the store.</summary>
+    /// <summary><c>kvactors_akka_held_turns_total</c>: Number of times a busy actor in the Akka cluster was throttled.</summary>
     public Counter HeldTurns { get; }
 
-    /// <summary>Requests that this member has served or applied, for which busy actors give way: all but the Akka cluster's own. Not published.</summary>
+    /// <summary>Requests that this member has served or applied, excluding the Akka cluster's own. Busy actors yield to these. Not published.</summary>
     public Counter ServedRequests { get; } = new();
 
     /// <summary><c>etcd_disk_wal_write_bytes_total</c>: Total number of bytes written in WAL.</summary>
     public Gauge WalWriteBytes { get; }
 
-    /// <summary><c>kvactors_disk_wait_seconds</c>: Seconds that the log's write under way has been waiting for the disk; 0 while there is none.</summary>
+    /// <summary><c>kvactors_disk_wait_seconds</c>: Seconds that the current WAL write has been waiting for the disk; 0 while there is none.</summary>
     public Gauge DiskWait { get; }
 
     /// <summary><c>kvactors_disk_free_bytes</c>: Free bytes on the disk of a directory. Labels: directory (data or wal).</summary>
@@ -138,16 +138,16 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_disk_size_bytes</c>: Size of that disk. Labels: directory.</summary>
     public MetricFamily<Gauge> DiskSize { get; }
 
-    /// <summary><c>kvactors_certificate_end_timestamp_seconds</c>: Unix time at which this member's certificate ends. Labels: use (client or peer).</summary>
+    /// <summary><c>kvactors_certificate_end_timestamp_seconds</c>: Unix time at which this member's certificate expires. Labels: use (client or peer).</summary>
     public MetricFamily<Gauge> CertificateEnd { get; }
 
-    /// <summary><c>etcd_snap_db_save_total_duration_seconds</c>: Seconds that writing a checkpoint took.</summary>
+    /// <summary><c>etcd_snap_db_save_total_duration_seconds</c>: Seconds to write a checkpoint.</summary>
     public Histogram CheckpointDuration { get; }
 
-    /// <summary><c>etcd_snap_db_fsync_duration_seconds</c>: Seconds that syncing a checkpoint took.</summary>
+    /// <summary><c>etcd_snap_db_fsync_duration_seconds</c>: Seconds to sync a checkpoint.</summary>
     public Histogram CheckpointFsyncDuration { get; }
 
-    /// <summary><c>etcd_disk_backend_snapshot_duration_seconds</c>: Seconds that streaming a snapshot took.</summary>
+    /// <summary><c>etcd_disk_backend_snapshot_duration_seconds</c>: Seconds to stream a snapshot.</summary>
     public Histogram SnapshotDuration { get; }
 
     /// <summary><c>etcd_disk_backend_defrag_duration_seconds</c>: The latency distribution of backend defragmentation.</summary>
@@ -193,7 +193,7 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_debugging_mvcc_db_compaction_last</c>: Unix time at which the last compaction ended; 0 if there was none since the start.</summary>
     public Gauge LastCompaction { get; }
 
-    /// <summary><c>etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds</c>: Milliseconds that one step of compaction held up writes.</summary>
+    /// <summary><c>etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds</c>: Milliseconds for which one compaction step blocked writes.</summary>
     public Histogram CompactionPause { get; }
 
     /// <summary><c>etcd_debugging_mvcc_db_compaction_total_duration_milliseconds</c>: Milliseconds from the start of a compaction to its end.</summary>
@@ -370,7 +370,7 @@ public sealed class NodeMetrics
         Peers = new PeerMetrics(registry);
         Extensions = new ExtensionMetrics(registry);
 
-        CompactRevision.Set(-1);                                   // as etcd: nothing was ever compacted
+        CompactRevision.Set(-1);                                   // as in etcd: -1 until the first compaction
         MetricsProcess.Register(registry);
         var parts = new Lazy<bool>(() =>
         {

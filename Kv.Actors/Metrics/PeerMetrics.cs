@@ -38,7 +38,7 @@ public sealed class PeerMetrics
     /// <summary>1 for a member whose messages are dropped, as its history contradicts this member's. Labels: Local, Remote.</summary>
     public MetricFamily<Gauge> LeftOut { get; }
 
-    /// <summary>Answers of members that have this cluster's id and data of another lineage.</summary>
+    /// <summary>Responses from members that have this cluster's id but data of another lineage.</summary>
     public Counter LineageConflicts { get; }
 
     /// <summary>Number of times that the connection to a member was lost. Labels: Local, Remote.</summary>
@@ -50,7 +50,7 @@ public sealed class PeerMetrics
     /// <summary>Bytes received. Labels: From.</summary>
     public MetricFamily<Counter> ReceivedBytes { get; }
 
-    /// <summary>Messages dropped on the way out. Labels: To.</summary>
+    /// <summary>Outgoing messages that were dropped. Labels: To.</summary>
     public MetricFamily<Counter> SentFailures { get; }
 
     /// <summary>Messages refused. Labels: From.</summary>
@@ -74,7 +74,7 @@ public sealed class PeerMetrics
     /// <summary>Number of snapshots that could not be delivered. Labels: To.</summary>
     public MetricFamily<Counter> SnapshotSendFailures { get; }
 
-    /// <summary>Seconds that sending a snapshot took. Labels: To.</summary>
+    /// <summary>Seconds to send a snapshot. Labels: To.</summary>
     public MetricFamily<Histogram> SnapshotSendDuration { get; }
 
     /// <summary>Number of snapshots being received. Labels: From.</summary>
@@ -83,9 +83,9 @@ public sealed class PeerMetrics
     /// <summary>Number of snapshots received. Labels: From.</summary>
     public MetricFamily<Counter> SnapshotReceiveSuccesses { get; }
 
-    /// <summary>Number of snapshots refused or broken off. Labels: From.</summary>
+    /// <summary>Number of snapshots refused or aborted. Labels: From.</summary>
     public MetricFamily<Counter> SnapshotReceiveFailures { get; }
 
-    /// <summary>Seconds that receiving a snapshot took. Labels: From.</summary>
+    /// <summary>Seconds to receive a snapshot. Labels: From.</summary>
     public MetricFamily<Histogram> SnapshotReceiveDuration { get; }
 }

@@ -8,22 +8,22 @@ namespace Kv.Actors.Settings;
 /// <summary>Settings of the Akka cluster that the members' actor systems form: <c>kv.akka</c>.</summary>
 public sealed partial record AkkaSettings
 {
-    /// <summary>Shortest lease of a node: elections take up to two election timeouts, and renewals must go on after them.</summary>
+    /// <summary>Shortest lease of a node: elections take up to two election timeouts, and renewals must be able to continue afterwards.</summary>
     private static readonly TimeSpan _shortestLease = TimeSpan.FromSeconds(3);
 
-    /// <summary>Whether there is one.</summary>
+    /// <summary>Whether the Akka cluster is enabled.</summary>
     public required bool IsCluster { get; init; }
 
     /// <summary>Name of its actor systems.</summary>
     public required string System { get; init; }
 
-    /// <summary>Addresses from which processes that have shown no certificate may join.</summary>
+    /// <summary>Addresses from which processes may join without presenting a certificate.</summary>
     public required IReadOnlyList<IPNetwork> Nodes { get; init; }
 
-    /// <summary>Time after its last sign of life at which the others take a node for gone. It has stopped by then.</summary>
+    /// <summary>How long after a node's last heartbeat the others consider it gone. The node has stopped itself by then.</summary>
     public required TimeSpan Lease { get; init; }
 
-    /// <summary>Time for which busy actors leave a processor to the store each time that one was in its way; zero for never.</summary>
+    /// <summary>The back-off: how long busy actors leave a processor to the store each time one of them delayed it; zero disables it.</summary>
     public required TimeSpan BusyActorRest { get; init; }
 
     [GeneratedRegex("^[a-zA-Z0-9][a-zA-Z0-9_-]*$")]

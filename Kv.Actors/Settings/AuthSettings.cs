@@ -9,7 +9,7 @@ public sealed record AuthSettings
     /// <summary>Kind of tokens and its options, as in etcd's <c>--auth-token</c>: <c>simple</c>, or <c>jwt,sign-method=…</c>; empty for none.</summary>
     public required string Token { get; init; }
 
-    /// <summary>Life of a simple token after its last use.</summary>
+    /// <summary>Lifetime of a simple token after its last use.</summary>
     public required TimeSpan TokenLife { get; init; }
 
     /// <summary>Cost of hashing a password.</summary>

@@ -6,10 +6,10 @@ public sealed record BackupSettings
     /// <summary>No backups.</summary>
     public static BackupSettings None { get; } = new();
 
-    /// <summary>Directory that gets them; empty for none.</summary>
+    /// <summary>The backup directory; empty for no backups.</summary>
     public string Directory { get; init; } = "";
 
-    /// <summary>Time between two backups. They are made at its multiples: one of a day at midnight, UTC.</summary>
+    /// <summary>Time between two backups. They are written at multiples of the interval, so daily backups are written at midnight UTC.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>Number of backups to keep; 0 keeps all.</summary>

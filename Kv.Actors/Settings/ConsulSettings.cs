@@ -17,18 +17,18 @@ public sealed record ConsulSettings
     /// <summary>Zone that DNS answers for.</summary>
     public required string DnsDomain { get; init; }
 
-    /// <summary>DNS servers that are asked for other names; none to refuse those.</summary>
+    /// <summary>DNS servers to which queries for other names are forwarded; if empty, those queries are refused.</summary>
     public required IReadOnlyList<IPEndPoint> DnsForwarders { get; init; }
 
-    /// <summary>The user whose rights DNS has while auth is on; empty for none.</summary>
+    /// <summary>The user whose permissions DNS queries use while auth is enabled; empty for none.</summary>
     public required string DnsUser { get; init; }
 
-    /// <summary>Most health checks that this member calls at a time.</summary>
+    /// <summary>Maximum number of health checks that this member runs concurrently.</summary>
     public required int MaxCheckCalls { get; init; }
 
     /// <summary>Addresses and networks that health checks may not call.</summary>
     public required IReadOnlyList<string> RefusedCheckAddresses { get; init; }
 
-    /// <summary>Addresses and networks among them that may be called after all.</summary>
+    /// <summary>Exceptions to the refused addresses and networks.</summary>
     public required IReadOnlyList<string> AllowedCheckAddresses { get; init; }
 }

@@ -6,15 +6,15 @@ public sealed record CorruptionChecks
     /// <summary>Before a member serves clients, it compares its data with the others'.</summary>
     public required bool AtStart { get; init; }
 
-    /// <summary>Keys that the leader compares with the others in a second, over and over; 0 is none.</summary>
+    /// <summary>Number of keys per second that the leader continuously compares with the other members; 0 disables it.</summary>
     public int KeysPerSecond { get; init; }
 
     /// <summary>Interval at which the leader compares all keys at once; zero is never.</summary>
     public required TimeSpan KeysInterval { get; init; }
 
-    /// <summary>Whether the leader compares the hashes that compactions took.</summary>
+    /// <summary>Whether the leader compares the hashes that compactions computed.</summary>
     public required bool ComparesCompactions { get; init; }
 
-    /// <summary>Interval of that.</summary>
+    /// <summary>The interval of that comparison.</summary>
     public required TimeSpan CompactionsInterval { get; init; }
 }

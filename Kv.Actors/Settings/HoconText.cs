@@ -3,11 +3,13 @@ using Akka.Configuration;
 
 namespace Kv.Actors.Settings;
 
-/// <summary>Parses HOCON that a person wrote. A bracket or quote that is not closed is refused with its line: Akka's parser would run for ever over some of them.</summary>
+/// <summary>
+/// Parses hand-written HOCON. An unclosed bracket or quote is refused with its line number, because Akka's parser loops forever on some of them.
+/// </summary>
 public static partial class HoconText
 {
     /// <summary>Parses a text.</summary>
-    /// <exception cref="FormatException">It is no HOCON; the message says where, as far as that is known.</exception>
+    /// <exception cref="FormatException">The text is not valid HOCON; the message gives the position if it is known.</exception>
     public static Config Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -29,7 +31,7 @@ public static partial class HoconText
     }
 
     /// <summary>Turns CR, NEL and Unicode's separators into LF, and drops invisible marks, such as the BOM of a file that was appended.</summary>
-    /// <remarks>Akka ends a comment at LF only, and would take the rest of the file for a part of it.</remarks>
+    /// <remarks>Akka ends a comment only at LF, and would treat the rest of the file as part of the comment.</remarks>
     private static string Normalize(string text) =>
         Special.Replace(text, static found => found.Groups["end"].Success ? "\n" : found.Groups["invisible"].Success ? "" : found.Value);
 

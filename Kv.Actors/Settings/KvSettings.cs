@@ -46,10 +46,10 @@ public sealed record KvSettings
     /// <summary>Whether connections to other members come from the address that this one advertises.</summary>
     public required bool ConnectsFromAdvertised { get; init; }
 
-    /// <summary>The members at a first start; this one alone where none are listed.</summary>
+    /// <summary>The initial members; only this member if none are listed.</summary>
     public required IReadOnlyList<InitialMember> InitialMembers { get; init; }
 
-    /// <summary>Size limit of a message between the members' actor systems. What Raft sends has its own (<c>PeerFrame</c>).</summary>
+    /// <summary>Size limit of a message between the members' actor systems. Raft messages have their own limit (<c>PeerFrame</c>).</summary>
     public int MaxPeerMessageBytes => (int)Math.Min(int.MaxValue / 2, Math.Max(MaxAppendBytes, MaxRequestBytes) + MaxAppendBytes + PeerMessageOverheadBytes);
 
     /// <summary>This member's address in the Akka cluster: its first peer URL.</summary>
@@ -61,7 +61,7 @@ public sealed record KvSettings
     /// <summary>Bounds of the traffic between members.</summary>
     public required PeerLimits Peers { get; init; }
 
-    /// <summary>Paths of actors beyond this service's own that other members' systems may select.</summary>
+    /// <summary>Paths of actors, other than this service's own, that other members' actor systems may select.</summary>
     public required IReadOnlyList<string> ExtensionPaths { get; init; }
 
     /// <summary>The Akka cluster of the members' actor systems.</summary>
@@ -73,19 +73,19 @@ public sealed record KvSettings
     /// <summary>Folder of assemblies that the service itself does not have.</summary>
     public required string ExtensionDir { get; init; }
 
-    /// <summary>Writes that one of them may have under way.</summary>
+    /// <summary>Maximum number of writes that one extension may have in flight.</summary>
     public required int MaxExtensionWrites { get; init; }
 
     /// <summary>Bytes of entries in one message to a follower.</summary>
     public required long MaxAppendBytes { get; init; }
 
-    /// <summary>Bytes of entries sent to a follower ahead of its answers.</summary>
+    /// <summary>Maximum bytes of unacknowledged entries sent to a follower.</summary>
     public required long MaxInflightBytes { get; init; }
 
     /// <summary>Bytes of log kept for a follower that is being sent a snapshot.</summary>
     public required long SnapshotLogRetentionBytes { get; init; }
 
-    /// <summary>Cluster token, which enters the ids of cluster and members.</summary>
+    /// <summary>The cluster token, from which the cluster and member ids are derived.</summary>
     public required string ClusterToken { get; init; }
 
     /// <summary>The heartbeat interval, which is one Raft tick.</summary>
@@ -100,7 +100,7 @@ public sealed record KvSettings
     /// <summary>Whether writes are acknowledged before they are on disk.</summary>
     public required bool UnsafeNoFsync { get; init; }
 
-    /// <summary>Whether this member joins an existing cluster instead of founding one.</summary>
+    /// <summary>Whether this member joins an existing cluster instead of bootstrapping one.</summary>
     public required bool JoinsExistingCluster { get; init; }
 
     /// <summary>Whether membership changes that would endanger the quorum are refused.</summary>
@@ -112,7 +112,7 @@ public sealed record KvSettings
     /// <summary>Whether this start removes every other member.</summary>
     public required bool ForceNewCluster { get; init; }
 
-    /// <summary>Whether the wait for the first election is shortened once others are heard.</summary>
+    /// <summary>Whether the wait for the first election is shortened once other members are heard from.</summary>
     public required bool InitialElectionTickAdvance { get; init; }
 
     /// <summary>The conditions for a checkpoint.</summary>
@@ -130,43 +130,43 @@ public sealed record KvSettings
     /// <summary>Largest replicated request, bytes.</summary>
     public required int MaxRequestBytes { get; init; }
 
-    /// <summary>Memory in bytes that answers may hold until slow clients have read them.</summary>
+    /// <summary>Memory in bytes that responses may occupy while slow clients read them.</summary>
     public required long MaxResponseBytes { get; init; }
 
     /// <summary>Operations in one level of a transaction.</summary>
     public required int MaxTxnOps { get; init; }
 
-    /// <summary>History records that one compaction step looks at.</summary>
+    /// <summary>History records that one compaction step examines.</summary>
     public required int CompactionBatch { get; init; }
 
     /// <summary>Pause between two compaction steps; zero for none.</summary>
     public required TimeSpan CompactionPause { get; init; }
 
-    /// <summary>Duration from which applying a batch is logged as slow; <see cref="TimeSpan.MaxValue"/> for never.</summary>
+    /// <summary>The duration above which applying a batch is logged as slow; <see cref="TimeSpan.MaxValue"/> for never.</summary>
     public required TimeSpan SlowApply { get; init; }
 
-    /// <summary>Time for which the store applies entries before others on its thread have a turn.</summary>
+    /// <summary>How long the store applies entries before it yields its thread.</summary>
     public required TimeSpan ApplyTurn { get; init; }
 
     /// <summary>Limit of callers that wait for consensus.</summary>
     public required int MaxWaitingProposals { get; init; }
 
-    /// <summary>Time for which a start waits until another process leaves the data directory.</summary>
+    /// <summary>How long a start waits for another process to release the data directory.</summary>
     public required TimeSpan DataDirWait { get; init; }
 
     /// <summary>Number of applied entries kept in memory for followers that lag.</summary>
     public required long CatchUpEntries { get; init; }
 
-    /// <summary>Whether members without usable data are taken in again without an operator.</summary>
+    /// <summary>Whether members without usable data are readmitted without an operator.</summary>
     public bool ManagesMembers { get; init; }
 
-    /// <summary>Number of members that the cluster shall have.</summary>
+    /// <summary>Number of members that the cluster should have.</summary>
     public SizeSetting Size { get; init; }
 
     /// <summary>Scheduled backups.</summary>
     public BackupSettings Backup { get; init; } = BackupSettings.None;
 
-    /// <summary>Backup that a new cluster begins with: a file, or a directory whose newest one it is; empty for an empty store.</summary>
+    /// <summary>The backup that a new cluster starts from: a file, or a directory whose newest backup is used; empty for an empty store.</summary>
     public string RestoreFrom { get; init; } = "";
 
     /// <summary>The members of a restored cluster; empty to take them from the backup or the flags.</summary>
@@ -184,7 +184,9 @@ public sealed record KvSettings
     /// <summary>Settings of users' logins.</summary>
     public required AuthSettings Auth { get; init; }
 
-    /// <summary>Interval at which a member that votes and acknowledges marks its disk, so that the others recognise an older copy of it.</summary>
+    /// <summary>
+    /// The interval at which a member that votes and acknowledges writes a rollback marker, so that the others can recognize an older copy of its disk.
+    /// </summary>
     public required TimeSpan RollbackMarkInterval { get; init; }
 
     /// <summary>Limits of the lessor's revocations.</summary>
@@ -196,7 +198,7 @@ public sealed record KvSettings
     /// <summary>Revisions that auto-compaction keeps; 0 when it is off or keeps a span of time.</summary>
     public required long AutoCompactionRevisions { get; init; }
 
-    /// <summary>Whether visitors of the page under <c>/ui/</c> may change anything there.</summary>
+    /// <summary>Whether users of the web UI (<c>/ui/</c>) may make changes.</summary>
     public bool UiWrites { get; init; } = true;
 
     /// <summary>Limits of watch streams.</summary>
@@ -382,7 +384,7 @@ public sealed record KvSettings
         !IPEndPoint.TryParse(text, out var server) ? throw new ConfigurationException($"kv.consul.dns-forwarders has \"{text}\": it must be ADDRESS or ADDRESS:PORT")
         : server.Port == 0 ? new IPEndPoint(server.Address, 53) : server;
 
-    /// <summary>Reads the settings of logins. A token life of 0 and a cost that bcrypt does not accept become the defaults, as in etcd.</summary>
+    /// <summary>Reads the settings of logins. A token lifetime of 0 and a cost that bcrypt does not accept become the defaults, as in etcd.</summary>
     private static AuthSettings ReadAuth(Config config) => new()
     {
         Token = config.GetString("kv.auth.token"),

@@ -5,8 +5,8 @@ namespace Kv.Actors.Settings;
 
 /// <summary>HOCON with its fallbacks merged into one tree, for sections that are read from a single tree.</summary>
 /// <remarks>
-/// Akka's own keeps every fallback beside the merged tree. A section is then read from each of them and compared with what is there already,
-/// for every actor that has a stash and every dispatcher: a tenth of what an actor system's start costs.
+/// Akka's <c>Config</c> keeps every fallback in addition to the merged tree. It then reads a section from each of them and compares the results, for every
+/// dispatcher and every actor with a stash. That takes a tenth of an actor system's start time.
 /// </remarks>
 internal sealed class MergedConfig(Config merged) : Config(new HoconRoot(merged.Root))
 {

@@ -12,7 +12,9 @@ public static class ReferenceConfig
     public const string SnapshotStoreId = "kv.persistence.snapshot-store";
 
     /// <summary>The plug-ins of Akka.Persistence that keep events in the replicated store. The actor system's own settings may name others.</summary>
-    /// <remarks>The store refuses old writers, so no filter of replayed events is needed, and the journal repeats what has no answer, so no circuit breaker is.</remarks>
+    /// <remarks>
+    /// The replay filter is not needed because the store refuses old writers. The circuit breaker is not needed because the journal retries unanswered writes.
+    /// </remarks>
     public static Config EventPlugins { get; } = ConfigurationFactory.ParseString("""
         akka.persistence {
           journal {
@@ -46,7 +48,7 @@ public static class ReferenceConfig
             .WithFallback(ConfigurationFactory.FromResource("hocon.wal-journal.conf", typeof(ReferenceConfig).Assembly)));
 
     /// <summary>Whether the node's actor system needs remoting: an extension listens, or the operator's settings name a provider that does.</summary>
-    /// <remarks>Members need none of it among themselves: without an extension neither Akka.Remote nor Akka.Cluster is started.</remarks>
+    /// <remarks>Members do not need it to talk to each other. Without an extension, neither Akka.Remote nor Akka.Cluster is started.</remarks>
     public static bool HasRemoting(KvSettings settings, Config config)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -58,7 +60,7 @@ public static class ReferenceConfig
     /// <summary>Combines the configuration of the node's actor system: required values override the settings, which override the defaults.</summary>
     /// <param name="settings">The node's settings.</param>
     /// <param name="config">All settings, as given.</param>
-    /// <param name="remoting">Whether it reaches other members' systems.</param>
+    /// <param name="remoting">Whether the system connects to other members' actor systems.</param>
     public static Config For(KvSettings settings, Config config, bool remoting)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -69,10 +71,12 @@ public static class ReferenceConfig
     /// <summary>Required configuration of an actor system in the Akka cluster of <c>kv.akka.cluster</c>: the store decides who is in it.</summary>
     internal static Config ClusterRequirements => s_judged;
 
-    /// <summary>Defaults of such a system, which its settings may override.</summary>
+    /// <summary>Defaults of such an actor system, which its settings may override.</summary>
     internal static Config ClusterDefaults => s_clusterDefaults.WithFallback(s_transport).WithFallback(Load());
 
-    /// <summary>The configuration that an actor system of somebody else's needs, if it is to have a node: storage, and the node's own settings. Nothing else in it changes.</summary>
+    /// <summary>
+    /// The configuration that a host's own actor system needs in order to run a node: storage and the node's settings. Nothing else is changed.
+    /// </summary>
     public static Config ForHost(KvSettings settings, Config config) => Storage(settings).WithFallback(config);
 
     /// <summary>The node's plugins, in its directories.</summary>
@@ -89,8 +93,8 @@ public static class ReferenceConfig
         {{SnapshotStoreId}}.dir = {{Quote(Path.Combine(settings.DataDir, "member", "snap"))}}
         """);
 
-    /// <summary>Keeps Akka's settings for the cluster away from the node's own actor system, which is apart from it.</summary>
-    /// <remarks>It reads texts and numbers that persistent actors stored while that system had Akka.Remote's serializer for them.</remarks>
+    /// <summary>Keeps Akka's cluster settings out of the node's own actor system, which is not part of that cluster.</summary>
+    /// <remarks>It can still read strings and numbers that persistent actors stored while that system used Akka.Remote's serializer for them.</remarks>
     private static readonly Config s_local = ConfigurationFactory.ParseString("""
         akka {
           extensions = []
@@ -120,7 +124,7 @@ public static class ReferenceConfig
         }
         """);
 
-    /// <summary>Defaults for an Akka cluster: a node that is gone is replaced sooner than with Akka's own.</summary>
+    /// <summary>Defaults for an Akka cluster: a node that is gone is replaced sooner than with Akka's defaults.</summary>
     private static readonly Config s_clusterDefaults = ConfigurationFactory.ParseString("""
         akka {
           actor {

@@ -3,10 +3,10 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Actors.Settings;
 
-/// <summary>Tells the build that runs on the .NET runtime from the native program, which has only the code that it was compiled with.</summary>
+/// <summary>Distinguishes the build for the .NET runtime from the native program, which contains only the code that it was compiled with.</summary>
 internal static class RuntimeBuild
 {
-    /// <summary>Whether DLL files can be loaded. The compiler of the native program takes it for false, and leaves out what it guards.</summary>
+    /// <summary>Whether DLL files can be loaded. The native compiler treats it as false, and trims the code that it guards.</summary>
     [FeatureSwitchDefinition("Kv.LoadsCode")]
     [FeatureGuard(typeof(RequiresUnreferencedCodeAttribute))]
     [FeatureGuard(typeof(RequiresDynamicCodeAttribute))]
@@ -14,9 +14,9 @@ internal static class RuntimeBuild
     public static bool LoadsCode => AppContext.TryGetSwitch("Kv.LoadsCode", out var loads) ? loads : RuntimeFeature.IsDynamicCodeSupported;
 #pragma warning restore IL4000
 
-    /// <summary>The refusal of a setting that the native program cannot follow.</summary>
+    /// <summary>Creates the exception for a setting that the native program does not support.</summary>
     /// <param name="setting">Its key.</param>
-    /// <param name="asked">What it asks for.</param>
+    /// <param name="asked">The feature that the setting requires.</param>
     public static InvalidDataException Refuse(string setting, string asked) => new(
         $"A setting cannot be used: {setting} asks for {asked}, which the native program does not support: use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)");
 }

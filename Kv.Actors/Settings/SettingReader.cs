@@ -2,10 +2,10 @@ using Akka.Configuration;
 
 namespace Kv.Actors.Settings;
 
-/// <summary>Reads HOCON values of a kind and within bounds. A value that is neither is refused with its key, what it is and what it must be.</summary>
+/// <summary>Reads HOCON values and checks their type and bounds. The error for an invalid value gives its key, the value, and the requirement.</summary>
 public static class SettingReader
 {
-    /// <summary>Reads a list of strings. Akka takes a single string for an empty list.</summary>
+    /// <summary>Reads a list of strings. Akka would read a single string as an empty list.</summary>
     public static string[] Strings(Config config, string key)
     {
         var value = config.GetValue(key);
@@ -21,7 +21,7 @@ public static class SettingReader
     /// <summary>Reads a whole number.</summary>
     public static long Number(Config config, string key) => Read(config, key, static (config, key) => config.GetLong(key), "a whole number");
 
-    /// <summary>Reads a whole number from 0.</summary>
+    /// <summary>Reads a non-negative whole number.</summary>
     public static long Whole(Config config, string key) => Number(config, key) is >= 0 and var value ? value : throw Refuse(key, config.GetString(key), "0 or more");
 
     /// <summary>Reads a whole number within bounds.</summary>
@@ -45,7 +45,7 @@ public static class SettingReader
         return value >= least ? value : throw Refuse(key, value, $"at least {leastKey} ({least})");
     }
 
-    /// <summary>Reads a factor from 0.</summary>
+    /// <summary>Reads a non-negative factor.</summary>
     public static double Share(Config config, string key)
     {
         var value = Read(config, key, static (config, key) => config.GetDouble(key), "a number");
@@ -78,7 +78,7 @@ public static class SettingReader
 
     private static TimeSpan Time(Config config, string key) => Read(config, key, static (config, key) => config.GetTimeSpan(key), "a time, such as 10s");
 
-    /// <summary>Akka's own failures name neither the key nor, at times, the value.</summary>
+    /// <summary>Adds the key and the value to errors. Akka's own errors omit the key, and sometimes the value.</summary>
     private static T Read<T>(Config config, string key, Func<Config, string, T> read, string what)
     {
         try

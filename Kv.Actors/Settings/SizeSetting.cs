@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Kv.Actors.Settings;
 
-/// <summary>Number of members that the cluster shall have, or the StatefulSet whose number of replicas it is. Without either, operators add and remove members.</summary>
+/// <summary>
+/// The number of members that the cluster should have, or the StatefulSet whose replica count gives that number. Without either, operators add and remove
+/// members.
+/// </summary>
 /// <param name="Members">The number; 0 for none.</param>
 /// <param name="StatefulSet">Name of the StatefulSet whose pods are the members; empty for none.</param>
 public readonly record struct SizeSetting(int Members, string StatefulSet)
@@ -14,7 +17,7 @@ public readonly record struct SizeSetting(int Members, string StatefulSet)
     public bool IsGiven => Members > 0 || StatefulSet is { Length: > 0 };
 
     /// <summary>Reads <c>3</c> or <c>statefulset/NAME</c>.</summary>
-    /// <returns>Null, or what it must be.</returns>
+    /// <returns>Null, or a description of the valid values.</returns>
     public static string? TryParse(string text, out SizeSetting setting)
     {
         ArgumentNullException.ThrowIfNull(text);

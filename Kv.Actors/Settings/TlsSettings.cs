@@ -25,37 +25,37 @@ public sealed record TlsSettings
     /// <summary>File of revoked certificates, PEM or DER; empty for none.</summary>
     public required string CrlFile { get; init; }
 
-    /// <summary>Whether a connecting client or member must show a certificate.</summary>
+    /// <summary>Whether a connecting client or member must present a certificate.</summary>
     public required bool ClientCertAuth { get; init; }
 
     /// <summary>Common names that the other side's certificate may have; empty is any.</summary>
     public required ImmutableArray<string> AllowedCommonNames { get; init; }
 
-    /// <summary>Host names of which the other side's certificate must be good for one; empty is any.</summary>
+    /// <summary>The other side's certificate must be valid for one of these host names; empty allows any.</summary>
     public required ImmutableArray<string> AllowedHostNames { get; init; }
 
-    /// <summary>Makes its own certificate, and takes any.</summary>
+    /// <summary>Whether to generate a self-signed certificate and accept any certificate.</summary>
     public required bool AutoTls { get; init; }
 
     /// <summary>Years for which a self-signed certificate is valid.</summary>
     public required int SelfSignedYears { get; init; }
 
-    /// <summary>Does not compare the addresses in a certificate with where its owner connects from.</summary>
+    /// <summary>Whether to skip checking a client certificate's addresses against the address that the client connects from.</summary>
     public required bool SkipClientSanVerification { get; init; }
 
-    /// <summary>Versions of TLS that are spoken.</summary>
+    /// <summary>The enabled TLS versions.</summary>
     public required SslProtocols Versions { get; init; }
 
     /// <summary>Cipher suites that are offered; empty leaves them to the system.</summary>
     public required ImmutableArray<TlsCipherSuite> CipherSuites { get; init; }
 
     /// <summary>
-    /// Whether a connecting client or member must show a certificate: it is required explicitly, or by naming an authority
+    /// Whether a connecting client or member must present a certificate: it is required explicitly, or by naming an authority
     /// (docs/reference/semantics/membership.md §8).
     /// </summary>
     public bool IsMutual => ClientCertAuth || TrustedCaFile.Length > 0;
 
-    /// <summary>Nothing was said about certificates.</summary>
+    /// <summary>Whether no certificate setting is given.</summary>
     public bool IsEmpty => CertFile.Length == 0 && KeyFile.Length == 0;
 
     /// <summary>Reason why an https URL cannot be listened on with these settings, in etcd's words; null if it can.</summary>
@@ -85,12 +85,12 @@ public sealed record TlsSettings
     }
 
     /// <summary>Reads versions and cipher suites, which all listeners of a member share.</summary>
-    /// <param name="lowest"><c>TLS1.2</c> or <c>TLS1.3</c>; empty is the former.</param>
-    /// <param name="highest">The same; empty is the newest.</param>
+    /// <param name="lowest"><c>TLS1.2</c> or <c>TLS1.3</c>; empty means TLS 1.2.</param>
+    /// <param name="highest">The same values; empty means the newest version.</param>
     /// <param name="names">Cipher suites by the names that Go and the IANA give them; those of TLS 1.3 are always offered, as in Go.</param>
-    /// <param name="versions">What is spoken.</param>
-    /// <param name="suites">What is offered; empty leaves it to the system.</param>
-    /// <returns>Null, or etcd's text of what is wrong.</returns>
+    /// <param name="versions">The enabled versions.</param>
+    /// <param name="suites">The offered cipher suites; empty leaves the choice to the system.</param>
+    /// <returns>Null, or etcd's error text.</returns>
     public static string? TryReadProtocols(string lowest, string highest, IReadOnlyList<string> names, out SslProtocols versions, out ImmutableArray<TlsCipherSuite> suites)
     {
         (versions, suites) = (SslProtocols.Tls12 | SslProtocols.Tls13, []);
@@ -114,7 +114,7 @@ public sealed record TlsSettings
         var read = new List<TlsCipherSuite> { TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256 };
         foreach (var name in names)
         {
-            var full = name.EndsWith("_CHACHA20_POLY1305", StringComparison.Ordinal) ? $"{name}_SHA256" : name;       // Go knows both
+            var full = name.EndsWith("_CHACHA20_POLY1305", StringComparison.Ordinal) ? $"{name}_SHA256" : name;       // Go accepts both names
             if (!full.StartsWith("TLS_", StringComparison.Ordinal) || !Enum.TryParse<TlsCipherSuite>(full, out var suite))
             {
                 return $"unexpected TLS cipher suite \"{name}\"";

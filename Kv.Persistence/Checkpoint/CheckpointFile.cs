@@ -14,7 +14,7 @@ public interface ICheckpointSource
     void WriteTo(BoltWriter writer);
 
     /// <summary>Called once the checkpoint is durable, on the same thread.</summary>
-    /// <param name="path">The file, which is removed when newer ones have taken its place; who has it open can go on reading.</param>
+    /// <param name="path">The file. It is removed when newer checkpoints replace it, but open handles can still read it.</param>
     /// <exception cref="DamagedFileException">It does not hold what was written: the checkpoint counts as failed.</exception>
     void Stored(string path)
     {
@@ -25,7 +25,7 @@ public interface ICheckpointSource
 /// <param name="PersistenceId">Persistence id of the state.</param>
 /// <param name="SequenceNr">The last event in it.</param>
 /// <param name="Timestamp">UTC ticks.</param>
-/// <param name="SerializerId">Of a payload that was serialized; -1 for one that wrote buckets.</param>
+/// <param name="SerializerId">The id of the payload's serializer; -1 for a payload that wrote buckets.</param>
 /// <param name="Manifest">That serializer's manifest.</param>
 public sealed record CheckpointInfo(string PersistenceId, long SequenceNr, long Timestamp, int SerializerId = -1, string Manifest = "");
 
@@ -36,8 +36,7 @@ public sealed record CheckpointInfo(string PersistenceId, long SequenceNr, long 
 public sealed record OpenCheckpoint(CheckpointInfo Info, BoltReader Reader, string Path) : IDisposable
 {
     /// <summary>
-    /// Whether a newer checkpoint was found damaged, now or at an earlier start: this is the last one to start from, and a new one
-    /// should be saved soon.
+    /// Whether a newer checkpoint was found damaged, now or at an earlier start. This is then the last usable checkpoint, and a new one should be saved soon.
     /// </summary>
     public bool IsFallback { get; init; }
 
@@ -50,17 +49,17 @@ public sealed record OpenCheckpoint(CheckpointInfo Info, BoltReader Reader, stri
 ///  name   0000000000001234-08de12ab34cd56ef-0badf00d.db    sequence number, UTC ticks, CRC-32C of the persistence id
 ///  bytes  bbolt database, a multiple of 4096 | SHA-256 of all of it, 32 bytes
 ///         bucket "kvactors": persistence-id, sequence-nr (8 BE), timestamp (8 BE), serializer-id (4 BE), manifest, format;
-///         a serialized payload lies in bucket "kvactors-payload" under "payload"
+///         a serialized payload is in bucket "kvactors-payload" under "payload"
 /// </code>
-/// This is the form <c>etcdctl snapshot save</c> gives a file, so etcd's tools read and restore it as it is.
-/// A file gets its name only once it is whole and synced.
+/// This is the format of <c>etcdctl snapshot save</c>, so etcd's tools can read and restore the file unchanged. A file gets its final name only once it is
+/// complete and synced.
 /// </remarks>
 public static class CheckpointFile
 {
     /// <summary>Name of the bucket that describes the checkpoint.</summary>
     public const string Bucket = "kvactors";
 
-    /// <summary>Size in bytes of the checksum behind the database.</summary>
+    /// <summary>Size in bytes of the checksum after the database.</summary>
     public const int TrailerBytes = 32;
 
     /// <summary>Suffix of a damaged checkpoint's name.</summary>
@@ -76,7 +75,7 @@ public static class CheckpointFile
     /// <param name="Timestamp">UTC ticks.</param>
     public readonly record struct Entry(string Path, long SequenceNr, long Timestamp)
     {
-        /// <summary>Whether it has to be unpacked before it is opened (<see cref="CompressedCheckpoint"/>). Only older ones have.</summary>
+        /// <summary>Whether it must be decompressed before it is opened (<see cref="CompressedCheckpoint"/>). Only older checkpoints are compressed.</summary>
         public bool IsCompressed => Path.EndsWith(CompressedCheckpoint.Suffix, StringComparison.Ordinal);
     }
 
@@ -109,7 +108,7 @@ public static class CheckpointFile
                 && long.TryParse(name.AsSpan(0, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var sequenceNr)
                 && long.TryParse(name.AsSpan(17, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var timestamp))
             {
-                if (found is not [.., var last] || (last.SequenceNr, last.Timestamp) != (sequenceNr, timestamp))       // else a crash has left both, this one behind the other
+                if (found is not [.., var last] || (last.SequenceNr, last.Timestamp) != (sequenceNr, timestamp))       // otherwise a crash left both forms, and this one sorts second
                 {
                     found.Add(new Entry($"{directory}/{name}", sequenceNr, timestamp));
                 }
@@ -120,13 +119,13 @@ public static class CheckpointFile
         return found;
     }
 
-    /// <summary>Writes a checkpoint, which is durable when this returns. One of the same number is replaced.</summary>
+    /// <summary>Writes a checkpoint, which is durable when this returns. A checkpoint with the same number is replaced.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">Made if missing.</param>
+    /// <param name="directory">Created if missing.</param>
     /// <param name="info">Description of the checkpoint.</param>
     /// <param name="content">Writes the buckets.</param>
     /// <param name="payload">A serialized payload, or null.</param>
-    /// <param name="sync">Makes what is written of the file durable, called once a megabyte and at the end; null is <see cref="IDiskFile.Sync"/>.</param>
+    /// <param name="sync">Syncs the data written so far; called after each megabyte and at the end. Null means <see cref="IDiskFile.Sync"/>.</param>
     /// <returns>The file's path.</returns>
     public static string Write(IDisk disk, string directory, CheckpointInfo info, Action<BoltWriter> content, byte[]? payload = null, Action<IDiskFile>? sync = null)
     {
@@ -154,7 +153,7 @@ public static class CheckpointFile
         }
         catch (DiskFullException) when (disk.FileExists(temporary))
         {
-            disk.Delete(temporary);                // the log needs the room
+            disk.Delete(temporary);                // the log needs the space
             throw;
         }
 
@@ -171,11 +170,14 @@ public static class CheckpointFile
         return path;
     }
 
-    /// <summary>Writes a new file with a database and its checksum behind it, as <c>etcdctl snapshot save</c> does. The file's content is durable when this returns, its name is not.</summary>
+    /// <summary>
+    /// Writes a new file with a database followed by its checksum, as <c>etcdctl snapshot save</c> does. When this returns, the content is durable but the
+    /// directory entry is not.
+    /// </summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The file, which must not exist.</param>
     /// <param name="content">Writes the buckets.</param>
-    /// <param name="sync">Makes what is written of the file durable, called once a megabyte and at the end; null is <see cref="IDiskFile.Sync"/>.</param>
+    /// <param name="sync">Syncs the data written so far; called after each megabyte and at the end. Null means <see cref="IDiskFile.Sync"/>.</param>
     public static void WriteDatabase(IDisk disk, string path, Action<BoltWriter> content, Action<IDiskFile>? sync = null)
     {
         ArgumentNullException.ThrowIfNull(disk);
@@ -210,8 +212,8 @@ public static class CheckpointFile
     /// <summary>Opens a checkpoint after reading all of it to verify its checksum.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The file.</param>
-    /// <param name="isVerified">Whether <see cref="IsWhole"/> has just found it good.</param>
-    /// <exception cref="DamagedFileException">It is not what was written, or the disk cannot read it.</exception>
+    /// <param name="isVerified">Whether <see cref="IsWhole"/> has just verified it.</param>
+    /// <exception cref="DamagedFileException">The file is damaged, or the disk cannot read it.</exception>
     public static OpenCheckpoint Open(IDisk disk, string path, bool isVerified = false)
     {
         var file = disk.Open(path, DiskOpen.Read);
@@ -239,7 +241,7 @@ public static class CheckpointFile
 
             if (e is IOException and not StorageException)
             {
-                throw new DamagedFileException(path, 0, $"it cannot be read: {e.Message}", e);      // a sector that is gone is no better than a wrong one
+                throw new DamagedFileException(path, 0, $"it cannot be read: {e.Message}", e);      // an unreadable sector is as bad as a corrupt one
             }
 
             throw;
@@ -267,8 +269,8 @@ public static class CheckpointFile
 
     /// <summary>Renames a damaged checkpoint, so that no start falls back to it.</summary>
     /// <remarks>
-    /// As etcd does with its snapshots. The file stays for whoever wants to look, but older ones than it go. Newer ones do not: when a disk fails
-    /// to read for a while, one start sets aside all there are, and the newest may be good.
+    /// etcd does the same with its snapshots. The file is kept for inspection, and older damaged files are deleted. Newer ones are kept: if the disk fails to
+    /// read for a while, one start sets aside every checkpoint, and the newest may still be good.
     /// </remarks>
     /// <returns>The new path.</returns>
     public static string SetAside(IDisk disk, string directory, string persistenceId, in Entry entry)

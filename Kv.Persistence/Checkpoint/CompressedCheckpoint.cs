@@ -10,12 +10,12 @@ namespace Kv.Persistence.Checkpoint;
 ///  …-0badf00d.db.gz.db.tmp      being compressed; deleted at the next start if a crash leaves it
 ///  …-0badf00d.db.gz             the same bytes in gzip's format (RFC 1952)
 /// </code>
-/// So <c>gunzip</c> makes a checkpoint of it that any release and etcd's tools read. One of the two is there at any time; if a crash leaves both, the one that is not
-/// compressed counts.
+/// <c>gunzip</c> therefore turns it into a checkpoint that any release and etcd's tools can read. One of the two forms always exists. If a crash leaves both,
+/// the uncompressed one is used.
 /// </remarks>
 internal static class CompressedCheckpoint
 {
-    /// <summary>Behind the name of a checkpoint that is compressed.</summary>
+    /// <summary>The suffix of a compressed checkpoint's name.</summary>
     public const string Suffix = ".gz";
 
     private const int PieceBytes = 1 << 20;
@@ -24,8 +24,8 @@ internal static class CompressedCheckpoint
     /// <summary>Writes a compressed copy of a checkpoint beside it, and reads it again to verify it. The copy is durable under <see cref="TemporaryOf"/> when this returns true.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The checkpoint.</param>
-    /// <param name="goOn">Called after each megabyte; may wait. False ends the work.</param>
-    /// <returns>False when that was so, or when the copy would not save an eighth of the file. It is deleted then.</returns>
+    /// <param name="goOn">Called after each megabyte; may block. Returning false cancels the work.</param>
+    /// <returns>False if the work was cancelled, or the copy would save less than an eighth of the file. The copy is then deleted.</returns>
     /// <exception cref="DamagedFileException">The checkpoint, or the copy, does not hold what was written.</exception>
     public static bool TryWrite(IDisk disk, string path, Func<bool> goOn)
     {
@@ -46,18 +46,18 @@ internal static class CompressedCheckpoint
         }
     }
 
-    /// <summary>Puts the copy that <see cref="TryWrite"/> has made in the checkpoint's place.</summary>
+    /// <summary>Replaces the checkpoint with the copy that <see cref="TryWrite"/> wrote.</summary>
     public static void Replace(IDisk disk, string directory, string path)
     {
         disk.Rename(TemporaryOf(path), path + Suffix);
-        disk.SyncDirectory(directory);                         // first, so that one of them is there after a crash
+        disk.SyncDirectory(directory);                         // sync first, so that one of them survives a crash
         disk.Delete(path);
         disk.SyncDirectory(directory);
     }
 
     /// <summary>Unpacks a checkpoint, which then takes the place of the compressed one.</summary>
     /// <exception cref="DamagedFileException">It cannot be unpacked, or the disk cannot read it.</exception>
-    /// <exception cref="DiskFullException">There is no room for it.</exception>
+    /// <exception cref="DiskFullException">There is not enough space for it.</exception>
     public static CheckpointFile.Entry Unpack(IDisk disk, string directory, in CheckpointFile.Entry entry)
     {
         var path = entry.Path[..^Suffix.Length];
@@ -130,7 +130,7 @@ internal static class CompressedCheckpoint
 
     private static bool IsWorthIt(long packedBytes, long bytes) => packedBytes < bytes - (bytes / 8);
 
-    /// <summary>Unpacks the copy and compares it with the checksum at its end, as whoever needs it has nothing else.</summary>
+    /// <summary>Decompresses the copy and verifies it against the checksum at its end, which is all that a later reader will have.</summary>
     private static bool Verify(IDisk disk, string path, string temporary, Func<bool> goOn)
     {
         using var file = disk.Open(temporary, DiskOpen.Read);
@@ -150,7 +150,7 @@ internal static class CompressedCheckpoint
             }
 
             var there = kept + read;
-            if (there < piece.Length)                          // the end: the checksum, and what is left before it
+            if (there < piece.Length)                          // the end: the checksum, and any remaining bytes before it
             {
                 var isWhole = there >= CheckpointFile.TrailerBytes;
                 if (isWhole)

@@ -4,7 +4,7 @@ namespace Kv.Persistence.Checkpoint;
 public interface ICheckpointObserver
 {
     /// <summary>Called when a checkpoint is on disk.</summary>
-    /// <param name="total">From its first byte to its name.</param>
-    /// <param name="sync">The part of this that the file's sync took.</param>
+    /// <param name="total">The time from the first write to the rename.</param>
+    /// <param name="sync">The part of that time spent syncing the file.</param>
     void Saved(TimeSpan total, TimeSpan sync);
 }

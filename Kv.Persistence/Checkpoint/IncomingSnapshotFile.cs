@@ -50,7 +50,7 @@ public sealed class IncomingSnapshotFile : IDisposable
     }
 
     /// <summary>Adds the last chunk, after which the file can be synced and renamed.</summary>
-    /// <returns>False if it is not what was sent; then it has to begin anew.</returns>
+    /// <returns>False if the checksum does not match; the transfer must then restart.</returns>
     public bool Finish(ReadOnlySpan<byte> tail)
     {
         if (tail.Length != SnapshotFile.TailBytes)
@@ -76,7 +76,9 @@ public sealed class IncomingSnapshotFile : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Reads an interrupted file up to its last whole page: a crash may have left a part of the last chunk, or the tail behind a whole body.</summary>
+    /// <summary>
+    /// Reads an interrupted file up to its last complete page. A crash may have left part of the last chunk, or the tail after a complete body.
+    /// </summary>
     private void ReadAgain()
     {
         var there = Math.Max(0, _file.Length - SnapshotFile.HeadBytes) / SnapshotFile.PageBytes * SnapshotFile.PageBytes;

@@ -6,9 +6,9 @@ namespace Kv.Persistence.Checkpoint;
 
 /// <summary>The file of a snapshot that is being written and sent at the same time.</summary>
 /// <remarks>
-/// One thread writes, others read. It travels as <see cref="SnapshotFile"/> says: the body from front to back, then the tail. The file is of no use after a
-/// restart. It is synced all the same, a megabyte at a time: if the system wrote all of it at once, the log's next sync would wait for that.
-/// The file is closed once both its writer and its reader have let go of it.
+/// One thread writes, others read. It is sent as <see cref="SnapshotFile"/> describes: the body from front to back, then the tail. The file is useless after a
+/// restart, but is still synced a megabyte at a time, because the log's next sync would have to wait if the system flushed it all at once. The file is closed
+/// once both its writer and its reader have released it.
 /// </remarks>
 public sealed class OutgoingSnapshotFile
 {
@@ -27,7 +27,7 @@ public sealed class OutgoingSnapshotFile
     {
         get
         {
-            var isWhole = Volatile.Read(ref _tail) is not null;        // first: the body has its last bytes before there is a tail
+            var isWhole = Volatile.Read(ref _tail) is not null;        // read first: the body is complete before the tail is set
             return (Volatile.Read(ref _body), isWhole);
         }
     }
@@ -50,7 +50,7 @@ public sealed class OutgoingSnapshotFile
 
     /// <summary>Writes the content, once, and releases the file.</summary>
     /// <param name="content">Writes the buckets.</param>
-    /// <param name="grown">Called each time that more can be read, on this thread.</param>
+    /// <param name="grown">Called on this thread whenever more data can be read.</param>
     /// <exception cref="IOException">The disk is full or failing.</exception>
     public void Write(Action<BoltWriter> content, Action grown)
     {

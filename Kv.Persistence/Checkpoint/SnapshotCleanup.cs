@@ -5,7 +5,7 @@ namespace Kv.Persistence.Checkpoint;
 /// <summary>Deletes the files that an earlier run of the process left unfinished in its snapshot directory.</summary>
 public static class SnapshotCleanup
 {
-    /// <summary>Deletes checkpoints that were being saved and snapshots that were being sent. Call this when neither can be under way.</summary>
+    /// <summary>Deletes checkpoints that were being saved and snapshots that were being sent. Call this when neither can be in progress.</summary>
     /// <remarks>A partly received snapshot stays: its transfer is continued.</remarks>
     public static void RemoveLeftovers(IDisk disk, string directory)
     {

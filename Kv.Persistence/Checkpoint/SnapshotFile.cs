@@ -5,19 +5,20 @@ using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Checkpoint;
 
-/// <summary>The file format of snapshots sent between members: a bbolt database like a checkpoint, without the data of one member, and a checksum.</summary>
+/// <summary>
+/// The file format of snapshots sent between members: a bbolt database like a checkpoint but without member-specific data, followed by a checksum.
+/// </summary>
 /// <remarks><code>
-///  0000000000001234-0000000000000007.kvsnap  received, whole, verified and durable: index and term of what it holds
-///  5a0c….kvsnap.part                         being received; named by what the sender calls it
+///  0000000000001234-0000000000000007.kvsnap  received, complete, verified and durable: index and term of what it holds
+///  5a0c….kvsnap.part                         being received; named by the sender's id for it
 ///  5a0c….kvsnap.tmp                          written to be sent, under the same name
 ///
 ///  file     head: the two meta pages | body: all other pages | CRC-32C of body and head, 4, little-endian
-///  travels  body, in chunks, then the tail: head and CRC
+///  sent as  body, in chunks, then the tail: head and CRC
 /// </code>
-/// The checksum is that of the log's records: against what disks and networks do to bytes, not against people. A SHA-256 took a
-/// twentieth of a catch-up's processor time.
-/// A bbolt database is written front to back but for its meta pages, which say where it begins and come last. So it can travel while it
-/// is written (<see cref="OutgoingSnapshotFile"/>), and be checked while it arrives (<see cref="IncomingSnapshotFile"/>).
+/// The checksum is the one that log records use: it detects corruption by disks and networks, not tampering. SHA-256 took 5% of a catch-up's CPU time. A bbolt
+/// database is written front to back, except for its meta pages, which point to its root and are written last. So it can be sent while it is written
+/// (<see cref="OutgoingSnapshotFile"/>), and checked while it arrives (<see cref="IncomingSnapshotFile"/>).
 /// </remarks>
 public static class SnapshotFile
 {
@@ -70,8 +71,8 @@ public static class SnapshotFile
     /// <summary>Opens a received snapshot.</summary>
     /// <param name="disk">The file system.</param>
     /// <param name="path">The file.</param>
-    /// <param name="verify">Whether to read all of it first: only who has just done so can do without.</param>
-    /// <exception cref="DamagedFileException">It is not what was written.</exception>
+    /// <param name="verify">Whether to verify the whole file first. Skip this only if it has just been verified.</param>
+    /// <exception cref="DamagedFileException">The file is damaged.</exception>
     public static BoltReader Open(IDisk disk, string path, bool verify = true)
     {
         ArgumentNullException.ThrowIfNull(disk);

@@ -7,11 +7,11 @@ namespace Kv.Persistence.Etcd;
 /// <param name="Index">Index of the entry.</param>
 /// <param name="Term">The leader's term.</param>
 /// <param name="IsConfChange">Whether the entry changes the membership.</param>
-/// <param name="IsRequest">It may change keys, leases, alarms or users. A new leader's first entry does not, nor do the members' names and
-/// URLs and the cluster's version, in whichever form a release of etcd writes those.</param>
+/// <param name="IsRequest">Whether the entry may change keys, leases, alarms or users. A new leader's first entry does not. Neither do entries with member
+/// names, URLs or the cluster version, in any etcd release's form.</param>
 public readonly record struct EtcdEntry(ulong Index, ulong Term, bool IsConfChange, bool IsRequest);
 
-/// <summary>Reads etcd's log, to decide whether a data directory of etcd's can be taken over.</summary>
+/// <summary>Reads etcd's log, to decide whether an etcd data directory can be taken over.</summary>
 /// <remarks><code>
 ///  file     0000000000000003-0000000000012345.wal    sequence, first index
 ///  frame    length, 8 bytes little-endian: the low 56 bits; the top byte says how many bytes of padding follow
@@ -22,8 +22,8 @@ public readonly record struct EtcdEntry(ulong Index, ulong Term, bool IsConfChan
 ///           5 snapshot { 1 index  2 term }
 ///  crc      CRC-32C over the data of all records so far
 /// </code>
-/// The same from etcd 3.4 to 3.6. An entry replaces those at and after its index. A torn tail is an error here: etcd cuts it off
-/// when it starts, and a directory that it stopped cleanly has none.
+/// The format is the same from etcd 3.4 to 3.6. An entry replaces those at and after its index. A torn tail is an error here: etcd truncates it when it starts,
+/// and a cleanly stopped directory has none.
 /// </remarks>
 public sealed class EtcdWal
 {
@@ -69,14 +69,14 @@ public sealed class EtcdWal
     }
 
     /// <summary>Reads the log in <paramref name="directory"/>, without changing it.</summary>
-    /// <exception cref="DamagedFileException">A record is not what was written, or there is no log.</exception>
+    /// <exception cref="DamagedFileException">A record is damaged, or there is no log.</exception>
     public static EtcdWal Read(IDisk disk, string directory)
     {
         ArgumentNullException.ThrowIfNull(disk);
         var wal = new EtcdWal();
         if (disk.DirectoryExists(directory))
         {
-            foreach (var name in disk.List(directory).Where(IsSegment))     // by sequence, for names have one length
+            foreach (var name in disk.List(directory).Where(IsSegment))     // in sequence order, because all names have the same length
             {
                 using var file = disk.Open($"{directory}/{name}", DiskOpen.Read);
                 var bytes = new byte[file.Length];
@@ -219,10 +219,10 @@ public sealed class EtcdWal
             hasBody |= fields.Number is >= 3 and < 1300 and not 100;
         }
 
-        return hasBody || fields.IsBad;                        // what cannot be read is not said to be harmless
+        return hasBody || fields.IsBad;                        // an unreadable entry is not assumed to be harmless
     }
 
-    /// <summary>Reads the fields of a protobuf message: numbers, and bytes as they are.</summary>
+    /// <summary>Reads the fields of a protobuf message, as numbers or raw bytes.</summary>
     private ref struct Fields(ReadOnlySpan<byte> message)
     {
         private ReadOnlySpan<byte> _rest = message;

@@ -3,11 +3,11 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Persistence.GarbageCollection;
 
-/// <summary>Begins garbage collections of the whole heap that run beside the process instead of stopping it.</summary>
+/// <summary>Starts full garbage collections that run in the background instead of pausing the process.</summary>
 /// <remarks>
-/// .NET 10 ends its collector's thread after 20 s without work. When the next collection starts a new one, it sometimes does not see that thread yet, and then
-/// collects with everything stopped, for 70 ms for each million keys (dotnet/runtime#119383, mended in .NET 11). So on Linux the calling thread shares one
-/// processor with the new thread for that moment, as a batch job, which does not interrupt another thread when it wakes up.
+/// .NET 10 ends its background collector thread after 20 s without work. When the next collection starts a new thread, it sometimes does not see that thread
+/// yet, and falls back to a blocking collection, which takes 70 ms per million keys (dotnet/runtime#119383, fixed in .NET 11). To avoid this on Linux, the
+/// calling thread briefly shares one processor with the new thread under batch scheduling, in which a waking thread does not preempt another.
 /// </remarks>
 public static partial class FullCollection
 {
@@ -16,7 +16,7 @@ public static partial class FullCollection
     private const string Threads = "/proc/self/task";
     private const int MaxProcessors = 8192;
 
-    /// <summary>Begins a collection, unless one is under way. Returns within milliseconds.</summary>
+    /// <summary>Starts a collection, unless one is running. Returns within milliseconds.</summary>
     public static void Begin()
     {
         Span<byte> processors = stackalloc byte[MaxProcessors / 8];
@@ -35,7 +35,7 @@ public static partial class FullCollection
         Span<byte> found = stackalloc byte[processors.Length];
         foreach (var path in Directory.EnumerateDirectories(Threads))
         {
-            // A new thread begins as its creator was. It is known by that, as it has no name of its own in a native program.
+            // A new thread inherits its creator's scheduling. That identifies it, because it has no name of its own in a native program.
             var thread = int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture);
             if (GetPolicy(thread) == BatchPolicy || (GetProcessors(thread, found.Length, ref found[0]) == 0 && found.SequenceEqual(current)))
             {
@@ -46,7 +46,7 @@ public static partial class FullCollection
 
     private static void Collect() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
 
-    /// <summary>Sets how a thread is scheduled. Where that is not allowed nothing changes, and the collection begins as .NET would begin it.</summary>
+    /// <summary>Sets a thread's scheduling. If that is not permitted, nothing changes and the collection starts in .NET's usual way.</summary>
     private static void Schedule(int thread, int policy, ReadOnlySpan<byte> processors)
     {
         _ = SetPolicy(thread, policy, 0);

@@ -2,47 +2,47 @@ using System.Runtime;
 
 namespace Kv.Persistence.GarbageCollection;
 
-/// <summary>Gives memory that a burst of work took back to the system within a minute.</summary>
+/// <summary>Returns the memory that a burst of work allocated to the operating system, within a minute.</summary>
 /// <remarks>
-/// .NET keeps free parts of the heap until they have stayed free for twenty collections, and those of large arrays for five collections of the whole heap.
-/// A process with little to do has none of either, and keeps everything.
+/// .NET keeps free heap regions until they have stayed free for twenty collections, and those for large arrays for five full collections. A mostly idle process
+/// has no collections, so it never returns them.
 /// <code>
 ///  memory      ____/‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾‾\____
 ///              grows   no more for 15 s │ collections, a step each 2 s
 /// </code>
-/// Each step begins a collection of the whole heap in the background, and stops the process for about a millisecond. While the store grows there are none.
-/// What is left then are holes between objects. If the burst has left little else, these are moved together at the end, which stops the process once, for up to a
-/// tenth of a second. A larger heap keeps its holes for what comes next.
+/// Each step starts a full background collection, which pauses the process for about a millisecond. No steps run while the store grows. Afterwards only gaps
+/// between objects remain. If the burst left little live data, the heap is compacted at the end, which pauses the process once, for up to 100 ms. A larger heap
+/// keeps its gaps for later allocations.
 /// </remarks>
 public sealed class HeapTrimmer : IDisposable
 {
-    /// <summary>Time between two looks at the heap.</summary>
+    /// <summary>Time between two polls of the heap size.</summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Time between two steps.</summary>
     public static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Number of steps: as many as parts for large arrays have to stay free, the one that frees them, and one to spare.</summary>
+    /// <summary>Number of steps: the collections for which large-array regions must stay free, one that releases them, and one to spare.</summary>
     public const int Steps = 7;
 
-    /// <summary>A heap of this size is left alone.</summary>
+    /// <summary>A heap up to this size is not trimmed.</summary>
     public const long SmallHeapBytes = 48 << 20;
 
-    /// <summary>Objects of this size in all are moved together, if that frees as much again.</summary>
+    /// <summary>A heap with up to this many bytes of objects is compacted, if that frees at least as much.</summary>
     public const long MovableBytes = 48 << 20;
 
     private const int CalmLooks = 3;
-    private const int YoungCollections = 4;                    // in each step: twenty in five of them
+    private const int YoungCollections = 4;                    // per step, which gives twenty in five steps
     private readonly Heap _heap;
     private readonly ITimer _timer;
-    private long _trimmed = SmallHeapBytes;                    // size after the last steps, or since
+    private long _trimmed = SmallHeapBytes;                    // the size after the last trim, or any smaller size since
     private long _highest;
     private int _calm;
     private int _left;
 
-    /// <summary>Begins to look.</summary>
+    /// <summary>Starts polling the heap.</summary>
     /// <param name="heap">The process's heap.</param>
-    /// <param name="clock">Says when to look.</param>
+    /// <param name="clock">Drives the polling.</param>
     public HeapTrimmer(Heap heap, TimeProvider clock)
     {
         ArgumentNullException.ThrowIfNull(clock);
@@ -50,7 +50,7 @@ public sealed class HeapTrimmer : IDisposable
         _timer = clock.CreateTimer(_ => Look(), null, LookInterval, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Begins to look after this process's heap. A server's collector is left alone, as it decides for itself.</summary>
+    /// <summary>Starts trimming this process's heap. Returns null with the server GC, which manages this itself.</summary>
     public static HeapTrimmer? OfProcess(TimeProvider clock) => GCSettings.IsServerGC
         ? null
         : new HeapTrimmer(
@@ -119,10 +119,10 @@ public sealed class HeapTrimmer : IDisposable
     }
 
     /// <summary>A garbage-collected heap.</summary>
-    /// <param name="Committed">Returns the bytes that it takes from the system.</param>
+    /// <param name="Committed">Returns the bytes committed from the operating system.</param>
     /// <param name="InUse">Returns the bytes of its objects.</param>
-    /// <param name="CollectYoung">Collects what was allocated lately.</param>
-    /// <param name="BeginFull">Begins a collection of everything in the background.</param>
-    /// <param name="Compact">Collects everything and moves what is left together, while the process stands still.</param>
+    /// <param name="CollectYoung">Collects the young generations.</param>
+    /// <param name="BeginFull">Starts a full background collection.</param>
+    /// <param name="Compact">Runs a blocking, compacting full collection.</param>
     public sealed record Heap(Func<long> Committed, Func<long> InUse, Action CollectYoung, Action BeginFull, Action Compact);
 }

@@ -7,8 +7,8 @@ namespace Kv.Persistence.GarbageCollection;
 /// collections would be wasted.
 /// </summary>
 /// <remarks>
-/// Of use to a process that has just started, whose heap is small: beginning collects once. A load of 200,000 records of 256 bytes
-/// took 327 to 609 ms instead of 626 to 779. What is allowed is bounded; a load that needs more goes on with the collector from there.
+/// This helps a process that has just started and has a small heap, because entering the region runs one collection. Loading 200,000 records of 256 bytes took
+/// 327 to 609 ms instead of 626 to 779 ms. The region's budget is bounded; a load that exceeds it continues with normal collections.
 /// </remarks>
 public sealed class NoGcScope : IDisposable
 {
@@ -54,7 +54,7 @@ public sealed class NoGcScope : IDisposable
         }
         catch (ArgumentOutOfRangeException)
         {
-            return false;                                      // more than this collector's settings ever allow
+            return false;                                      // more than this collector's settings allow
         }
     }
 
@@ -65,7 +65,7 @@ public sealed class NoGcScope : IDisposable
         {
             return;
         }
-        // More was allocated than was allowed, by whichever thread: the collector has come back by itself, and may do so in between.
+        // Some thread allocated more than the budget, so the runtime has ended the region itself. It can do so at any moment.
         if (IsActive)
         {
             try

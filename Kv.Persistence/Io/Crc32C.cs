@@ -13,7 +13,7 @@ public static class Crc32C
     /// <summary>Computes the checksum of <paramref name="data"/>. "123456789" gives 0xE3069283.</summary>
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
 
-    /// <summary>Continues <paramref name="crc"/> (0 to begin) over <paramref name="data"/>. About 8 bytes in three cycles where the CPU helps.</summary>
+    /// <summary>Continues <paramref name="crc"/> (0 to begin) over <paramref name="data"/>. About 8 bytes in three cycles with hardware support.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> data)
     {
         var state = ~crc;

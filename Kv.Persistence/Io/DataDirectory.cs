@@ -4,19 +4,18 @@ namespace Kv.Persistence.Io;
 
 /// <summary>A node's data directory, locked against other processes, with a checked format.</summary>
 /// <remarks><code>
-///  member/kvactors-format   "kvactors-data 1\n": written last when the directory is made
-///  member/kvactors-member   whose it is; written by the node once it knows
+///  member/kvactors-format   "kvactors-data 1\n": written last when the directory is created
+///  member/kvactors-member   the member's identity; written once the node knows it
 ///  member/kvactors-run      the node's runs so far, and those of the other members that it heard of; written at each start
-///  member/kvactors-forced   there once a new cluster was forced, which is not done again
-///  member/kvactors-force    there if the next start is to force one
-///  member/kvactors-unusable there if the next start is to fetch the data of the other members, and why
+///  member/kvactors-forced   present once a new cluster was forced, so that this is not repeated
+///  member/kvactors-force    present if the next start must force a new cluster
+///  member/kvactors-unusable present if the next start must fetch the other members' data; holds the reason
 ///  member/lock              locked while the node runs
 ///  member/wal/              the log, unless it has a directory of its own
 ///  member/snap/             checkpoints
 /// </code>
-/// etcd's own directory has the same shape without the first file; it has <c>member/snap/db</c> and <c>member/wal/*.wal</c>. Once
-/// such a directory was taken over (<see cref="Claim"/>), etcd's files stay where they are, as they are, with <c>.etcd-taken-over</c>
-/// behind their names.
+/// etcd's own directory has the same layout without the first file; it has <c>member/snap/db</c> and <c>member/wal/*.wal</c>. After such a directory is taken
+/// over (<see cref="Claim"/>), etcd's files stay in place unchanged, with the suffix <c>.etcd-taken-over</c>.
 /// </remarks>
 public sealed class DataDirectory : IDisposable
 {
@@ -54,17 +53,17 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Whether the directory was created just now.</summary>
     public bool IsNew { get; }
 
-    /// <summary>Creation time of the format file as <see cref="IDisk.CreatedAt"/> tells it. It is written once, so a different time means a copy of the directory; the same time proves nothing on Linux.</summary>
+    /// <summary>Creation time of the format file according to <see cref="IDisk.CreatedAt"/>. It is written once, so a different time means a copy of the directory; the same time proves nothing on Linux.</summary>
     public long MadeAt { get; }
 
     /// <summary>Creates or opens a data directory and locks it.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The directory.</param>
     /// <param name="walPath">A directory for the log elsewhere; null for <c>member/wal</c>.</param>
-    /// <param name="isForced">Take a log without its format file for this format's.</param>
-    /// <exception cref="DiskLockedException">Another process has it.</exception>
+    /// <param name="isForced">Whether to accept a log without a format file as having the current format.</param>
+    /// <exception cref="DiskLockedException">Another process has locked it.</exception>
     /// <exception cref="LostStateException">There is a log, and the format file is missing.</exception>
-    /// <exception cref="ForeignDirectoryException">It is etcd's, or of another format.</exception>
+    /// <exception cref="ForeignDirectoryException">It belongs to etcd, or has another format.</exception>
     public static DataDirectory Open(IDisk disk, string path, string? walPath = null, bool isForced = false)
     {
         ArgumentNullException.ThrowIfNull(disk);
@@ -86,7 +85,7 @@ public sealed class DataDirectory : IDisposable
             }
             else
             {
-                disk.SyncDirectory(member);            // the run that wrote it may have ended because this failed
+                disk.SyncDirectory(member);            // the run that wrote it may have exited because this sync failed
                 SetEtcdAside(disk, path, wal);
             }
 
@@ -106,8 +105,10 @@ public sealed class DataDirectory : IDisposable
         return !disk.FileExists($"{path}/member/{FormatName}") && disk.FileExists($"{path}/member/snap/db");
     }
 
-    /// <summary>Takes over a directory of etcd's: from now on it opens as this service's, and etcd's files are renamed.</summary>
-    /// <remarks>Call it once all that the service needs of them is durable beside them. A crash before it leaves etcd's directory.</remarks>
+    /// <summary>Takes over an etcd data directory: from now on it opens as this service's, and etcd's files are renamed.</summary>
+    /// <remarks>
+    /// Call it once everything that the service needs from etcd's files is stored durably next to them. After an earlier crash, the directory is still etcd's.
+    /// </remarks>
     public static void Claim(IDisk disk, string path)
     {
         ArgumentNullException.ThrowIfNull(disk);

@@ -14,7 +14,7 @@ public class DiskStream : Stream
 
     /// <summary>Creates a stream at offset 0.</summary>
     /// <param name="file">Not closed with the stream.</param>
-    /// <param name="bufferBytes">Bytes gathered before they are written. The buffer grows to that: most files are small.</param>
+    /// <param name="bufferBytes">The number of bytes buffered before a write. The buffer grows to this size on demand, because most files are small.</param>
     public DiskStream(IDiskFile file, int bufferBytes = 256 << 10)
     {
         ArgumentNullException.ThrowIfNull(file);

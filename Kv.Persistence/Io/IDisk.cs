@@ -20,9 +20,8 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes);
 
 /// <summary>The file operations of the log and the checkpoints; tests replace them by <c>SimDisk</c>.</summary>
 /// <remarks>
-/// Paths are the caller's, joined with '/'. Failures are <see cref="IOException"/>s; a full disk is a
-/// <see cref="DiskFullException"/>. Nothing is retried inside: after a failed write or sync the caller must not go on with
-/// that file, for the kernel may have dropped the data and marked the pages clean.
+/// Paths are used as given, and joined with '/'. Failures are <see cref="IOException"/>s; a full disk is a <see cref="DiskFullException"/>. Nothing is retried.
+/// After a failed write or sync the caller must stop using that file, because the kernel may have dropped the data and marked the pages clean.
 /// </remarks>
 public interface IDisk
 {
@@ -41,10 +40,12 @@ public interface IDisk
     /// <summary>Opens a file. The caller disposes it. A created file is not durable before <see cref="SyncDirectory"/>.</summary>
     IDiskFile Open(string path, DiskOpen mode);
 
-    /// <summary>Renames within one file system, replacing the target at once. Durable after <see cref="SyncDirectory"/>.</summary>
+    /// <summary>Renames within one file system, replacing the target atomically. Durable after <see cref="SyncDirectory"/>.</summary>
     void Rename(string from, string to);
 
-    /// <summary>Removes a file. Durable after <see cref="SyncDirectory"/>. A file that is not there is an error; one that is open can still be read there.</summary>
+    /// <summary>
+    /// Removes a file. Durable after <see cref="SyncDirectory"/>. A missing file is an error. An open file can still be read through its handle.
+    /// </summary>
     void Delete(string path);
 
     /// <summary>Makes the entries of a directory (created, renamed, removed files) durable.</summary>
@@ -52,16 +53,18 @@ public interface IDisk
 
     /// <summary>Takes the exclusive lock of a lock file, which is created if necessary.</summary>
     /// <returns>Releases the lock when disposed; the operating system does so when the process ends.</returns>
-    /// <exception cref="DiskLockedException">Another process, or another holder in this one, has it.</exception>
+    /// <exception cref="DiskLockedException">Another process, or another holder in this one, holds the lock.</exception>
     IDisposable Lock(string path);
 
-    /// <summary>Creation time of a file in UTC ticks, as .NET tells it: on Linux that of the last write, which archives and <c>cp -a</c> keep.</summary>
+    /// <summary>
+    /// The creation time of a file in UTC ticks, as .NET reports it. On Linux this is the time of the last write, which archives and <c>cp -a</c> preserve.
+    /// </summary>
     long CreatedAt(string path);
 
-    /// <summary>Identity of a file, which none of its copies has; empty where the file system does not tell.</summary>
+    /// <summary>The identity of a file, which none of its copies shares; empty if the file system does not report one.</summary>
     FileIdentity IdentityOf(string path);
 
-    /// <summary>Watches whatever file has this path for being opened; null where the system cannot.</summary>
+    /// <summary>Watches for opens of the file at this path, even if it is replaced; null if the system does not support that.</summary>
     IOpenWatch? WatchOpens(string path);
 
     /// <summary>Free space on the file system that holds <paramref name="path"/>.</summary>

@@ -1,6 +1,6 @@
 namespace Kv.Persistence.Io;
 
-/// <summary>Notices that a file is opened, as whoever copies it does. It has no thread: it is asked.</summary>
+/// <summary>Detects that a file is opened, for example to copy it. It has no thread and must be polled.</summary>
 public interface IOpenWatch : IDisposable
 {
     /// <summary>Whether the file has been opened since the last call, by this process or another. Does not wait for the disk.</summary>

@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Persistence.Io;
 
-/// <summary>Notices through Linux' inotify that a file is opened, also after it was replaced by one of the same name.</summary>
+/// <summary>Uses Linux's inotify to detect that a file is opened, even after it was replaced by a file of the same name.</summary>
 /// <remarks><code>
 ///  one event:  watch 4 bytes | mask 4 | cookie 4 | length of the name 4 | name, padded with zeros
 /// </code></remarks>
@@ -21,7 +21,7 @@ internal sealed partial class InotifyWatch : IOpenWatch
 
     private InotifyWatch(SafeFileHandle events, string name) => (_events, _name) = (events, name);
 
-    /// <summary>Watches a file; null where the system does not allow it, or the user has as many watches as he may.</summary>
+    /// <summary>Watches a file; null if the system does not allow it, or the user's limit of watches is reached.</summary>
     public static InotifyWatch? Open(string path)
     {
         var events = Begin(NonBlocking | CloseOnExec);

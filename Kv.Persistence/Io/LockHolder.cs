@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Kv.Persistence.Io;
 
-/// <summary>Finds out which process has locked a file, as far as Linux tells this one.</summary>
+/// <summary>Finds the process that has locked a file, as far as Linux reveals it to this process.</summary>
 /// <remarks><code>
 ///  /proc/locks:  1: FLOCK  ADVISORY  WRITE 4711 fe:00:131 0 EOF        process, device and inode
 /// </code></remarks>
@@ -10,7 +10,7 @@ internal static class LockHolder
 {
     private const string Locks = "/proc/locks";
 
-    /// <summary>Returns the id of the process; 0 if it is not among those that this one can see.</summary>
+    /// <summary>Returns the process id; 0 if that process is not visible to this one.</summary>
     public static int Find(string path)
     {
         if (!OperatingSystem.IsLinux() || !File.Exists(Locks))

@@ -15,7 +15,7 @@ public sealed partial class PhysicalDisk : IDisk
     private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode FileMode600 = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const int NotSupported = 95;     // EOPNOTSUPP
-    private const int InvalidArgument = 22;  // EINVAL, what a file system without fsync of directories answers
+    private const int InvalidArgument = 22;  // EINVAL, returned by file systems that cannot fsync directories
     private const int Interrupted = 4;       // EINTR
 
     /// <summary>The only instance; it has no state.</summary>
@@ -101,7 +101,7 @@ public sealed partial class PhysicalDisk : IDisk
         }
     }
 
-    /// <summary>Creates a file that nobody else can read from its first moment on, which of .NET's ways only a stream does.</summary>
+    /// <summary>Creates a file that no other user can ever read. In .NET, only a stream can set the mode at creation.</summary>
     [UnsupportedOSPlatform("windows")]
     private static System.IO.FileStream CreatePrivate(string path) => new(path, new FileStreamOptions
     {
@@ -226,7 +226,7 @@ public sealed partial class PhysicalDisk : IDisk
     /// <inheritdoc/>
     public IOpenWatch? WatchOpens(string path) => OperatingSystem.IsLinux() ? InotifyWatch.Open(path) : null;
 
-    /// <summary>Whether a file has the same number after a remount. FUSE and SMB, for example, number files as they meet them.</summary>
+    /// <summary>Whether a file keeps its inode number after a remount. FUSE and SMB, for example, assign numbers on first access.</summary>
     private static bool HasLastingInodes(string path) =>
         new DriveInfo(Path.GetFullPath(path)).DriveFormat is var format && (format.StartsWith("ext", StringComparison.Ordinal) || format.StartsWith("nfs", StringComparison.Ordinal) || format == "xfs");
 
@@ -250,7 +250,7 @@ public sealed partial class PhysicalDisk : IDisk
 
     /// <param name="path">Its path.</param>
     /// <param name="handle">The open file.</param>
-    /// <param name="owner">Whoever closes the handle; null if nobody else does.</param>
+    /// <param name="owner">The object that closes the handle; null if this file closes it.</param>
     private sealed class PhysicalFile(string path, SafeFileHandle handle, IDisposable? owner = null) : IDiskFile
     {
         public string Path { get; } = path;
@@ -341,7 +341,7 @@ public sealed partial class PhysicalDisk : IDisk
                 }
             }
 
-            this.WriteZeros(Length, bytes);              // without such a call only written blocks are certain
+            this.WriteZeros(Length, bytes);              // without such a call, only written blocks are guaranteed to be allocated
         }
 
         public void SetLength(long bytes)

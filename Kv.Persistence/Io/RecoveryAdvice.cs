@@ -2,10 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Persistence.Io;
 
-/// <summary>The commands that an operator is told when a member cannot go on with its data, with the member's own paths. None of them deletes anything.</summary>
+/// <summary>
+/// Builds the commands suggested to an operator when a member cannot continue with its data, using the member's own paths. None of them deletes anything.
+/// </summary>
 public static partial class RecoveryAdvice
 {
-    /// <summary>The way on with data that a later release has written.</summary>
+    /// <summary>The advice for data that a later release has written.</summary>
     public const string LaterRelease = "Start the release that wrote it, or a later one";
 
     /// <summary>The command that saves what a stopped member's directory holds, which may be the only copy of acknowledged writes.</summary>
@@ -14,7 +16,7 @@ public static partial class RecoveryAdvice
     public static string Save(string dataDir, string? walDir) =>
         $"kvactors --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} --save-snapshot={Quote($"{dataDir}/saved.db")}";
 
-    /// <summary>The commands that replace a member by one that begins without data and fetches the others'.</summary>
+    /// <summary>The commands that replace a member with a new one that starts without data and fetches it from the others.</summary>
     /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
     /// <param name="member">The member's id.</param>
@@ -23,23 +25,23 @@ public static partial class RecoveryAdvice
     public static string Replace(string dataDir, string? walDir, string member = "ID", string name = "NAME", IEnumerable<string>? peerUrls = null) =>
         $"etcdctl member remove {member}; {SetAside(dataDir, walDir, "replaced")}; {Join(name, peerUrls)}";
 
-    /// <summary>The commands that have a member join which is not, or no longer, one of the cluster.</summary>
+    /// <summary>The commands that add a member that is not, or is no longer, part of the cluster.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="peerUrls">Its peer URLs.</param>
     public static string Join(string name = "NAME", IEnumerable<string>? peerUrls = null) =>
         $"etcdctl member add {Quote(name)} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; and start it with the flags that this prints, including --initial-cluster-state=existing";
 
-    /// <summary>The command that makes a data directory an empty one and keeps its content.</summary>
+    /// <summary>The command that moves a data directory's content aside, leaving the directory empty.</summary>
     /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
-    /// <param name="suffix">Behind the new name.</param>
+    /// <param name="suffix">The suffix of the new name.</param>
     public static string SetAside(string dataDir, string? walDir, string suffix) =>
         $"mv {Quote($"{dataDir}/member")} {Quote($"{dataDir}/member.{suffix}")}"
         + (IsApart(dataDir, walDir) ? $"; mkdir {Quote($"{walDir}.{suffix}")}; mv {Quote(walDir!)}/* {Quote($"{walDir}.{suffix}")}" : "");
 
     private static bool IsApart(string dataDir, string? walDir) => walDir is not null && walDir != $"{dataDir}/member/wal";
 
-    /// <summary>Quotes a path for a shell, if it has to be.</summary>
+    /// <summary>Quotes a path for a shell if necessary.</summary>
     private static string Quote(string path) => Plain().IsMatch(path) ? path : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     [GeneratedRegex(@"\A[\w./:@%+,-]+\z", RegexOptions.ECMAScript)]

@@ -4,11 +4,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Persistence.Io;
 
-/// <summary>Removes files, and frees the blocks of large ones a few at a time where the system is Linux.</summary>
+/// <summary>Removes files. On Linux, it frees the blocks of large files gradually.</summary>
 /// <remarks>
-/// Many file systems tell the disk at once which blocks are free (mount option <c>discard</c>). Told of a gigabyte, a disk may serve nobody for
-/// a third of a second: the log's next sync waits, and with it every put. So a large file loses its name at once, and then its blocks from the
-/// end, step by step. The process holds it open for that; if the process ends, the system frees the rest.
+/// Many file systems report freed blocks to the disk immediately (mount option <c>discard</c>). Discarding a gigabyte can stall a disk for a third of a second,
+/// which delays the log's next sync and therefore every put. So a large file is unlinked at once and then truncated step by step. The process keeps it open for
+/// that; if the process exits, the system frees the rest.
 /// </remarks>
 internal static partial class RemovedFiles
 {
@@ -30,7 +30,7 @@ internal static partial class RemovedFiles
         Kept,
     }
 
-    /// <summary>Removes a file, whose blocks are free within half a minute, or at once if the disk is nearly full. Who has it open can go on reading it.</summary>
+    /// <summary>Removes a file. Its blocks are freed within half a minute, or at once if the disk is nearly full. Open handles can still read it.</summary>
     public static void Delete(string path)
     {
         var file = OperatingSystem.IsLinux() ? OpenIfLarge(path) : null;
@@ -71,7 +71,7 @@ internal static partial class RemovedFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return null;                         // its blocks are freed at once then, or the removal fails with the same error
+            return null;                         // the blocks are then freed at once, or the removal fails with the same error
         }
     }
 
@@ -111,7 +111,7 @@ internal static partial class RemovedFiles
             if (inUseInTurn > others)
             {
                 inUseInTurn = 0;
-                Thread.Sleep(InUsePause);        // until somebody closes one
+                Thread.Sleep(InUsePause);        // wait until another user of a file closes it
             }
             else if (use == Use.None && FreeBytes(file.Directory) >= bytes + ScarceBytes)
             {
@@ -120,7 +120,7 @@ internal static partial class RemovedFiles
         }
     }
 
-    /// <summary>Cuts a step's bytes off the end of a file.</summary>
+    /// <summary>Truncates a file by one step.</summary>
     /// <returns>Whether anything is left to do.</returns>
     private static bool FreeStep(SafeFileHandle file)
     {
@@ -133,7 +133,7 @@ internal static partial class RemovedFiles
             }
 
             RandomAccess.SetLength(file, left);
-            RandomAccess.FlushToDisk(file);      // otherwise the file system gathers the steps of some seconds
+            RandomAccess.FlushToDisk(file);      // otherwise the file system batches the steps of several seconds
             return true;
         }
         catch (IOException)
@@ -150,11 +150,11 @@ internal static partial class RemovedFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return 0;                            // the directory is gone too, or out of reach: as if the disk were full
+            return 0;                            // the directory is gone or inaccessible: treat the disk as full
         }
     }
 
-    /// <summary>Finds out whether anybody else needs a file that has been removed here: it may be open, or have another name, such as a backup's.</summary>
+    /// <summary>Checks whether a removed file is still in use: it may be open elsewhere, or have another hard link, such as a backup.</summary>
     private static Use FindUse(SafeFileHandle file)
     {
         const int setLease = 1024, writeLease = 1, noLease = 2, tryAgain = 11;
@@ -163,7 +163,7 @@ internal static partial class RemovedFiles
             return Use.Kept;
         }
 
-        // The system grants a write lease only on a file that is open nowhere else. Nobody can open a nameless file and break the lease.
+        // The system grants a write lease only on a file that is open nowhere else. An unlinked file cannot be opened, so the lease cannot be broken.
         if (Control(file, setLease, writeLease) == 0)
         {
             return Control(file, setLease, noLease) == 0 ? Use.None : Use.Kept;

@@ -1,12 +1,12 @@
 namespace Kv.Persistence.Io;
 
-/// <summary>Reads and atomically replaces files of a few hundred bytes: after a crash either the old or the new content is there.</summary>
+/// <summary>Reads and atomically replaces files of a few hundred bytes: after a crash the file has either the old or the new content.</summary>
 public static class SmallFile
 {
     private const int MaxBytes = 16 << 20;
 
     /// <summary>Reads a whole file.</summary>
-    /// <exception cref="DamagedFileException">It is longer than any such file: something else wrote it.</exception>
+    /// <exception cref="DamagedFileException">The file is too long, so another program must have written it.</exception>
     public static byte[] Read(IDisk disk, string path)
     {
         ArgumentNullException.ThrowIfNull(disk);
@@ -23,7 +23,7 @@ public static class SmallFile
     /// <summary>Creates or replaces a file; its content is durable when this returns.</summary>
     public static void Write(IDisk disk, string path, byte[] content) => Replace(disk, path, _ => content);
 
-    /// <summary>Creates or replaces a file whose content names the file itself; it is durable when this returns.</summary>
+    /// <summary>Creates or replaces a file whose content includes the file's own identity; it is durable when this returns.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The file's path.</param>
     /// <param name="content">Returns the content of the file with this identity.</param>

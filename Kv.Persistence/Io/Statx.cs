@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Persistence.Io;
 
-/// <summary>Reads what Linux tells of a file and .NET does not pass on: its names, its number and device, and when it was made.</summary>
+/// <summary>Reads file metadata that Linux has but .NET does not expose: the link count, inode number, device and birth time.</summary>
 internal static partial class Statx
 {
     private const int CurrentFolder = -100, EmptyPath = 0x1000;  // AT_FDCWD, AT_EMPTY_PATH
@@ -12,7 +12,7 @@ internal static partial class Statx
     private const uint NamesWanted = 4, InodeWanted = 0x100, BirthWanted = 0x800;
     private const int NamesAt = 16, InodeAt = 32, BirthAt = 80, DeviceAt = 136;
 
-    /// <summary>Counts the names of an open file; -1 where the system cannot tell.</summary>
+    /// <summary>Returns the link count of an open file; -1 if the system does not report it.</summary>
     public static long CountNames(SafeFileHandle file)
     {
         Span<byte> found = stackalloc byte[Bytes];
@@ -26,7 +26,7 @@ internal static partial class Statx
         }
     }
 
-    /// <summary>Reads when a file was made, in nanoseconds since 1970, and its number; 0 for what the file system does not tell.</summary>
+    /// <summary>Reads a file's birth time, in nanoseconds since 1970, and its inode number; 0 for a value that the file system does not report.</summary>
     public static (long Born, ulong Inode) ReadIdentity(string path)
     {
         Span<byte> found = stackalloc byte[Bytes];
@@ -40,7 +40,7 @@ internal static partial class Statx
         return ((told & BirthWanted) != 0 ? born : 0, (told & InodeWanted) != 0 ? BinaryPrimitives.ReadUInt64LittleEndian(found[InodeAt..]) : 0);
     }
 
-    /// <summary>Reads the device that a file is on, major and minor number, and the file's number there; zeros where the system does not tell.</summary>
+    /// <summary>Reads the major and minor number of a file's device, and its inode number; zeros if the system does not report them.</summary>
     public static (uint Major, uint Minor, ulong Inode) ReadPlace(string path)
     {
         Span<byte> found = stackalloc byte[Bytes];

@@ -2,14 +2,14 @@ namespace Kv.Persistence.Io;
 
 /// <summary>A <see cref="DiskStream"/> that syncs its file after every <see cref="StepBytes"/>, so that little data is unsynced at any time.</summary>
 /// <remarks>
-/// A disk serves one flush after the other: a log whose sync comes behind a gigabyte of somebody else's bytes waits for all of them.
-/// The file is durable only after a last sync of its own.
+/// A disk processes flushes in order, so a log sync that follows a gigabyte of another file's data waits for all of it. The file is durable only after a final
+/// sync by the caller.
 /// </remarks>
 /// <param name="file">Not closed with the stream.</param>
 /// <param name="sync">Makes what was written so far durable.</param>
 public class SteadilySyncedStream(IDiskFile file, Action<IDiskFile> sync) : DiskStream(file)
 {
-    /// <summary>Most bytes that wait for a sync, apart from the last piece written (at most 256 KiB, or one longer record).</summary>
+    /// <summary>The maximum number of unsynced bytes, apart from the last piece written (at most 256 KiB, or one longer record).</summary>
     public const int StepBytes = 1 << 20;
 
     private readonly IDiskFile _file = file;

@@ -19,7 +19,7 @@ public sealed class DiskFullException(string path, Exception? inner = null)
 
 /// <summary>Thrown when another process uses the directory.</summary>
 /// <param name="path">The lock file.</param>
-/// <param name="holder">Id of the process that has the lock; 0 where the system does not tell, for instance one in another container.</param>
+/// <param name="holder">The id of the process that holds the lock; 0 if it is unknown, for example because it runs in another container.</param>
 /// <param name="inner">What the system reported.</param>
 public sealed class DiskLockedException(string path, int holder = 0, Exception? inner = null)
     : StorageException($"{path} is locked: another process is using this directory{(holder == 0 ? "" : $" (process {holder})")}", inner)
@@ -28,7 +28,7 @@ public sealed class DiskLockedException(string path, int holder = 0, Exception? 
     public string Path { get; } = path;
 }
 
-/// <summary>Thrown for a directory of something else: etcd's files, another format, another version.</summary>
+/// <summary>Thrown for a directory with foreign content: etcd's files, another format, or another version.</summary>
 public sealed class ForeignDirectoryException(string path, string reason)
     : StorageException($"{path} is not a data directory of this version: {reason}")
 {
@@ -65,7 +65,7 @@ public sealed class MissingLogException(string directory, Guid log)
 /// <param name="what">The missing part.</param>
 /// <param name="dataDir">The member's data directory.</param>
 /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
-/// <param name="inner">How it was found.</param>
+/// <param name="inner">The error that revealed it.</param>
 public sealed class LostStateException(string what, string dataDir, string? walDir = null, Exception? inner = null)
     : StorageException(
         $"{what}. This member's data is incomplete, so it would lose acknowledged writes: mount or restore the missing part. If that part is lost, save the remaining data, which may be the only copy: "

@@ -2,8 +2,8 @@ namespace Kv.Persistence.Io;
 
 /// <summary>A disk that ignores syncs and passes everything else on. For <c>unsafe-no-fsync</c> only.</summary>
 /// <remarks>
-/// A crash of the process loses nothing, as the system has the bytes; a crash of the machine loses what the system had not
-/// written by itself, and may leave a log or a checkpoint that its checksums refuse.
+/// A process crash loses nothing, because the operating system has the data. A machine crash loses whatever the system had not flushed yet, and may leave a log
+/// or a checkpoint that fails its checksums.
 /// </remarks>
 /// <param name="disk">The disk below.</param>
 public sealed class UnsyncedDisk(IDisk disk) : IDisk
@@ -32,7 +32,7 @@ public sealed class UnsyncedDisk(IDisk disk) : IDisk
     /// <inheritdoc/>
     public void SyncDirectory(string directory)
     {
-        // Left out: that is what this disk is for.
+        // Deliberately does nothing.
     }
 
     /// <inheritdoc/>
@@ -62,7 +62,7 @@ public sealed class UnsyncedDisk(IDisk disk) : IDisk
 
         public void Sync()
         {
-            // Left out: that is what this disk is for.
+            // Deliberately does nothing.
         }
 
         public void Allocate(long bytes) => file.Allocate(bytes);

@@ -5,10 +5,10 @@ internal static class ZerosExtensions
 {
     private const int ChunkBytes = 1 << 20;
 
-    /// <summary>Fills a part of a file with zeros, and syncs it in steps of a MiB: one sync of all would hold up those of other files for its length.</summary>
+    /// <summary>Fills a part of a file with zeros, and syncs after each MiB, because one large sync would delay the syncs of other files.</summary>
     /// <param name="file">Open for writing.</param>
     /// <param name="from">First byte.</param>
-    /// <param name="to">End of the part; nothing is written if it is not behind <paramref name="from"/>.</param>
+    /// <param name="to">End of the part; nothing is written if it is not greater than <paramref name="from"/>.</param>
     public static void WriteZeros(this IDiskFile file, long from, long to)
     {
         var zeros = new byte[Math.Clamp(to - from, 0, ChunkBytes)];

@@ -1,4 +1,4 @@
-// One server, and four processes that share it: two of which one leads, one whose settings change while it runs, and one that deploys under a lock.
+// One server and four processes that share it: two compete for leadership, one reloads its settings while it runs, and one deploys under a lock.
 var builder = DistributedApplication.CreateBuilder(args);
 var kv = builder.AddKvActors("kv");
 foreach (var (name, example) in new[] { ("billing-1", "election"), ("billing-2", "election"), ("greeter", "configuration"), ("deployer", "lock") })

@@ -8,8 +8,8 @@ internal static class ServerProgram
 {
     private const string Server = "Kv.Gateway", Runtime = ".runtimeconfig.json", Parts = ".deps.json";
 
-    /// <summary>Arguments of <c>dotnet</c> that start it.</summary>
-    /// <param name="folder">The application's.</param>
+    /// <summary>Returns the <c>dotnet</c> arguments that start the server.</summary>
+    /// <param name="folder">The application's folder.</param>
     /// <param name="entry">The running program, which is the test runner when an application is tested.</param>
     /// <exception cref="InvalidOperationException">No program in the folder contains the server.</exception>
     public static string[] Arguments(string folder, Assembly? entry)

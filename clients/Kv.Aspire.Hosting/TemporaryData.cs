@@ -24,7 +24,7 @@ internal sealed class TemporaryData(string path) : IHostedLifecycleService
         }
         catch (IOException)
         {
-            // The server is still writing. The rest stays among the system's temporary files.
+            // The server is still writing. The remaining files stay in the system's temporary folder.
         }
 
         return Task.CompletedTask;

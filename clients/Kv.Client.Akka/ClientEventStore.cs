@@ -6,15 +6,15 @@ using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
 
-/// <summary>The replicated store for persistent actors in any program: through the client.</summary>
+/// <summary>The replicated store for persistent actors in any program, accessed through the client.</summary>
 internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits) : IEventStore
 {
     private const int KeysAtOnce = 64;
     private const int LargestAnswerBytes = 4 << 20;
 
     /// <summary>Creates the store of a plug-in.</summary>
-    /// <param name="system">Keeps the clients.</param>
-    /// <param name="config">The plug-in's block. <c>max-txn-ops</c> and <c>max-batch-bytes</c> are below the limits of the server.</param>
+    /// <param name="system">The actor system, which holds the clients.</param>
+    /// <param name="config">The plug-in's configuration section. <c>max-txn-ops</c> and <c>max-batch-bytes</c> are below the limits of the server.</param>
     public static ClientEventStore Create(ExtendedActorSystem system, Config config)
     {
         if (system.Serialization.FindSerializerForType(typeof(object)) is NewtonSoftJsonSerializer json)
@@ -91,7 +91,9 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
 
     private static EventStoreEntry EntryOf(KvEntry entry) => new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.CreateRevision == entry.ModRevision);
 
-    /// <summary>Creates the transaction of one write. The server adds up the operations on the way to the innermost transaction, and takes so many.</summary>
+    /// <summary>
+    /// Creates the transaction of one write. The server's limit applies to the sum of the operations on the path to the innermost transaction.
+    /// </summary>
     private KvTransaction TransactionOf(EventStoreWrite write, int operations)
     {
         var transaction = client.Transaction();

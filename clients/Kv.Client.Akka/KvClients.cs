@@ -18,7 +18,10 @@ internal sealed class KvClients : IExtension
         }
     });
 
-    /// <summary>The client that a section asks for with <c>endpoints</c>, <c>user</c> and <c>password</c>; without them the application's own, if it has registered one.</summary>
+    /// <summary>
+    /// Returns the client that a section configures with <c>endpoints</c>, <c>user</c> and <c>password</c>. Without them, returns the application's own client
+    /// if it has registered one.
+    /// </summary>
     public static KvClient Get(ExtendedActorSystem system, Config section)
     {
         var options = new KvClientOptions

@@ -26,7 +26,7 @@ public static class KvHostingExtensions
     /// <example><code>
     /// builder.Services.AddAkka("shop", akka => akka.WithKvPersistence("http://localhost:2379"));
     ///
-    /// // The events with a tag, those to come included:
+    /// // The events with a tag, including future ones:
     /// var events = Akka.Persistence.Query.PersistenceQuery.Get(system).ReadJournalFor&lt;Akka.Persistence.Query.IEventsByTagQuery>(KvHostingExtensions.ReadJournalPath);
     /// var source = events.EventsByTag("order", Akka.Persistence.Query.Offset.NoOffset());
     ///

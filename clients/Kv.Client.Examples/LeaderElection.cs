@@ -4,7 +4,9 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Client.Examples;
 
-/// <summary>A service that runs in one process of all: run it twice, and stop the first. <c>etcdctl elect --listen billing</c> shows who leads.</summary>
+/// <summary>
+/// A service that runs in only one process: run the example twice, and stop the first. <c>etcdctl elect --listen billing</c> shows the leader.
+/// </summary>
 internal static class LeaderElection
 {
     public static async Task RunAsync(string endpoint, CancellationToken stop)

@@ -5,7 +5,7 @@ var endpoint = args.ElementAtOrDefault(1) ?? "http://localhost:2379";
 using var stop = new CancellationTokenSource();
 Console.CancelKeyPress += (_, pressed) =>
 {
-    pressed.Cancel = true;                                       // so that leases are given back, and others need not wait for their end
+    pressed.Cancel = true;                                       // so that leases are revoked, and others need not wait for them to expire
     stop.Cancel();
 };
 

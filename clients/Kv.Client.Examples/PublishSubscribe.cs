@@ -1,6 +1,6 @@
 namespace Kv.Client.Examples;
 
-/// <summary>A topic is a key, and each put to it a message: <c>etcdctl put topics/news "it rains"</c>.</summary>
+/// <summary>A topic is a key, and each put to it is a message: <c>etcdctl put topics/news "it rains"</c>.</summary>
 internal static class PublishSubscribe
 {
     public static async Task RunAsync(string endpoint, CancellationToken stop)
@@ -10,7 +10,7 @@ internal static class PublishSubscribe
 
         await foreach (var message in kv.WatchAsync("topics/news", new KvWatchOptions { FromRevision = joined }, stop))
         {
-            Console.WriteLine($"{message.Revision}: {message.Value}");       // keep the revision to go on from here after a restart
+            Console.WriteLine($"{message.Revision}: {message.Value}");       // store the revision to resume from here after a restart
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace Kv.Client.Examples;
 
-/// <summary>Instances of a service find each other: each has a key with a lease, and watches the keys of all.</summary>
+/// <summary>Instances of a service find each other: each has a key with a lease, and watches the keys of all instances.</summary>
 internal static class ServiceDiscovery
 {
     public static async Task RunAsync(string endpoint, CancellationToken stop)

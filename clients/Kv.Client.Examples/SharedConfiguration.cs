@@ -9,7 +9,7 @@ internal static class SharedConfiguration
     public static async Task RunAsync(string endpoint, CancellationToken stop)
     {
         var settings = new ConfigurationBuilder()
-            .AddInMemoryCollection([new("Greeting", "hello")])   // as appsettings.json would have it
+            .AddInMemoryCollection([new("Greeting", "hello")])   // a default, as from appsettings.json
             .AddKv("app/", source => source.Client.Endpoints = [endpoint])
             .Build();
 

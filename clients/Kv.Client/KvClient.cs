@@ -121,7 +121,7 @@ public class KvClient : IAsyncDisposable, IDisposable
     /// <param name="key">The key.</param>
     /// <param name="value">Its new value.</param>
     /// <param name="seenRevision"><see cref="KvEntry.ModRevision"/> as it was read; 0 if there was no such key.</param>
-    /// <param name="cancellationToken">Cancels the call; the write may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the call; the write may still be applied.</param>
     /// <returns>The revision of the write; null when the key has changed.</returns>
     /// <example><code>
     /// KvEntry? seen;

@@ -103,18 +103,20 @@ public sealed class KvClientOptions
         }
     }
 
-    /// <summary>The endpoints as messages name them.</summary>
+    /// <summary>Describes the endpoints for messages.</summary>
     internal IEnumerable<string> Describe(IEnumerable<Endpoint> endpoints) =>
         endpoints.Select(endpoint => Endpoints.Count == 0 ? $"{endpoint.Name} (no endpoint is configured: {_source} names them)" : endpoint.Name);
 
     private static IEnumerable<string> Names() => typeof(KvClientOptions).GetProperties().Select(static property => property.Name);
 
-    /// <summary>Takes the settings of a section, whose addresses may be one text with commas, and without any there those in a connection string.</summary>
+    /// <summary>
+    /// Reads the settings of a section, whose endpoints may be one comma-separated string. If it has no endpoints, they come from a connection string.
+    /// </summary>
     internal void Read(IConfiguration configuration, string section, string connection)
     {
         configuration.GetSection(section).Bind(this);
         _source = $"{section}:{nameof(Endpoints)}, or the connection string {connection},";
-        // A section without a value is a named client's, unless it is a list.
+        // A section without a value belongs to a named client, unless it is a list.
         _unknown = [.. configuration.GetSection(section).GetChildren()
             .Where(static one => !Names().Contains(one.Key, StringComparer.OrdinalIgnoreCase) && (one.Value is not null || one.GetSection("0").Exists()))
             .Select(static one => one.Path)];
@@ -125,7 +127,7 @@ public sealed class KvClientOptions
             Endpoints = [text];
         }
 
-        // An Aspire host passes the connection string in a variable, which counts more than a file's endpoints.
+        // An Aspire host passes the connection string in a variable, which takes precedence over a file's endpoints.
         if (configuration.GetConnectionString(connection) is { } endpoints
             && (Endpoints.Count == 0 || SourceOf(configuration, $"ConnectionStrings:{connection}") > SourceOf(configuration, key)))
         {
@@ -133,12 +135,12 @@ public sealed class KvClientOptions
         }
     }
 
-    /// <summary>Returns the place of the last source that sets a key; 0 where the order of sources is not known.</summary>
+    /// <summary>Returns the index of the last source that sets a key; 0 if the order of sources is unknown.</summary>
     private static int SourceOf(IConfiguration configuration, string key) => configuration is IConfigurationRoot root
         ? root.Providers.Select((provider, i) => HasText(provider, key) || provider.GetChildKeys([], key).Any() ? i + 1 : 0).DefaultIfEmpty().Max()
         : 0;
 
-    /// <summary>Whether a key's text comes from a later source than the list under the same key, as when a variable or a test replaces what a file has.</summary>
+    /// <summary>Whether a key's string comes from a later source than the list under the same key, as when a variable or a test overrides a file.</summary>
     private static bool IsLaterThanList(IConfiguration configuration, string key) => configuration is not IConfigurationRoot root
         || root.Providers.Reverse().First(provider => HasText(provider, key) || provider.GetChildKeys([], key).Any()) is var last && HasText(last, key);
 

@@ -26,7 +26,7 @@ public sealed class KvEvent
     /// <summary>A put, a delete or a reset.</summary>
     public KvEventKind Kind { get; }
 
-    /// <summary>The entry after the change; of a delete it has key and revision only, of a reset it is empty.</summary>
+    /// <summary>The entry after the change. For a delete it has only the key and revision; for a reset it is empty.</summary>
     public KvEntry Entry { get; }
 
     /// <summary>The key; empty for a reset.</summary>

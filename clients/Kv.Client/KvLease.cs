@@ -25,7 +25,7 @@ public sealed class KvLease : IAsyncDisposable
     /// <summary>Longer leases are renewed as if they had this TTL, because timers are limited to 49 days.</summary>
     private static readonly TimeSpan _longest = TimeSpan.FromDays(30);
 
-    /// <summary>Number of renewals in the time to live.</summary>
+    /// <summary>Number of renewals per TTL.</summary>
     private const int Renewals = 3;
 
     private readonly KvConnection? _connection;
@@ -80,7 +80,7 @@ public sealed class KvLease : IAsyncDisposable
 
         await _disposed.CancelAsync().ConfigureAwait(false);
         await _renewing.ConfigureAwait(false);
-        _lost.CancelAfter(Timeout.InfiniteTimeSpan);             // it was given back, not lost
+        _lost.CancelAfter(Timeout.InfiniteTimeSpan);             // it was released, not lost
         if (_connection is null)
         {
             return;
@@ -96,7 +96,7 @@ public sealed class KvLease : IAsyncDisposable
         }
         catch (ObjectDisposedException)
         {
-            return;                                              // the client went first: it ends by itself
+            return;                                              // the client was disposed first; the lease will expire
         }
         catch (KvException failure)
         {
@@ -143,7 +143,7 @@ public sealed class KvLease : IAsyncDisposable
             }
             catch (Exception failure) when (failure is RpcException or KvException or OperationCanceledException or ObjectDisposedException)
             {
-                // Told only when the members answer others, each of them was asked, and the lease is not renewed all the same.
+                // Log only if the cluster is reachable, every member was tried, and the lease still was not renewed.
                 if (!end.IsCancellationRequested && ++failures == connection.Endpoints.Count() && !connection.IsLost)
                 {
                     connection.Log.LeaseNotRenewed(Id, failure is RpcException rpc ? rpc.Status.Detail : failure.Message);
@@ -161,7 +161,7 @@ public sealed class KvLease : IAsyncDisposable
     }
 
     /// <summary>Renews it once.</summary>
-    /// <returns>The seconds it has from now on; 0 when it has ended.</returns>
+    /// <returns>The remaining seconds; 0 if the lease has ended.</returns>
     private async Task<long> RenewOnceAsync(KvConnection connection, CancellationToken cancellationToken)
     {
         using var stream = await connection.OpenAsync(Rpcs.KeepAlive, new LeaseKeepAliveRequest { ID = Id }, _counted / 3, cancellationToken).ConfigureAwait(false);
@@ -169,7 +169,7 @@ public sealed class KvLease : IAsyncDisposable
         {
             stream.CompleteRequest();
             var answer = await stream.ReadAsync().ConfigureAwait(false) ?? throw new RpcException(new Status(StatusCode.Unavailable, "the server ended the stream without an answer"));
-            await stream.ReadAsync().ConfigureAwait(false);      // to its end: what is cut off would be reset
+            await stream.ReadAsync().ConfigureAwait(false);      // read to the end, because an unfinished stream would be reset
             connection.Answered(stream);
             return answer.TTL;
         }
@@ -180,7 +180,7 @@ public sealed class KvLease : IAsyncDisposable
         }
     }
 
-    /// <summary>Counts the time from when the request left: the server's own begins later.</summary>
+    /// <summary>Measures the TTL from when the request was sent; the server's timer starts later.</summary>
     private void Confirm(KvConnection connection, long sent)
     {
         Volatile.Write(ref _renewed, sent);

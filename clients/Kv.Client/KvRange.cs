@@ -84,7 +84,7 @@ public readonly struct KvRange : IEquatable<KvRange>
     public bool Contains(KvBytes key) =>
         End.Length == 0 ? key == Start : key >= Start && (End.Span.SequenceEqual(_zero) || key < End);
 
-    /// <summary>The range as the protocol has it: an end, or none for one key.</summary>
+    /// <summary>The range in the protocol's form: with an end, or without one for a single key.</summary>
     internal static KvRange Of(ByteString start, ByteString end) => end.IsEmpty ? start.Memory : Between(start.Memory, end.Memory);
 
     /// <summary>The part of the range after one of its keys.</summary>

@@ -53,7 +53,7 @@ public class KvTransaction
     /// <remarks>
     /// It writes an additional key under the client's own lease (<see cref="KvClientOptions.MarkerPrefix"/>). It does not return the results of its operations: read them afterwards.
     /// </remarks>
-    /// <param name="cancellationToken">Cancels the call; the transaction may be applied all the same.</param>
+    /// <param name="cancellationToken">Cancels the call; the transaction may still be applied.</param>
     /// <exception cref="KvUnavailableException">No server answered for a minute; <see cref="KvUnavailableException.MayBeApplied"/> says whether it may have been applied.</exception>
     /// <example><code>
     /// await kv.Transaction().Then(KvOperation.Put("orders/17", "paid")).CommitOnceAsync();

@@ -16,7 +16,7 @@ namespace Kv.Client;
 /// </code></example>
 public sealed class KvTransactionResult : IReadOnlyList<KvOperationResult>
 {
-    private readonly KvOperationResult?[] _results;            // read when somebody asks: most transactions are asked for their success only
+    private readonly KvOperationResult?[] _results;            // created on demand: most callers only check Succeeded
     private readonly RepeatedField<ResponseOp> _responses;
 
     internal KvTransactionResult(TxnResponse response, long revision) =>

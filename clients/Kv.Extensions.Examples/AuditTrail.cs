@@ -4,14 +4,17 @@ using Kv.Actors.Model;
 
 namespace Kv.Extensions.Examples;
 
-/// <summary>Writes every change under <c>config/</c> to <c>audit/REVISION</c>, with the value before it.</summary>
-/// <remarks>The last key of the trail says how far it is, and a new leader goes on from there. One that does not know the last keys yet writes them again, which the condition forbids.</remarks>
+/// <summary>Writes every change under <c>config/</c> to <c>audit/REVISION</c>, with the previous value.</summary>
+/// <remarks>
+/// The trail's last key is its position, and a new leader resumes from there. A leader that has not seen the last keys yet would write them again, which the
+/// condition prevents.
+/// </remarks>
 [RunsOnLeader]
 public sealed class AuditTrail : ReceiveActor
 {
     private static readonly KeyRange _trail = KeyRange.Prefix("audit/");
 
-    /// <summary>Begins where the trail ends.</summary>
+    /// <summary>Resumes at the end of the trail.</summary>
     public AuditTrail(KvContext kv)
     {
         ReceiveAsync<KvChanges>(changes => WriteAsync(changes.Revision, string.Join('\n', changes.Items.Select(static change => $"{change} (was {change.Previous?.Value})"))));

@@ -6,8 +6,13 @@ using Kv.Actors.Model;
 
 namespace Kv.Extensions.Examples;
 
-/// <summary>Counts the changes of each key under <c>stock/</c> in <c>count/KEY</c>, each exactly once: an actor that the cluster has once, whichever member leads.</summary>
-/// <remarks>The counts and the position change in one transaction, which is made only if nobody else has moved the position. <see cref="ShardedChangeCounter"/> spreads the same work over all members.</remarks>
+/// <summary>
+/// Counts the changes of each key under <c>stock/</c> in <c>count/KEY</c>, each exactly once. It is a cluster singleton that runs on the leader.
+/// </summary>
+/// <remarks>
+/// The counts and the position change in one transaction, which succeeds only if no other instance has moved the position. <see cref="ShardedChangeCounter"/>
+/// spreads the same work over all members.
+/// </remarks>
 [RunsOnLeader]
 public sealed class ChangeCounter : ReceiveActor
 {
@@ -15,7 +20,7 @@ public sealed class ChangeCounter : ReceiveActor
 
     private readonly KvContext _kv;
     private readonly string _position;
-    private long _positionChanged;                             // revision of the position that this actor knows
+    private long _positionChanged;                             // the position key's revision as this actor last saw it
 
     /// <summary>Counts the changes of all keys.</summary>
     public ChangeCounter(KvContext kv)
@@ -23,7 +28,7 @@ public sealed class ChangeCounter : ReceiveActor
     {
     }
 
-    /// <summary>Counts the changes of the keys of one shard: reads how far its counts are, and goes on from there.</summary>
+    /// <summary>Counts the changes of the keys of one shard. It reads the shard's position and resumes from there.</summary>
     public ChangeCounter(KvContext kv, int shard, int shards)
     {
         (_kv, _position) = (kv, $"count-position/{shard}");
@@ -34,7 +39,7 @@ public sealed class ChangeCounter : ReceiveActor
             kv.Subscribe(Self, _stock, from: Number(position) + 1);
         });
         ReceiveAsync<KvChanges>(changes => CountAsync(changes.Revision, changes.Items.Select(static change => change.Key)));
-        // Changes that are gone count as one for each key that is there.
+        // Compacted changes count as one change for each key that still exists.
         ReceiveAsync<KvCompacted>(gap => CountAsync(gap.State.Revision, gap.State.Range(_stock).Where(entry => entry.ModRevision >= gap.From).Select(static entry => entry.Key)));
         Receive<Status.Failure>(static failed => throw failed.Cause);
         kv.ReadAsync().PipeTo(Self);

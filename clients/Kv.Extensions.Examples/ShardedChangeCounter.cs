@@ -4,10 +4,12 @@ using Kv.Actors.Model;
 
 namespace Kv.Extensions.Examples;
 
-/// <summary>Spreads the work of <see cref="ChangeCounter"/> over the members: each runs its share of the shards, and they share anew when one comes or goes.</summary>
+/// <summary>
+/// Spreads the work of <see cref="ChangeCounter"/> over the members. Each runs its share of the shards, and they rebalance when a member joins or leaves.
+/// </summary>
 /// <remarks>
-/// Each member has a key that lives as long as its lease, and all see the same list of these keys, which says who has which shard. For a moment two may believe that they have
-/// the same one: its position lets only one of them count. Run either class, and keep the number of shards.
+/// Each member has a key attached to its lease. All members see the same list of these keys, which determines the owner of each shard. Two members may briefly
+/// both believe that they own a shard, but its position lets only one of them count. Run only one of the two classes, and do not change the number of shards.
 /// </remarks>
 public sealed class ShardedChangeCounter : ReceiveActor, IWithTimers
 {
@@ -20,7 +22,7 @@ public sealed class ShardedChangeCounter : ReceiveActor, IWithTimers
     private readonly KvContext _kv;
     private string _self = "";
 
-    /// <summary>Joins those that share the work.</summary>
+    /// <summary>Joins the members that share the work.</summary>
     public ShardedChangeCounter(KvContext kv)
     {
         _kv = kv;
@@ -47,9 +49,9 @@ public sealed class ShardedChangeCounter : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <inheritdoc/>
-    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Stop);      // Terminated starts it again, where it belongs by then
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Stop);      // the Terminated handler restarts it if the shard still belongs here
 
-    /// <summary>Starts the shards that this member has now, and stops those that it had.</summary>
+    /// <summary>Starts the shards that this member now owns, and stops those that it no longer owns.</summary>
     private void Share()
     {
         var members = _kv.State.Range(_members).Select(static entry => entry.Key.ToString()).ToList();

@@ -8,8 +8,8 @@ namespace Kv.Extensions.Examples;
 
 /// <summary>Posts every change under <c>orders/</c> to the URL <c>webhook.url</c>, as JSON, at least once and in order.</summary>
 /// <remarks>
-/// The position is a key, written after the answer. Whatever goes wrong before, an error of the other side included, fails the extension: it starts again after a pause
-/// that doubles up to a minute, on the member that leads then, and goes on from the position.
+/// The position is a key that is written after the response. Any earlier failure, including an error response, fails the extension. It then restarts on the
+/// current leader after a delay that doubles up to a minute, and resumes from the position.
 /// </remarks>
 [RunsOnLeader]
 public sealed class Webhook : ReceiveActor
@@ -18,7 +18,7 @@ public sealed class Webhook : ReceiveActor
 
     private static readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(10) };
 
-    /// <summary>Begins after the last change that was answered.</summary>
+    /// <summary>Resumes after the last change that was acknowledged.</summary>
     public Webhook(KvContext kv)
     {
         var url = Context.System.Settings.Config.GetString("webhook.url") ?? throw new InvalidOperationException("webhook.url is not set");
@@ -33,7 +33,7 @@ public sealed class Webhook : ReceiveActor
         });
         ReceiveAsync<KvCompacted>(async gap =>
         {
-            // Of the changes that are gone the newest of each key is left.
+            // Of the compacted changes, only the newest one of each key is still available.
             foreach (var entry in gap.State.Range(KeyRange.Prefix("orders/")).Where(entry => entry.ModRevision >= gap.From))
             {
                 await PostAsync(new Order(entry.Key.ToString(), entry.Value.ToString(), entry.ModRevision));
@@ -55,6 +55,6 @@ public sealed class Webhook : ReceiveActor
     /// <summary>The body of a request.</summary>
     /// <param name="Key">The key that changed.</param>
     /// <param name="Value">Its value; null when it was deleted.</param>
-    /// <param name="Revision">The revision of the change. With the key it tells the receiver which ones it has had.</param>
+    /// <param name="Revision">The revision of the change. Together with the key, it lets the receiver detect duplicates.</param>
     public sealed record Order(string Key, string? Value, long Revision);
 }

@@ -4,17 +4,20 @@ using Akka.Persistence;
 
 namespace Kv.Shop.Example;
 
-/// <summary>Puts an item into a cart. The same item twice changes nothing, so whoever got no answer asks again.</summary>
+/// <summary>Puts an item into a cart. Adding the same item twice changes nothing, so a sender that got no reply can retry.</summary>
 internal sealed record Add(string Cart, string Item);
 
 /// <summary>Asks a cart for its content.</summary>
 internal sealed record Show(string Cart);
 
-/// <summary>The answer to both.</summary>
-/// <remarks>An array, as JSON brings it to other nodes: what <c>[…]</c> makes for an <c>IReadOnlyList</c> can be written, but not read there.</remarks>
+/// <summary>The reply to both messages.</summary>
+/// <remarks>
+/// The items are an array, because JSON carries them to other nodes: the type that <c>[…]</c> creates for an <c>IReadOnlyList</c> can be serialized but not
+/// deserialized.
+/// </remarks>
 internal sealed record Content(string Cart, int Process, string[] Items);
 
-/// <summary>A shopping cart. It runs on one node at a time, and finds its items on whichever that is.</summary>
+/// <summary>A shopping cart. It runs on one node at a time, and recovers its items on any node.</summary>
 internal sealed class Cart : ReceivePersistentActor
 {
     private readonly List<string> _items = [];

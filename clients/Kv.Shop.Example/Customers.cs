@@ -3,10 +3,13 @@ using System.Diagnostics;
 
 namespace Kv.Shop.Example;
 
-/// <summary>The numbers of the shop. An item is lost when it was acknowledged and is not in its cart any more, and doubled when it is there twice.</summary>
+/// <summary>The shop's statistics. An item is lost if it was acknowledged but is no longer in its cart, and doubled if it is there twice.</summary>
 internal sealed record Numbers(int Carts, long Items, long PerSecond, long Lost, long Doubled);
 
-/// <summary>Customers who put numbered items into their carts, one after the other, and look each time whether all are there. Who gets no answer asks another member.</summary>
+/// <summary>
+/// Customers who put numbered items into their carts one at a time, and check each time that all items are there. A customer who gets no reply tries another
+/// member.
+/// </summary>
 internal sealed class Customers : IDisposable
 {
     private const int Count = 60;
@@ -29,7 +32,7 @@ internal sealed class Customers : IDisposable
         _shopping = Task.WhenAll(Enumerable.Range(1, Count).Select(ShopAsync));
     }
 
-    /// <summary>The numbers now.</summary>
+    /// <summary>The current statistics.</summary>
     public Numbers Numbers
     {
         get
@@ -43,7 +46,7 @@ internal sealed class Customers : IDisposable
         }
     }
 
-    /// <summary>Some carts, as they answered last.</summary>
+    /// <summary>Some carts, as of their last reply.</summary>
     public IEnumerable<Content> Carts(int count) => _carts.Values.OrderBy(static cart => cart.Cart, StringComparer.Ordinal).Take(count);
 
     /// <summary>Number of carts whose last answer came from a process.</summary>

@@ -56,11 +56,11 @@ internal sealed class MemberProcesses : IDisposable
             _processes[number - 1]?.Dispose();
             var process = _processes[number - 1] = Process.Start(new ProcessStartInfo(program, [.. self, $"{number}", $"{_port}", _folder.FullName]) { RedirectStandardInput = true })!;
             process.Exited += (_, _) => StartIfItLeft(number, process);
-            process.EnableRaisingEvents = true;                // last: it may have ended already
+            process.EnableRaisingEvents = true;                // set last, because the process may have exited already
         }
     }
 
-    /// <summary>Does what a service manager does: a member whose node had to leave the Akka cluster ends with exit code 1.</summary>
+    /// <summary>Restarts a member as a service manager would. A member whose node had to leave the Akka cluster exits with code 1.</summary>
     private void StartIfItLeft(int number, Process process)
     {
         lock (_gate)

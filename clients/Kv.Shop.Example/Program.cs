@@ -1,6 +1,6 @@
 using Kv.Shop.Example;
 
-// Without arguments: the page, and three members as processes of their own. A first argument is another port for the page.
+// Without arguments, this starts the web page and three member processes. A first argument sets another port for the page.
 // The page starts each member with its number, the page's port and the folder for its data.
 if (args is [var number, var port, var folder])
 {

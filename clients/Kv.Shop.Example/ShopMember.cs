@@ -13,7 +13,7 @@ internal static class ShopMember
     /// <summary>Runs until standard input ends, which is when the page ends.</summary>
     /// <param name="number">1, 2 or 3.</param>
     /// <param name="port">The page's port. The members use those after it.</param>
-    /// <param name="folder">Where the data go.</param>
+    /// <param name="folder">The data folder.</param>
     public static async Task RunAsync(int number, int port, string folder)
     {
         var builder = WebApplication.CreateBuilder();

@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 
 namespace Kv.Shop.Example;
 
-/// <summary>The page: what the customers see while its reader ends members and starts them again.</summary>
+/// <summary>The web page. It shows what the customers see while the user kills and restarts members.</summary>
 internal static class ShopPage
 {
     /// <summary>Runs until Ctrl+C.</summary>

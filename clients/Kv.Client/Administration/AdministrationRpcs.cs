@@ -3,7 +3,7 @@ using Kv.Client.Connections;
 
 namespace Kv.Client.Administration;
 
-/// <summary>The methods for administration. One that is carried out a second time with the same result, rather than with a refusal, may be repeated.</summary>
+/// <summary>The administration methods. A method may be retried if executing it twice gives the same result rather than an error.</summary>
 internal static class AdministrationRpcs
 {
     public static readonly Rpc<AuthEnableRequest, AuthEnableResponse> AuthEnable = new("Auth", "AuthEnable", AuthEnableResponse.Parser, IsRepeatable: true);

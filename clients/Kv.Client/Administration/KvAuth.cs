@@ -29,7 +29,7 @@ namespace Kv.Client.Administration;
 ///     }
 /// }
 ///
-/// await admin.Auth.AddUserWithoutPasswordAsync("billing");             // shows a certificate with this name
+/// await admin.Auth.AddUserWithoutPasswordAsync("billing");             // presents a certificate with this name
 /// await admin.Auth.ChangePasswordAsync("alice", text);
 /// if ((await admin.Auth.GetRolesAsync("alice")).Contains("shop")) { await admin.Auth.RevokeRoleAsync("alice", "shop"); }
 /// await admin.Auth.RevokePermissionAsync("shop", KvRange.Prefix("shop/"));

@@ -12,8 +12,8 @@ namespace Kv.Client.Administration;
 ///     if (!member.IsLearner &amp;&amp; member.ClientUrls.Count == 0) { Console.WriteLine($"{member.Name} at {member.PeerUrls[0]} has not started"); }
 /// }
 ///
-/// var added = await kv.Cluster.AddLearnerAsync("http://10.0.0.4:2380");          // AddMemberAsync: with a vote at once
-/// // Start it now: --initial-cluster-state existing, and itself beside the others in --initial-cluster.
+/// var added = await kv.Cluster.AddLearnerAsync("http://10.0.0.4:2380");          // AddMemberAsync adds a voter instead
+/// // Start it now: --initial-cluster-state existing, and list it with the others in --initial-cluster.
 /// await kv.Cluster.PromoteLearnerAsync(added.Id);
 /// await kv.Cluster.MoveLeaderAsync(added.Id);
 /// await kv.Cluster.UpdateMemberAsync(added.Id, "http://kv-4:2380");
@@ -39,7 +39,7 @@ public class KvCluster
 
     /// <summary>Adds a voting member. Until it has started, it counts as a member that does not respond.</summary>
     /// <param name="peerUrls">The URL for the other members; separate several with commas.</param>
-    /// <param name="cancellationToken">Cancels the call; the change may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the call; the change may still be applied.</param>
     /// <returns>The member with its id. Then start its server with <c>--initial-cluster-state existing</c>.</returns>
     public virtual Task<KvMember> AddMemberAsync(string peerUrls, CancellationToken cancellationToken = default) => AddAsync(peerUrls, isLearner: false, cancellationToken);
 
@@ -52,10 +52,10 @@ public class KvCluster
     public virtual Task PromoteLearnerAsync(ulong id, CancellationToken cancellationToken = default) =>
         Connection.CallAsync(AdministrationRpcs.MemberPromote, new MemberPromoteRequest { ID = id }, cancellationToken);
 
-    /// <summary>Changes the URLs for the other members to reach a member.</summary>
+    /// <summary>Changes the URLs at which the other members reach a member.</summary>
     /// <param name="id">The member.</param>
     /// <param name="peerUrls">As for <see cref="AddMemberAsync"/>.</param>
-    /// <param name="cancellationToken">Cancels the call; the change may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the call; the change may still be applied.</param>
     public virtual Task UpdateMemberAsync(ulong id, string peerUrls, CancellationToken cancellationToken = default) =>
         Connection.CallAsync(AdministrationRpcs.MemberUpdate, new MemberUpdateRequest { ID = id, PeerURLs = { Urls(peerUrls) } }, cancellationToken);
 
@@ -92,7 +92,7 @@ public class KvCluster
         return Of((await Connection.CallAsync(AdministrationRpcs.MemberAdd, request, cancellationToken).ConfigureAwait(false)).Member);
     }
 
-    /// <summary>Sends the request to all at once, as only the leader accepts it. Returns false when none of them is the leader.</summary>
+    /// <summary>Sends the request to all endpoints at once, because only the leader accepts it. Returns false if none of them is the leader.</summary>
     private async Task<bool> TryMoveLeaderAsync(IEnumerable<string> endpoints, ulong id, CancellationToken cancellationToken)
     {
         var answers = endpoints.Select(endpoint => Connection.To(endpoint).CallAsync(AdministrationRpcs.MoveLeader, new MoveLeaderRequest { TargetID = id }, cancellationToken));

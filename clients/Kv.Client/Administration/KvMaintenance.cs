@@ -205,7 +205,7 @@ public sealed record KvHash
     public long CompactRevision { get; init; }
 }
 
-/// <summary>An alarm, which stops writes until somebody disarms it.</summary>
+/// <summary>An alarm, which stops writes until it is disarmed.</summary>
 public sealed record KvAlarm
 {
     /// <summary>The member that raised it.</summary>

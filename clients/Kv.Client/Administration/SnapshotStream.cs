@@ -5,13 +5,13 @@ using Kv.Client.Connections;
 
 namespace Kv.Client.Administration;
 
-/// <summary>A snapshot as it arrives, checked on the way.</summary>
+/// <summary>A snapshot stream that verifies the checksum as the data arrives.</summary>
 /// <remarks><code>
 ///   remaining   blob
 ///   65536       32 KiB of the database
 ///   32768       32 KiB
-///   0           32 KiB                    the last of them
-///   0           SHA-256 of all before     a part of the file, too
+///   0           32 KiB                    the last part of the database
+///   0           SHA-256 of the database   also part of the file
 /// </code></remarks>
 internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
 {
@@ -34,7 +34,7 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Waits until there is something to read, or the end.</summary>
+    /// <summary>Waits until data is available or the stream ends.</summary>
     public async Task FillAsync()
     {
         while (_unread.IsEmpty && await NextAsync().ConfigureAwait(false) is { } part)

@@ -1,6 +1,6 @@
 namespace Kv.Client.Configuration;
 
-/// <summary>Settings of the host itself, which it asks for while it is being built.</summary>
+/// <summary>The host's own settings, which it reads while it is being built.</summary>
 internal static class HostSettings
 {
     /// <summary>The names in <c>HostDefaults</c> and <c>WebHostDefaults</c>.</summary>

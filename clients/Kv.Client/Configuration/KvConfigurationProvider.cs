@@ -5,10 +5,10 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Client.Configuration;
 
-/// <summary>Reads the settings when they are needed first, and follows their changes from there.</summary>
+/// <summary>Reads the settings when they are first needed, and watches for changes from then on.</summary>
 /// <param name="source">The prefix, and how to follow it.</param>
-/// <param name="others">The settings that name the cluster; null when the source alone does.</param>
-/// <param name="isEarly">Whether more of these may come before somebody reads a setting, as while an application is being built.</param>
+/// <param name="others">The settings that identify the cluster; null if only the source does.</param>
+/// <param name="isEarly">Whether more such settings may be added before the first read, as while an application is being built.</param>
 internal sealed class KvConfigurationProvider(KvConfigurationSource source, IConfiguration? others, bool isEarly) : ConfigurationProvider, IDisposable
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(10);
@@ -21,7 +21,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
     private IDisposable? _othersChanged;
     private volatile bool _isRead;
 
-    /// <summary>Reads all settings, unless it is too early. It blocks, as configuration has no other way.</summary>
+    /// <summary>Reads all settings, unless it is too early. It blocks, because the configuration API is synchronous.</summary>
     /// <exception cref="KvException">They cannot be read, and are not optional.</exception>
     public override void Load()
     {
@@ -38,7 +38,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
     public override bool TryGet(string key, out string? value)
     {
         value = null;
-        // A host that is being built asks for its own settings before it has all that a test configures.
+        // A host that is being built reads its own settings before a test has added its configuration.
         return (_isRead || !HostSettings.Contains(key)) && ReadOnce() && base.TryGet(key, out value);
     }
 
@@ -52,7 +52,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         _round.Cancel();
         _othersChanged?.Dispose();
         _client?.Dispose();
-        if (!isEarly && others is ConfigurationRoot own)         // made for this provider; what is chained in it is somebody else's
+        if (!isEarly && others is ConfigurationRoot own)         // created for this provider; the configurations chained into it belong to others
         {
             foreach (var provider in own.Providers.Where(static provider => provider is not ChainedConfigurationProvider).OfType<IDisposable>())
             {
@@ -61,8 +61,8 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         }
     }
 
-    /// <summary>Reads the settings if nobody has.</summary>
-    /// <returns>False while this provider itself asks which cluster it is to read: its own settings do not say.</returns>
+    /// <summary>Reads the settings unless they have been read already.</summary>
+    /// <returns>False while this provider is looking up which cluster to read, which its own settings cannot determine.</returns>
     private bool ReadOnce()
     {
         if (_turn.IsHeldByCurrentThread)
@@ -84,7 +84,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         return true;
     }
 
-    /// <summary>Reads all settings, and follows them from there.</summary>
+    /// <summary>Reads all settings, and watches them from that revision on.</summary>
     private void Read()
     {
         var options = new KvWatchOptions { IncludeExisting = true };
@@ -97,7 +97,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         }
         catch (KvException) when (source.Optional)
         {
-            // The watch reads them when a server is there.
+            // The watch reads them once a server is available.
         }
         catch (KvUnavailableException failure)
         {
@@ -111,7 +111,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         Follow(options);
     }
 
-    /// <summary>The client for the options of this moment.</summary>
+    /// <summary>Returns a client for the current options.</summary>
     private KvClient Connect()
     {
         var options = source.ReadClient(others);
@@ -128,7 +128,10 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         return _client;
     }
 
-    /// <summary>Goes on with another cluster, user or password when other settings have changed: a test has named its own server, or a file has a new password.</summary>
+    /// <summary>
+    /// Switches to another cluster, user or password when other settings have changed, for example when a test sets its own server or a file has a new
+    /// password.
+    /// </summary>
     private void TakeClient()
     {
         lock (_turn)
@@ -142,7 +145,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
             {
                 Read();
             }
-            catch (Exception failure)                            // any: the program goes on with the settings that it has, until the new ones are there
+            catch (Exception failure)                            // catch all: the program keeps its current settings until the new ones are available
             {
                 source.Logger?.ConfigurationFailed(failure, source.Prefix);
                 Follow(new KvWatchOptions { IncludeExisting = true });
@@ -152,7 +155,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         Tell();
     }
 
-    /// <summary>Begins to take over changes, in place of whoever did before.</summary>
+    /// <summary>Starts watching for changes, and replaces the previous watch.</summary>
     private void Follow(KvWatchOptions options)
     {
         _round.Cancel();
@@ -164,7 +167,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         }
     }
 
-    /// <summary>Takes over changes until the program ends. When the server refuses the watch, it asks again: rights may come back.</summary>
+    /// <summary>Applies changes until the program ends. If the server refuses the watch, it retries, because the permission may be granted again.</summary>
     private async Task FollowAsync(KvClient client, KvWatchOptions options, CancellationToken round)
     {
         while (!round.IsCancellationRequested)
@@ -177,7 +180,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
                     {
                         if (round.IsCancellationRequested)
                         {
-                            return;                              // another cluster's settings have taken their place
+                            return;                              // another cluster's settings have replaced these
                         }
 
                         Data = Apply(batch.IsReset ? [] : Data, batch);
@@ -188,9 +191,9 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
             }
             catch (Exception) when (round.IsCancellationRequested)
             {
-                return;                                          // of the client, which is closed too
+                return;                                          // this watch was cancelled; its client is closed too
             }
-            catch (Exception failure)                            // any: the program goes on with the settings that it has
+            catch (Exception failure)                            // catch all: the program keeps its current settings
             {
                 source.Logger?.ConfigurationFailed(failure, source.Prefix);
                 options = new KvWatchOptions { IncludeExisting = true };
@@ -200,7 +203,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         }
     }
 
-    /// <summary>Tells who follows the settings. One that cannot take them keeps no other change from the rest.</summary>
+    /// <summary>Notifies the listeners. A listener that fails does not block later changes for the others.</summary>
     private void Tell()
     {
         try
@@ -213,7 +216,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         }
     }
 
-    /// <summary>The settings after some changes, as a dictionary of their own: readers go on with the old one.</summary>
+    /// <summary>Returns the settings after some changes as a new dictionary, so that readers can keep using the old one.</summary>
     private Dictionary<string, string?> Apply(IEnumerable<KeyValuePair<string, string?>> before, IEnumerable<KvEvent> changes)
     {
         var settings = new Dictionary<string, string?>(before, StringComparer.OrdinalIgnoreCase);

@@ -46,7 +46,7 @@ public sealed class KvConfigurationSource : IConfigurationSource
         return new KvConfigurationProvider(this, _given is not null && Client.Endpoints.Count == 0 ? OthersOf(builder) : null, isEarly: false);
     }
 
-    /// <summary>Creates a source whose cluster is named by other settings, then by <paramref name="configure"/>.</summary>
+    /// <summary>Creates a source whose cluster is configured by the other settings and then by <paramref name="configure"/>.</summary>
     internal static KvConfigurationSource Create(string prefix, IConfiguration? settings, Action<KvConfigurationSource> configure)
     {
         var source = new KvConfigurationSource { Prefix = prefix, _given = (prefix, configure) };
@@ -59,7 +59,7 @@ public sealed class KvConfigurationSource : IConfigurationSource
         return source;
     }
 
-    /// <summary>The options of the client, as the other settings have them at this moment.</summary>
+    /// <summary>Reads the client's options from the current values of the other settings.</summary>
     internal KvClientOptions ReadClient(IConfiguration? settings) => settings is not null && _given is var (prefix, configure) ? Create(prefix, settings, configure).Client : Client;
 
     /// <summary>The settings of the builder's other sources, built separately for this source.</summary>

@@ -2,29 +2,29 @@ using Grpc.Core;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Kinds of failed calls, by what may be done next.</summary>
+/// <summary>The kinds of failed calls, which determine what the client may do next.</summary>
 internal enum CallFailure
 {
-    /// <summary>The service said no; every other member would.</summary>
+    /// <summary>The service refused the request, and so would every other member.</summary>
     Refused,
 
-    /// <summary>The token is not known any more; the request was not carried out.</summary>
+    /// <summary>The token is no longer valid; the request was not executed.</summary>
     TokenRejected,
 
-    /// <summary>The request did not leave, or its member carries out no such requests: another one may get it.</summary>
+    /// <summary>The request was not sent, or its member does not execute such requests. It may be sent to another member.</summary>
     NotSent,
 
-    /// <summary>The answer is missing; the request may have been carried out.</summary>
+    /// <summary>No response arrived; the request may have been executed.</summary>
     Lost,
 }
 
-/// <summary>Reads gRPC's failures: what kind they are, and the exception that tells them.</summary>
+/// <summary>Classifies gRPC failures, and creates the exceptions that report them.</summary>
 internal static class CallFailures
 {
-    /// <summary>The failure of HTTP as gRPC's status; null for what is one already, and for a call that its caller cancelled.</summary>
+    /// <summary>Converts an HTTP failure to a gRPC status; null if it already is one, or if the caller cancelled the call.</summary>
     public static RpcException? Translate(Exception failure, CancellationToken cancelledByCaller) => failure switch
     {
-        // .NET tells a connection that was not made in time as a cancellation. Nothing was sent.
+        // .NET reports a connect timeout as a cancellation. Nothing was sent.
         OperationCanceledException { InnerException: TimeoutException late } when !cancelledByCaller.IsCancellationRequested =>
             new RpcException(new Status(StatusCode.Unavailable, late.Message, new HttpRequestException(HttpRequestError.ConnectionError, late.Message, late))),
         OperationCanceledException when !cancelledByCaller.IsCancellationRequested => new RpcException(new Status(StatusCode.DeadlineExceeded, "no answer in time")),
@@ -36,7 +36,7 @@ internal static class CallFailures
     public static CallFailure Classify(RpcException failure)
     {
         var text = failure.Status.Detail;
-        if (failure.Status.DebugException is { } own)            // the client's side speaks, not the server
+        if (failure.Status.DebugException is { } own)            // the failure comes from the client side, not from the server
         {
             return HasNotConnected(own) ? CallFailure.NotSent : CallFailure.Lost;
         }
@@ -46,7 +46,7 @@ internal static class CallFailures
             _ when IsTokenRejected(text) => CallFailure.TokenRejected,
             _ when text.Contains("not supported for learner", StringComparison.Ordinal) => CallFailure.NotSent,
             _ when text.Contains("raft proposal dropped", StringComparison.Ordinal) => CallFailure.NotSent,    // etcd, while its leader changes: nothing was proposed
-            _ when text.Contains("unhealthy cluster", StringComparison.Ordinal) => CallFailure.Refused,        // of a change of the members
+            _ when text.Contains("unhealthy cluster", StringComparison.Ordinal) => CallFailure.Refused,        // a refused membership change
             StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled => CallFailure.Lost,
             _ => CallFailure.Refused,
         };
@@ -57,7 +57,7 @@ internal static class CallFailures
         text.Contains("invalid auth token", StringComparison.Ordinal) || text.Contains("revision of auth store is old", StringComparison.Ordinal)
         || text.Contains("user name is empty", StringComparison.Ordinal);
 
-    /// <summary>The exception of a call that nobody answered.</summary>
+    /// <summary>Creates the exception for a call that no member answered.</summary>
     public static KvUnavailableException Unanswered(string method, TimeSpan timeout, IEnumerable<string> endpoints, bool mayBeApplied, RpcException cause)
     {
         var reason = cause.Status.DebugException?.GetBaseException().Message ?? cause.Status.Detail;

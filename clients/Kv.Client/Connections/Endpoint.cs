@@ -8,8 +8,8 @@ namespace Kv.Client.Connections;
 
 /// <summary>A member's address and the connections to it, which are made when they are first used.</summary>
 /// <remarks>
-/// It speaks gRPC by itself, over .NET's HTTP/2: with Grpc.Net.Client a read took 1.6 times the CPU. What the client needs is little: one request, then one response or a stream
-/// of them.
+/// It implements gRPC directly on .NET's HTTP/2, because a read took 1.6 times the CPU with Grpc.Net.Client. The client needs little of gRPC: one request,
+/// followed by one response or a stream of responses.
 /// </remarks>
 internal sealed class Endpoint : IDisposable
 {
@@ -28,18 +28,18 @@ internal sealed class Endpoint : IDisposable
     /// <summary>The address as it was given.</summary>
     public Uri Address { get; }
 
-    /// <summary>Whether it has ever answered: then it speaks what the address says.</summary>
+    /// <summary>Whether it has ever answered, which proves that the address has the right scheme.</summary>
     public bool HasAnswered { get; set; }
 
-    /// <summary>The address for messages, with a word on a port that was not chosen.</summary>
+    /// <summary>The address for messages, with a hint if the port is the scheme's default.</summary>
     public string Name => Address.IsDefaultPort ? $"{Address.Host}:{Address.Port} (the default port of {Address.Scheme}; etcd's is {DefaultPort})" : Address.Authority;
 
     /// <summary>Prepares the connections to one address, with the certificates of the options.</summary>
-    /// <exception cref="ArgumentException">It is no address.</exception>
+    /// <exception cref="ArgumentException">The address is invalid.</exception>
     public static Endpoint One(string text, KvClientOptions options) => new(Parse(text, options.UsesTls), options);
 
     /// <summary>Prepares the connections to all endpoints of the options.</summary>
-    /// <exception cref="ArgumentException">An endpoint is no address.</exception>
+    /// <exception cref="ArgumentException">An endpoint is not a valid address.</exception>
     public static Endpoint[] All(KvClientOptions options)
     {
         var given = options.Endpoints.Count > 0 ? options.Endpoints : ["localhost:2379"];
@@ -48,7 +48,7 @@ internal sealed class Endpoint : IDisposable
         return endpoints.Length > 0 ? endpoints : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Endpoints)} contains only empty strings. Write http://HOST:PORT.", nameof(options));
     }
 
-    /// <summary>Reads <c>http://host:port</c>, <c>host:port</c>, and <c>host</c>, whose port is etcd's.</summary>
+    /// <summary>Parses <c>http://host:port</c>, <c>host:port</c>, or <c>host</c> with etcd's default port.</summary>
     public static Uri Parse(string text, bool usesTls)
     {
         var full = text;
@@ -85,10 +85,10 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <summary>Sends one message and waits for the headers of the response.</summary>
-    /// <param name="path">The method's.</param>
+    /// <param name="path">The method's path.</param>
     /// <param name="request">The message.</param>
     /// <param name="headers">Headers besides gRPC's own.</param>
-    /// <param name="open">The request ends with this task.</param>
+    /// <param name="open">The request stays open until this task completes.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task<GrpcResponse> SendAsync(string path, IMessage request, Metadata? headers, Task open, CancellationToken cancellationToken)
     {
@@ -128,10 +128,10 @@ internal sealed class Endpoint : IDisposable
             EnableMultipleHttp2Connections = true,
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
             ConnectTimeout = TimeSpan.FromSeconds(2),
-            KeepAlivePingDelay = TimeSpan.FromSeconds(10),       // etcd sends clients away that ping more often than every 5 s
+            KeepAlivePingDelay = TimeSpan.FromSeconds(10),       // etcd disconnects clients that ping more often than every 5 s
             KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-            ActivityHeadersPropagator = null,                    // the client's own activities go along: Telemetry
+            ActivityHeadersPropagator = null,                    // Telemetry propagates the client's own activities instead
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,

@@ -24,7 +24,7 @@ internal sealed class GrpcContent : HttpContent
 
     /// <summary>Prepares a body.</summary>
     /// <param name="message">The message.</param>
-    /// <param name="open">The request ends with this task: a watch lives as long as its request does.</param>
+    /// <param name="open">The request stays open until this task completes. A watch lasts as long as its request.</param>
     public GrpcContent(IMessage message, Task open)
     {
         (_message, _open) = (message, open);
@@ -56,7 +56,7 @@ internal sealed class GrpcContent : HttpContent
         }
     }
 
-    /// <summary>gRPC's requests do not tell their length.</summary>
+    /// <summary>gRPC requests have no content length.</summary>
     protected override bool TryComputeLength(out long length)
     {
         length = 0;

@@ -20,7 +20,7 @@ internal sealed class GrpcResponse : IDisposable
     private GrpcResponse(HttpResponseMessage response, Stream body) => (_response, _body) = (response, body);
 
     /// <summary>Takes over a response.</summary>
-    /// <exception cref="RpcException">It is not gRPC's.</exception>
+    /// <exception cref="RpcException">It is not a gRPC response.</exception>
     public static async ValueTask<GrpcResponse> OpenAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         if (response.StatusCode == HttpStatusCode.OK)
@@ -32,7 +32,7 @@ internal sealed class GrpcResponse : IDisposable
         throw new RpcException(new Status(StatusCode.Unavailable, $"HTTP status {(int)response.StatusCode}: is this an etcd-compatible server?"));
     }
 
-    /// <summary>Reads the next message; null at the end of a call that went well.</summary>
+    /// <summary>Reads the next message; null at the end of a successful call.</summary>
     /// <exception cref="RpcException">The call ended with another status.</exception>
     public async ValueTask<T?> ReadAsync<T>(MessageParser<T> parser, CancellationToken cancellationToken)
         where T : class, IMessage<T>
@@ -71,7 +71,7 @@ internal sealed class GrpcResponse : IDisposable
         }
     }
 
-    /// <summary>Has the buffer hold a message of a size from <see cref="_read"/> on.</summary>
+    /// <summary>Makes room in the buffer for a message of the given size, starting at <see cref="_read"/>.</summary>
     private void MakeRoom(int size)
     {
         var left = _end - _read;

@@ -5,15 +5,15 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Tells in words which keys a request reads and writes, as the server's refusals do not say.</summary>
-/// <param name="markerPrefix">Begin of the markers of <see cref="KvTransaction.CommitOnceAsync"/>, which the caller did not name.</param>
+/// <summary>Describes which keys a request reads and writes, because the server's errors do not say.</summary>
+/// <param name="markerPrefix">The prefix of the markers of <see cref="KvTransaction.CommitOnceAsync"/>, which the client adds to the caller's keys.</param>
 internal sealed class KeyAccess(string markerPrefix)
 {
     private const int MostKeys = 6;
     private const int LongestKey = 100;
     private readonly OrderedDictionary<string, (bool Reads, bool Writes)> _keys = new(StringComparer.Ordinal);
 
-    /// <summary>Such as <c>read "config/color"</c>; empty for a request without keys.</summary>
+    /// <summary>Returns a description such as <c>read "config/color"</c>; empty for a request without keys.</summary>
     public static string Of(IMessage? request, string markerPrefix)
     {
         var access = new KeyAccess(markerPrefix);
@@ -21,7 +21,7 @@ internal sealed class KeyAccess(string markerPrefix)
         return access.ToString();
     }
 
-    /// <summary>A key as text in quotes, on one line; what cannot be printed as its bytes.</summary>
+    /// <summary>Formats a key in quotes on one line, with unprintable parts shown as bytes.</summary>
     public static string Quote(KvBytes key)
     {
         var text = new StringBuilder("\"");

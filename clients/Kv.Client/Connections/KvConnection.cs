@@ -8,10 +8,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Makes calls to the members: with a deadline, the user's token, and another endpoint when one does not answer.</summary>
+/// <summary>Calls the members with a deadline and the user's token, and fails over to another endpoint when one does not answer.</summary>
 internal sealed class KvConnection : IDisposable
 {
-    /// <summary>A time without end, as far as timers go, which take no more than 49 days.</summary>
+    /// <summary>Stands for an infinite timeout, because timers are limited to 49 days.</summary>
     private static readonly TimeSpan _noEnd = TimeSpan.FromDays(20);
 
     private readonly KvClientOptions _options;
@@ -26,7 +26,7 @@ internal sealed class KvConnection : IDisposable
     private volatile KvConnection? _successor;
 
     /// <summary>Prepares the connections; none is made before the first call.</summary>
-    /// <exception cref="ArgumentException">The options name no usable endpoint, or no time for a call.</exception>
+    /// <exception cref="ArgumentException">The options have no usable endpoint, or the timeout is not positive.</exception>
     public KvConnection(KvClientOptions options, ILogger log, TimeProvider clock)
     {
         (_options, Log, Clock, _closed) = (options, log, clock, new CancellationTokenSource());
@@ -38,7 +38,9 @@ internal sealed class KvConnection : IDisposable
         options.Tell(log, _endpoints[0].Address);
     }
 
-    /// <summary>The same connection, to one member alone. It says nothing to the log: its caller asked for that member, and gets its failures.</summary>
+    /// <summary>
+    /// Creates a copy of the connection for a single member. It does not log, because its caller chose that member and receives its failures.
+    /// </summary>
     private KvConnection(KvConnection all, Endpoint member)
     {
         (_options, Log, Clock, _closed, _timeout, _tokens) = (all._options, NullLogger.Instance, all.Clock, all._closed, all._timeout, all._tokens);
@@ -54,20 +56,22 @@ internal sealed class KvConnection : IDisposable
     /// <summary>Is cancelled when the client is disposed.</summary>
     public CancellationToken Closed => _closed.Token;
 
-    /// <summary>Whether no member answers. The log has told that already.</summary>
+    /// <summary>Whether no member answers. That has already been logged.</summary>
     public bool IsLost => Latest._reachability.IsLost;
 
-    /// <summary>Counts how often the cluster was lost.</summary>
+    /// <summary>The number of times that the cluster became unreachable.</summary>
     public int Losses => Latest._reachability.Losses;
 
     /// <summary>The members' addresses.</summary>
     public IEnumerable<Uri> Endpoints => Latest._endpoints.Select(static endpoint => endpoint.Address);
 
-    /// <summary>The connection with the options of the moment.</summary>
+    /// <summary>The connection with the current options.</summary>
     private KvConnection Latest => _successor ?? this;
 
-    /// <summary>Makes the calls from now on with other options, by a connection of their own. Calls and streams under way end on this one, which is closed with the client.</summary>
-    /// <exception cref="ArgumentException">The options name no usable endpoint; those from before stay.</exception>
+    /// <summary>
+    /// Makes all further calls with other options, on a new connection. Calls and streams in flight finish on this one, which is closed with the client.
+    /// </summary>
+    /// <exception cref="ArgumentException">The options have no usable endpoint; the previous options stay in effect.</exception>
     public void Use(KvClientOptions options)
     {
         var successor = new KvConnection(options, Log, Clock);
@@ -75,8 +79,8 @@ internal sealed class KvConnection : IDisposable
         _successor = successor;
     }
 
-    /// <summary>The connection to one member, for calls that are about it. It need not be one of the client's own endpoints.</summary>
-    /// <exception cref="ArgumentException">It is no address.</exception>
+    /// <summary>Returns the connection to one member, for calls about that member. It need not be one of the client's own endpoints.</summary>
+    /// <exception cref="ArgumentException">The address is invalid.</exception>
     public KvConnection To(string endpoint)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(endpoint);
@@ -90,27 +94,27 @@ internal sealed class KvConnection : IDisposable
         return _members.GetOrAdd(address, _ => new KvConnection(this, Array.Find(_endpoints, one => one.Address == address) ?? Endpoint.One(address.ToString(), _options)));
     }
 
-    /// <summary>The connection to the member that calls go to at the moment.</summary>
+    /// <summary>Returns the connection to the member that currently receives the calls.</summary>
     public KvConnection ToCurrent() => To(Latest._endpoints[Latest._choice.Current].Address.ToString());
 
     /// <summary>Throws when the client was disposed.</summary>
     public void ThrowIfClosed() => ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, typeof(KvClient));
 
-    /// <summary>The exception of a refusal.</summary>
+    /// <summary>Creates the exception for a refused call.</summary>
     public KvException Refuse(string text, RpcException? cause, IMessage? request) => Refusals.Create(text, cause, new RefusedCall(request, Latest._options.User, _options.MarkerPrefix));
 
     /// <summary>Makes a call and returns its answer.</summary>
-    /// <exception cref="KvException">It was refused, or nobody answered in time.</exception>
+    /// <exception cref="KvException">It was refused, or no member answered in time.</exception>
     public Task<TResponse> CallAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
         _successor is { } successor ? successor.CallAsync(rpc, request, cancellationToken) : Telemetry.IsOn ? MeasureAsync(rpc, request, cancellationToken) : TryAsync(rpc, request, cancellationToken);
 
-    /// <summary>Opens a stream to the endpoint of the moment.</summary>
+    /// <summary>Opens a stream to the current endpoint.</summary>
     /// <param name="rpc">A method with a stream of responses.</param>
     /// <param name="request">The one request.</param>
-    /// <param name="timeout">Its whole life; null for no end.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="timeout">The stream's maximum lifetime; null for no limit.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     public async ValueTask<KvStream<TResponse>> OpenAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
@@ -143,11 +147,11 @@ internal sealed class KvConnection : IDisposable
         };
     }
 
-    /// <summary>Counts a message of a stream as a sign of life of its member.</summary>
+    /// <summary>Records a stream message as evidence that its member is alive.</summary>
     public void Answered<TResponse>(KvStream<TResponse> stream)
         where TResponse : class, IMessage<TResponse> => stream.Connection.Answered(stream.Endpoint, Clock.GetTimestamp());
 
-    /// <summary>Has later calls go elsewhere, or with another token, if that is what made a stream fail.</summary>
+    /// <summary>Makes later calls use another endpoint or another token, if that is why a stream failed.</summary>
     /// <returns>Whether it may be tried again.</returns>
     /// <exception cref="ObjectDisposedException">The client was disposed, which is why it failed.</exception>
     public bool MayRecover<TResponse>(RpcException failure, KvStream<TResponse> stream)
@@ -156,7 +160,7 @@ internal sealed class KvConnection : IDisposable
         ThrowIfClosed();
         if (stream.Connection != Latest)
         {
-            return true;                                         // the next one has the options of the moment
+            return true;                                         // the next stream uses the current options
         }
 
         switch (CallFailures.Classify(failure))
@@ -171,7 +175,7 @@ internal sealed class KvConnection : IDisposable
         }
     }
 
-    /// <summary>Has the next call authenticate again. False when there is no user who could.</summary>
+    /// <summary>Makes the next call authenticate again. Returns false if no user is configured.</summary>
     public bool RejectToken(Metadata? token)
     {
         if (_successor is { } successor)
@@ -184,7 +188,7 @@ internal sealed class KvConnection : IDisposable
             return false;
         }
 
-        if (token is not null)                                   // without one the call is older than the options that name a user
+        if (token is not null)                                   // without a token, the call predates the options that set a user
         {
             _tokens.Reject(token);
         }
@@ -192,10 +196,12 @@ internal sealed class KvConnection : IDisposable
         return true;
     }
 
-    /// <summary>Waits before the next attempt: longer after each failure in a row, up to 5 s, but no longer than the whole cluster is lost.</summary>
-    /// <param name="failures">How many there were, from 1.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    /// <remarks>Half of it is drawn at random: clients that lost the same server do not come back all at once.</remarks>
+    /// <summary>
+    /// Waits before the next attempt. The delay grows with each consecutive failure, up to 5 s, and ends early when an unreachable cluster recovers.
+    /// </summary>
+    /// <param name="failures">The number of consecutive failures, starting at 1.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <remarks>Half of the delay is random, so that clients that lost the same server do not all reconnect at once.</remarks>
     public async Task PauseAsync(int failures, CancellationToken cancellationToken)
     {
         var longest = Math.Min(5000, 100 << Math.Min(failures, 6));
@@ -235,7 +241,7 @@ internal sealed class KvConnection : IDisposable
             var token = _tokens is null || rpc.IsAnonymous ? null : await _tokens.GetAsync(cancellationToken).ConfigureAwait(false);
             var endpoint = _choice.Current;
             var left = _timeout - Clock.GetElapsedTime(start);
-            // A member that is frozen does not take all the time: what may be repeated is asked of another after half of it.
+            // A frozen member must not use up the whole timeout: a repeatable call goes to another member after half of it.
             var timeout = rpc.IsSlow ? _noEnd : rpc.IsRepeatable && _endpoints.Length > 1 ? left / 2 : left;
             try
             {
@@ -245,7 +251,7 @@ internal sealed class KvConnection : IDisposable
             }
             catch (ObjectDisposedException) when (_closed.IsCancellationRequested)
             {
-                continue;                                        // to say whose
+                continue;                                        // the next iteration throws the client's own ObjectDisposedException
             }
             catch (RpcException failed)
             {
@@ -272,14 +278,14 @@ internal sealed class KvConnection : IDisposable
                 }
             }
 
-            if (attempt % _endpoints.Length == 0)                // all were asked
+            if (attempt % _endpoints.Length == 0)                // every endpoint was tried
             {
                 await PauseAsync(Math.Min(attempt / _endpoints.Length, 2), cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>An attempt with less time than this is not worth making, a pause before it included.</summary>
+    /// <summary>The minimum time that makes another attempt worthwhile, including the delay before it.</summary>
     private static readonly TimeSpan _shortest = TimeSpan.FromMilliseconds(600);
 
     private static TimeSpan TimeOf(TimeSpan timeout) =>
@@ -306,7 +312,7 @@ internal sealed class KvConnection : IDisposable
         _reachability.Failed(endpoint, since, failure.Status.Detail);
     }
 
-    /// <summary>Finds out whether a call failed because the address has the wrong scheme. Then nothing was sent, and the failure says so.</summary>
+    /// <summary>Checks whether a call failed because the address has the wrong scheme. If so, nothing was sent, and the returned failure says so.</summary>
     private async Task<RpcException> ExplainAsync(int endpoint, RpcException failure, CancellationToken cancellationToken)
     {
         var (address, isHttp) = (_endpoints[endpoint].Address, _endpoints[endpoint].Address.Scheme == Uri.UriSchemeHttp);

@@ -13,12 +13,12 @@ internal sealed class KvStream<TResponse> : IDisposable
     private readonly CancellationToken _cancelled;
     private readonly Task<GrpcResponse> _response;
 
-    /// <summary>Sends the request, without waiting: the first read tells whether that worked.</summary>
+    /// <summary>Sends the request without waiting; the first read shows whether that worked.</summary>
     /// <param name="parser">Reads responses.</param>
-    /// <param name="send">Sends the request, which is open as long as the task that it is given.</param>
-    /// <param name="timeout">Its whole life; null for no end.</param>
-    /// <param name="closed">Ends it, since the client was disposed.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="send">Sends the request, and keeps it open until the given task completes.</param>
+    /// <param name="timeout">The stream's maximum lifetime; null for no limit.</param>
+    /// <param name="closed">Cancelled when the client is disposed.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     public KvStream(MessageParser<TResponse> parser, Func<Task, CancellationToken, Task<GrpcResponse>> send, TimeSpan? timeout, CancellationToken closed, CancellationToken cancellationToken)
     {
         (_parser, _cancelled) = (parser, cancellationToken);
@@ -33,7 +33,7 @@ internal sealed class KvStream<TResponse> : IDisposable
     /// <summary>Index of the member's endpoint.</summary>
     public required int Endpoint { get; init; }
 
-    /// <summary>Moment of its opening.</summary>
+    /// <summary>The time at which it was opened.</summary>
     public required long Opened { get; init; }
 
     /// <summary>The token it was opened with.</summary>
@@ -42,8 +42,8 @@ internal sealed class KvStream<TResponse> : IDisposable
     /// <summary>Tells the server that no further request comes, so that it ends the stream after its answer.</summary>
     public void CompleteRequest() => _requestEnds.TrySetResult();
 
-    /// <summary>Waits for the next response; null when the server ended the stream in order.</summary>
-    /// <exception cref="RpcException">It ended otherwise.</exception>
+    /// <summary>Waits for the next response; null when the server ended the stream normally.</summary>
+    /// <exception cref="RpcException">The stream ended with an error.</exception>
     public async ValueTask<TResponse?> ReadAsync()
     {
         try
@@ -72,7 +72,7 @@ internal sealed class KvStream<TResponse> : IDisposable
                 }
                 else
                 {
-                    _ = response.Exception;                      // whoever read the stream has it
+                    _ = response.Exception;                      // the stream's reader has already seen it
                 }
             },
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);

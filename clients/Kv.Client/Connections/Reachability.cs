@@ -2,17 +2,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Knows whether the cluster answers, for all that use one client, so that the log tells it once.</summary>
+/// <summary>Tracks whether the cluster is reachable, for all users of one client, so that an outage is logged once.</summary>
 /// <remarks><code>
 ///   A fails                    nothing yet
-///   B answers                  A did not answer; going on with B
+///   B answers                  A did not answer; switching to B
 ///   A fails, B fails           none answers
 ///   both fail again            nothing
 ///   A answers                  A answers again
 /// </code></remarks>
 /// <param name="endpoints">The members' addresses.</param>
-/// <param name="clock">Measures how long it was lost.</param>
-/// <param name="log">Gets the lines.</param>
+/// <param name="clock">Measures the duration of an outage.</param>
+/// <param name="log">Receives the log lines.</param>
 internal sealed class Reachability(Uri[] endpoints, TimeProvider clock, ILogger log)
 {
     private readonly Lock _lock = new();
@@ -27,15 +27,15 @@ internal sealed class Reachability(Uri[] endpoints, TimeProvider clock, ILogger 
     /// <summary>Whether no endpoint answers.</summary>
     public bool IsLost => _lost is not null;
 
-    /// <summary>Counts how often the cluster was lost, so that whoever had trouble can see whether it was that.</summary>
+    /// <summary>The number of outages, so that a caller can check whether one caused its failure.</summary>
     public int Losses => Volatile.Read(ref _losses);
 
-    /// <summary>Ends when an endpoint answers; has ended while one does.</summary>
+    /// <summary>Completes when an endpoint answers; already complete while one does.</summary>
     public Task Recovered => _lost?.Task ?? Task.CompletedTask;
 
-    /// <summary>Counts an answer, also one that refuses.</summary>
-    /// <param name="endpoint">Who answered.</param>
-    /// <param name="since">A moment from which on the endpoint lived: the begin of the call.</param>
+    /// <summary>Records a response, including a refusal.</summary>
+    /// <param name="endpoint">The endpoint that answered.</param>
+    /// <param name="since">The start of the call, at or after which the endpoint was alive.</param>
     public void Answered(int endpoint, long since)
     {
         if (since > Volatile.Read(ref _answered))
@@ -49,9 +49,9 @@ internal sealed class Reachability(Uri[] endpoints, TimeProvider clock, ILogger 
         }
     }
 
-    /// <summary>Counts a failure.</summary>
-    /// <param name="endpoint">Who did not answer.</param>
-    /// <param name="since">Begin of the call. If another was answered that began later, it is this call's trouble and not the endpoint's.</param>
+    /// <summary>Records a failure.</summary>
+    /// <param name="endpoint">The endpoint that did not answer.</param>
+    /// <param name="since">The start of the call. If a later call was answered, the failure is attributed to this call and not to the endpoint.</param>
     /// <param name="reason">For the log.</param>
     public void Failed(int endpoint, long since, string reason)
     {

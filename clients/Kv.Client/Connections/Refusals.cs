@@ -9,13 +9,13 @@ namespace Kv.Client.Connections;
 /// <summary>Facts of a refused call that the server's text leaves out.</summary>
 /// <param name="Request">The request; null if there is none.</param>
 /// <param name="User">The client's user; null for that of its certificate, or none.</param>
-/// <param name="MarkerPrefix">Begin of the client's markers.</param>
+/// <param name="MarkerPrefix">The prefix of the client's markers.</param>
 internal sealed record RefusedCall(IMessage? Request, string? User = null, string MarkerPrefix = "");
 
-/// <summary>Makes the exceptions of refusals: etcd's text, what it was about, and the way out.</summary>
+/// <summary>Creates the exceptions for refused calls, with etcd's text, the subject of the call, and advice.</summary>
 internal static partial class Refusals
 {
-    /// <summary>A server takes messages that are larger than its limit by so much, and refuses them by that limit.</summary>
+    /// <summary>The server's gRPC message limit exceeds its request limit by this many bytes.</summary>
     private const int MessageRoomBytes = 512 * 1024;
 
     private static readonly (string Text, Func<string, RpcException?, KvException> Make, Func<RefusedCall, string, string> Advice)[] _known =
@@ -42,10 +42,10 @@ internal static partial class Refusals
         ("required revision is a future revision", Other, static (_, _) => "The store has not reached that revision: was it restored from a backup?"),
     ];
 
-    /// <summary>The exception of a refusal.</summary>
-    /// <param name="text">The server's.</param>
+    /// <summary>Creates the exception for a refused call.</summary>
+    /// <param name="text">The server's error text.</param>
     /// <param name="cause">The call's status; null for a watch, whose refusal is a message.</param>
-    /// <param name="call">What was refused.</param>
+    /// <param name="call">The refused call.</param>
     public static KvException Create(string text, RpcException? cause, RefusedCall call)
     {
         var known = Array.Find(_known, one => text.Contains(one.Text, StringComparison.Ordinal));
@@ -112,7 +112,7 @@ internal static partial class Refusals
         return $"The transaction has {Count(transaction)}{(isMarked ? $", with one that {nameof(KvTransaction.CommitOnceAsync)} adds" : "")}; the server accepts 128 of each, unless its --max-txn-ops says otherwise. Split the transaction, or raise that limit.";
     }
 
-    /// <summary>The conditions and the operations of the longer branch, with those of transactions inside.</summary>
+    /// <summary>Counts the conditions, and the operations of the longer branch, including those of nested transactions.</summary>
     private static string Count(TxnRequest transaction)
     {
         static int Operations(TxnRequest one) => Math.Max(one.Success.Sum(Of), one.Failure.Sum(Of));

@@ -5,7 +5,7 @@ using Target = Kv.Actors.Protos.Etcdserverpb.Compare.Types.CompareTarget;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Writes transactions as text, for tests and debuggers, in the words of the client's API.</summary>
+/// <summary>Writes transactions as text, for tests and debuggers, in the terms of the client's API.</summary>
 internal static class RequestText
 {
     /// <summary>A transaction.</summary>

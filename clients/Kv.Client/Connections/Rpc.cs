@@ -9,8 +9,8 @@ namespace Kv.Client.Connections;
 /// <param name="Parser">Reads its responses.</param>
 /// <param name="IsRepeatable">Whether it may be sent again when its answer was lost.</param>
 /// <param name="IsAnonymous">Whether it goes without a token.</param>
-/// <param name="NeedsLeader">Whether the member ends its stream when it has lost the leader, so that another member gets it.</param>
-/// <param name="IsSlow">Whether it takes longer the larger the store is, so that only its caller ends it.</param>
+/// <param name="NeedsLeader">Whether the member ends the stream when it loses its leader, so that the client moves to another member.</param>
+/// <param name="IsSlow">Whether its duration grows with the store's size. Such a call has no timeout, and only its caller can cancel it.</param>
 internal sealed record Rpc<TRequest, TResponse>(
     string Service, string Name, MessageParser<TResponse> Parser, bool IsRepeatable = false, bool IsAnonymous = false, bool NeedsLeader = false, bool IsSlow = false)
     where TRequest : class, IMessage<TRequest>
@@ -30,7 +30,7 @@ internal static class Rpcs
     public static readonly Rpc<TxnRequest, TxnResponse> GuardedTxn = Txn with { IsRepeatable = true };
     public static readonly Rpc<CompactionRequest, CompactionResponse> Compact = new("KV", "Compact", CompactionResponse.Parser);
 
-    // A second lease that nobody knows ends by itself, and a lease revoked twice is revoked.
+    // Both may be retried: an unused second lease simply expires, and revoking a lease twice is harmless.
     public static readonly Rpc<LeaseGrantRequest, LeaseGrantResponse> Grant = new("Lease", "LeaseGrant", LeaseGrantResponse.Parser, IsRepeatable: true);
     public static readonly Rpc<LeaseRevokeRequest, LeaseRevokeResponse> Revoke = new("Lease", "LeaseRevoke", LeaseRevokeResponse.Parser, IsRepeatable: true);
     public static readonly Rpc<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse> TimeToLive = new("Lease", "LeaseTimeToLive", LeaseTimeToLiveResponse.Parser, IsRepeatable: true);

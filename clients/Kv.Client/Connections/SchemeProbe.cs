@@ -2,15 +2,17 @@ using System.Net.Sockets;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Finds out whether a server speaks TLS where its address says <c>http</c>, or does not where it says <c>https</c>. .NET tells neither.</summary>
+/// <summary>
+/// Detects a server that uses TLS although its address says <c>http</c>, or does not although it says <c>https</c>. .NET reports neither case.
+/// </summary>
 internal static class SchemeProbe
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
 
-    /// <summary>A client's hello of TLS 1.2 with one cipher and no extension. Whoever speaks TLS answers with a record: its own hello (22), or an alert (21).</summary>
+    /// <summary>A TLS 1.2 ClientHello with one cipher and no extensions. Any TLS server answers with a record: its own hello (22), or an alert (21).</summary>
     private static readonly byte[] _hello = [22, 3, 1, 0, 45, 1, 0, 0, 41, 3, 3, .. new byte[32], 0, 0, 2, 0xC0, 0x2F, 1, 0];
 
-    /// <summary>The begin of HTTP/2 without TLS, with empty settings. The server's first frame is its settings (type 4).</summary>
+    /// <summary>The HTTP/2 connection preface without TLS, with empty settings. The server's first frame is its settings (type 4).</summary>
     private static readonly byte[] _preface = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
 
     /// <summary>Whether the server at an address would answer with the other scheme.</summary>
@@ -31,7 +33,7 @@ internal static class SchemeProbe
         }
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException)
         {
-            return false;                                        // nobody knows: the call's own failure stands
+            return false;                                        // inconclusive: keep the call's own failure
         }
     }
 }

@@ -4,7 +4,7 @@ using Grpc.Core;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Activities and measurements of the client, named as OpenTelemetry's conventions for databases. They cost nothing until somebody listens.</summary>
+/// <summary>The client's activities and metrics, named by OpenTelemetry's database conventions. They cost nothing without a listener.</summary>
 internal static class Telemetry
 {
     /// <summary>Name of the activity source and of the meter.</summary>
@@ -17,22 +17,22 @@ internal static class Telemetry
         "db.client.operation.duration", "s", "Duration of calls, with all their attempts.",
         advice: new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] });
 
-    /// <summary>Counts changes to another endpoint.</summary>
+    /// <summary>Counts failovers to another endpoint.</summary>
     public static readonly Counter<long> Failovers = _meter.CreateCounter<long>("kv.client.failovers", description: "Times the client failed over to another endpoint.");
 
-    /// <summary>Counts streams of watches that broke and were taken up again.</summary>
+    /// <summary>Counts watch streams that broke and were resumed.</summary>
     public static readonly Counter<long> WatchResumes = _meter.CreateCounter<long>("kv.client.watch.resumes", description: "Times a watch was resumed after its stream broke.");
 
-    /// <summary>Counts readings anew.</summary>
+    /// <summary>Counts the times that a watch read its range again.</summary>
     public static readonly Counter<long> WatchResets = _meter.CreateCounter<long>("kv.client.watch.resets", description: "Times a watch had to read its range again because history was compacted or replaced.");
 
     /// <summary>Counts leases that were lost.</summary>
     public static readonly Counter<long> LostLeases = _meter.CreateCounter<long>("kv.client.leases.lost", description: "Leases that were lost although the client was keeping them alive.");
 
-    /// <summary>Whether somebody listens.</summary>
+    /// <summary>Whether there is a listener.</summary>
     public static bool IsOn => _source.HasListeners() || _duration.Enabled;
 
-    /// <summary>Carries out a call within an activity and measures it.</summary>
+    /// <summary>Executes a call within an activity and measures it.</summary>
     public static async Task<T> MeasureAsync<T>(string operation, Uri address, TimeProvider clock, Func<Task<T>> call)
     {
         var start = clock.GetTimestamp();
@@ -54,7 +54,7 @@ internal static class Telemetry
         }
     }
 
-    /// <summary>Adds the activity under way to a call's headers, so that the server's spans belong to it.</summary>
+    /// <summary>Adds the current activity to a call's headers, so that the server's spans belong to it.</summary>
     public static Metadata? WithTrace(Metadata? headers)
     {
         if (Activity.Current is not { } activity || !_source.HasListeners())

@@ -7,18 +7,21 @@ using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Connects to a member with TLS. Each handshake has the certificates as their files are then.</summary>
-/// <remarks><see cref="SocketsHttpHandler"/> would read them once, or show the client's certificate without those of authorities between it and the one that the server trusts.</remarks>
+/// <summary>Connects to a member with TLS. Each handshake uses the current content of the certificate files.</summary>
+/// <remarks><see cref="SocketsHttpHandler"/> would read them only once, or send the client's certificate without its intermediate certificates.</remarks>
 /// <param name="host">Name or address of the member.</param>
 /// <param name="options">Certificates.</param>
 internal sealed class TlsConnector(string host, KvClientOptions options)
 {
-    private volatile CertificateChains? _authorities = options.CertificateAuthorityFile is { } file ? Read(file) : null;       // a wrong path is told at once
+    private volatile CertificateChains? _authorities = options.CertificateAuthorityFile is { } file ? Read(file) : null;       // reports a wrong path at once
 
     private volatile string? _whyLeft;
 
-    /// <summary>The likely reason when the server left the newest connection without a word; null when it did not.</summary>
-    /// <remarks>TLS 1.3 refuses a client's certificate only after the client's part of the handshake, and <see cref="HttpClient"/> tells of a broken connection.</remarks>
+    /// <summary>The likely reason if the server closed the latest connection without sending anything; otherwise null.</summary>
+    /// <remarks>
+    /// In TLS 1.3 the server refuses a client certificate only after the client has finished its handshake, and <see cref="HttpClient"/> reports a broken
+    /// connection.
+    /// </remarks>
     public string? WhyLeft => _whyLeft;
 
     /// <summary>Connects, for <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
@@ -47,7 +50,7 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
             await secure.DisposeAsync().ConfigureAwait(false);
             if (failed is IOException)
             {
-                throw new AuthenticationException(failed.Message, failed);       // which HttpClient tells from a refused connection
+                throw new AuthenticationException(failed.Message, failed);       // so that HttpClient distinguishes it from a refused connection
             }
 
             throw;
@@ -67,7 +70,7 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
             }
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or CryptographicException)
             {
-                // Half of it is written: the next connection looks again.
+                // The file is only partly written; the next connection reads it again.
             }
 
             ServerCertificate.Require(tls, host, _authorities!);
@@ -82,10 +85,10 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
         options.ConfigureTls?.Invoke(tls);
         return tls is { RemoteCertificateValidationCallback: null, CertificateChainPolicy: null, CertificateRevocationCheckMode: X509RevocationMode.NoCheck }
             ? ServerCertificate.TrustSystem(tls)
-            : tls;                                             // the application's own rules are not widened
+            : tls;                                             // the application's own validation is not relaxed
     }
 
-    /// <summary>A connection that notices whether the server has said anything.</summary>
+    /// <summary>A connection that records whether the server has sent anything.</summary>
     private sealed class SecureStream(Stream inner, TlsConnector owner) : SslStream(inner)
     {
         private bool _hasRead;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Kv.Client.Discovery;
 
-/// <summary>Makes a provider for each service name that is asked for.</summary>
+/// <summary>Creates a provider for each requested service name.</summary>
 internal sealed class KvEndpointProviderFactory(KvClient client, string prefix) : IServiceEndpointProviderFactory
 {
     public bool TryCreateProvider(ServiceEndpointQuery query, out IServiceEndpointProvider provider)
@@ -14,7 +14,7 @@ internal sealed class KvEndpointProviderFactory(KvClient client, string prefix) 
     }
 }
 
-/// <summary>Follows the instances of one service. While no server answers, those known last stand.</summary>
+/// <summary>Watches the instances of one service. While no server answers, the last known instances stay in use.</summary>
 internal sealed class KvEndpointProvider(KvGroup instances) : IServiceEndpointProvider
 {
     private readonly CancellationTokenSource _disposed = new();
@@ -23,8 +23,8 @@ internal sealed class KvEndpointProvider(KvGroup instances) : IServiceEndpointPr
     private volatile IReadOnlyList<KvEntry> _known = [];
     private volatile CancellationTokenSource _changed = new();
 
-    /// <summary>Adds the instances, unless the configuration has named some. It is not called while another call runs.</summary>
-    /// <exception cref="KvException">The server refuses to tell them.</exception>
+    /// <summary>Adds the instances, unless the configuration already lists some. It is never called concurrently.</summary>
+    /// <exception cref="KvException">The server refuses to list them.</exception>
     public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
         if (endpoints.Endpoints.Count > 0)
@@ -39,7 +39,7 @@ internal sealed class KvEndpointProvider(KvGroup instances) : IServiceEndpointPr
         }
 
         await (await Task.WhenAny(_read.Task, _following).WaitAsync(cancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
-        endpoints.AddChangeToken(new CancellationChangeToken(_changed.Token));           // before the list: a change in between is told
+        endpoints.AddChangeToken(new CancellationChangeToken(_changed.Token));           // before reading the list, so that a change in between is reported
         foreach (var instance in _known)
         {
             if (ServiceEndpoint.TryParse(instance.Value.ToString(), out var endpoint))
@@ -68,7 +68,7 @@ internal sealed class KvEndpointProvider(KvGroup instances) : IServiceEndpointPr
         }
         finally
         {
-            await TellAsync().ConfigureAwait(false);             // whoever asks next begins anew, or gets the reason
+            await TellAsync().ConfigureAwait(false);             // the next caller starts over, or gets the error
         }
     }
 

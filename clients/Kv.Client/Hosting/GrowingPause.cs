@@ -1,17 +1,17 @@
 namespace Kv.Client.Hosting;
 
-/// <summary>Pauses between runs that end too soon: 1 s, then each twice as long as the one before, until a run has lasted for more than a minute.</summary>
-/// <param name="longest">The pause that it grows to.</param>
+/// <summary>Exponential back-off between runs that end too soon. It starts at 1 s and doubles, and is reset when a run lasts more than a minute.</summary>
+/// <param name="longest">The maximum delay.</param>
 internal sealed class GrowingPause(TimeSpan longest)
 {
     private static readonly TimeSpan _shortest = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _lasting = TimeSpan.FromMinutes(1);
     private TimeSpan _next = _shortest;
 
-    /// <summary>Whether the next pause is the first of a row.</summary>
+    /// <summary>Whether the next delay is the first since a reset.</summary>
     public bool IsFresh => _next == _shortest;
 
-    /// <summary>Takes the pause after a run.</summary>
+    /// <summary>Returns the delay after a run, and advances the back-off.</summary>
     public TimeSpan After(TimeSpan run)
     {
         var pause = run > _lasting ? _shortest : _next;
@@ -19,6 +19,6 @@ internal sealed class GrowingPause(TimeSpan longest)
         return pause;
     }
 
-    /// <summary>Begins anew, after a success.</summary>
+    /// <summary>Resets the back-off after a success.</summary>
     public void Reset() => _next = _shortest;
 }

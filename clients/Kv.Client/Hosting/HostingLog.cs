@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>Log lines of the services that run in a host. Their ids go on from those of <see cref="Connections.Log"/>.</summary>
+/// <summary>Log lines of the services that run in a host. Their ids continue from those of <see cref="Connections.Log"/>.</summary>
 internal static partial class HostingLog
 {
     [LoggerMessage(40, LogLevel.Information, "This process is registered as an instance of {Service}: {Address}")]

@@ -5,26 +5,28 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>Keeps this process registered as an instance of a service from when the application has started until it begins to stop, also after its lease was lost.</summary>
+/// <summary>
+/// Keeps this process registered as an instance of a service from the application's start until it begins to stop. It registers again if its lease is lost.
+/// </summary>
 /// <param name="client">The cluster.</param>
 /// <param name="name">The service's name.</param>
 /// <param name="options">How to register.</param>
-/// <param name="findAddress">Finds the address to tell.</param>
-/// <param name="lifetime">The application's; null outside of a host, where the registration lasts as long as this service runs.</param>
+/// <param name="findAddress">Finds the address to publish.</param>
+/// <param name="lifetime">The application's lifetime; null outside a host, where the registration lasts as long as this service runs.</param>
 /// <param name="clock">For pauses.</param>
-/// <param name="log">Tells what is registered, and what failed.</param>
+/// <param name="log">Logs registrations and failures.</param>
 internal sealed class InstanceRegistration(
     KvClient client, string name, KvRegistrationOptions options, Func<string> findAddress, IHostApplicationLifetime? lifetime, TimeProvider clock, ILogger log)
     : RepeatingService(clock), IHostedLifecycleService
 {
-    /// <summary>Longest wait for the end of the registration: if no server answers, it ends with its lease.</summary>
+    /// <summary>The longest wait for deregistration. If no server answers, the registration expires with its lease.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
     private readonly KvGroup _instances = new(client, options.Prefix + name, options.Ttl);
     private readonly GrowingPause _pause = new(TimeSpan.FromSeconds(5));
     private volatile bool _wasListed;
 
-    /// <summary>Takes the instance off the list while the server still serves: the host waits for this before it stops any service.</summary>
+    /// <summary>Deregisters the instance while the server is still serving. The host waits for this before it stops any service.</summary>
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -224,7 +224,7 @@ public static class KvClientServiceExtensions
         {
             if ((changedName ?? "") != name || changed.IsSameAs(used))
             {
-                return;                                          // a setting of the application has changed, but none of this client
+                return;                                          // an application setting has changed, but none of this client's
             }
 
             var label = name.Length == 0 ? "(default)" : name;

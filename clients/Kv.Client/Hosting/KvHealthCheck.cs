@@ -2,7 +2,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>Healthy when the cluster knows the client's user and answers a read that needs its leader, as <c>etcdctl endpoint health</c> asks for.</summary>
+/// <summary>Healthy when the cluster accepts the client's user and answers a linearizable read, as with <c>etcdctl endpoint health</c>.</summary>
 /// <param name="find">Finds the client, whose own settings may be wrong.</param>
 internal sealed class KvHealthCheck(Func<KvClient> find) : IHealthCheck
 {
@@ -15,7 +15,7 @@ internal sealed class KvHealthCheck(Func<KvClient> find) : IHealthCheck
         }
         catch (KvAccessDeniedException refusal) when (refusal.ServerMessage.Contains("permission denied", StringComparison.Ordinal))
         {
-            return HealthCheckResult.Healthy();                  // it knows the user, who has rights to other keys than this one
+            return HealthCheckResult.Healthy();                  // the user is authenticated, and only lacks permission for this key
         }
         catch (KvException failure)
         {

@@ -4,13 +4,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>Runs work while this process leads, and stands for election again when it does not.</summary>
+/// <summary>Runs work while this process is the leader, and campaigns again when it is not.</summary>
 /// <param name="name">Name of the election. <c>etcdctl elect NAME --listen</c> shows who leads.</param>
 /// <param name="client">The cluster.</param>
-/// <param name="work">What the leader does.</param>
-/// <param name="ttl">Time after which another process leads when this one is gone.</param>
+/// <param name="work">The leader's work.</param>
+/// <param name="ttl">The time after which another process takes over when this one is gone.</param>
 /// <param name="clock">For the pause after a failure.</param>
-/// <param name="log">Tells who leads and what failed.</param>
+/// <param name="log">Logs leadership changes and failures.</param>
 internal sealed class LeaderElectedService(string name, KvClient client, IKvLeaderElected work, TimeSpan ttl, TimeProvider clock, ILogger log) : RepeatingService(clock)
 {
     private static readonly KvBytes _self = $"{Environment.MachineName}:{Environment.ProcessId}";
@@ -22,7 +22,7 @@ internal sealed class LeaderElectedService(string name, KvClient client, IKvLead
     protected override async Task RunOnceAsync(CancellationToken stopping)
     {
         _leads = false;
-        // Without a time to wait there is always one.
+        // Without a timeout, the result is never null.
         var leadership = (await _queue.EnterAsync(LockQueueRule.Exclusive, _self, Timeout.InfiniteTimeSpan, stopping).ConfigureAwait(false))!;
         await using (leadership.ConfigureAwait(false))
         {
@@ -37,7 +37,7 @@ internal sealed class LeaderElectedService(string name, KvClient client, IKvLead
             }
             catch (OperationCanceledException) when (end.IsCancellationRequested)
             {
-                // As it was told to.
+                // The work stopped as requested.
             }
 
             log.LeadsNoMore(name, leadership.FencingToken);
@@ -45,7 +45,7 @@ internal sealed class LeaderElectedService(string name, KvClient client, IKvLead
         }
     }
 
-    /// <summary>The work's own end or failure, or no server answers: in each case another process may do better.</summary>
+    /// <summary>Handles work that returned or failed, or an unreachable cluster. In each case another process may do better.</summary>
     protected override TimeSpan Ended(Exception? failure, TimeSpan lasted)
     {
         if (_leads)

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>Address under which others can call a server, made of one that it listens at.</summary>
+/// <summary>Derives the address at which others can call a server from the address that it listens on.</summary>
 /// <remarks><code>
 /// http://10.0.0.5:8080          the same
 /// http://+:8080                 http://10.0.0.5:8080, as also for *, 0.0.0.0 and [::]
@@ -16,7 +16,7 @@ internal static partial class PublishedAddress
     [GeneratedRegex(@"^(?<scheme>[A-Za-z][A-Za-z0-9+.-]*://)?(?<host>\[[^\]]*\]|[^/:]*)(?<port>:[0-9]+)?(?<path>/.*)?$")]
     private static partial Regex Parts { get; }
 
-    /// <summary>Makes it.</summary>
+    /// <summary>Returns the address to publish.</summary>
     /// <param name="listened">A URL, or <c>host:port</c>. Any other text is left as it is.</param>
     /// <param name="findOwn">Finds the machine's own address.</param>
     /// <exception cref="InvalidOperationException">It has port 0.</exception>
@@ -44,7 +44,10 @@ internal static partial class PublishedAddress
         return $"{parts.Groups["scheme"].Value}{(own.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{own}]" : own)}{parts.Groups["port"].Value}{parts.Groups["path"].Value}";
     }
 
-    /// <summary>Finds this machine's address: of the network with a gateway, IPv4 first. Loopback is for a machine without any network, which only its own processes can call.</summary>
+    /// <summary>
+    /// Finds this machine's address on the network that has a gateway, preferring IPv4. A machine without a network gets the loopback address, since only its
+    /// own processes can call it.
+    /// </summary>
     public static IPAddress FindOwn() => NetworkInterface.GetAllNetworkInterfaces()
         .Where(static network => network.OperationalStatus != OperationalStatus.Down && network.NetworkInterfaceType != NetworkInterfaceType.Loopback)
         .Select(static network => network.GetIPProperties())

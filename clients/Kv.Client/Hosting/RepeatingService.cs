@@ -2,7 +2,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Client.Hosting;
 
-/// <summary>A hosted service whose work begins anew after a pause when it has ended, until the host stops.</summary>
+/// <summary>A hosted service that restarts its work after a delay whenever it ends, until the host stops.</summary>
 internal abstract class RepeatingService(TimeProvider clock) : BackgroundService
 {
     private long _began;
@@ -14,11 +14,11 @@ internal abstract class RepeatingService(TimeProvider clock) : BackgroundService
     protected abstract Task RunOnceAsync(CancellationToken stopping);
 
     /// <summary>Logs how a run ended, and says how long to wait before the next.</summary>
-    /// <param name="failure">Null when it ended without one.</param>
+    /// <param name="failure">The failure; null if the run ended normally.</param>
     /// <param name="lasted">Time since the run began, or since <see cref="CountFromHere"/>.</param>
     protected abstract TimeSpan Ended(Exception? failure, TimeSpan lasted);
 
-    /// <summary>Has a run count from this moment, if what came before was waiting.</summary>
+    /// <summary>Measures the run's duration from now, to exclude time that was spent waiting.</summary>
     protected void CountFromHere() => _began = Clock.GetTimestamp();
 
     /// <inheritdoc/>
@@ -32,7 +32,7 @@ internal abstract class RepeatingService(TimeProvider clock) : BackgroundService
             {
                 await RunOnceAsync(stoppingToken).ConfigureAwait(false);
             }
-            catch (Exception caught)                             // any: a host whose service ended would stop, or go on without it
+            catch (Exception caught)                             // catch all: if the service ended, the host would stop or continue without it
             {
                 failure = caught;
             }

@@ -2,23 +2,23 @@ using Kv.Client.Recipes;
 
 namespace Kv.Client.Locks;
 
-/// <summary>The rule by which one kind of waiters gets in.</summary>
-/// <param name="Folder">Under the queue's name, where keys of this kind are.</param>
-/// <param name="WaitsFor">Folder of the keys that keep it out; empty for all.</param>
-/// <param name="Places">How many of those may be ahead of it, and one more: it gets in when there are fewer.</param>
+/// <summary>The rule by which one kind of waiter acquires the lock.</summary>
+/// <param name="Folder">The folder under the queue's name that holds the keys of this kind.</param>
+/// <param name="WaitsFor">The folder of the keys that block it; empty for all keys.</param>
+/// <param name="Places">The number of slots: a waiter acquires the lock when fewer blocking keys than this are ahead of it.</param>
 internal readonly record struct LockQueueRule(string Folder, string WaitsFor, int Places)
 {
-    /// <summary>A lock's, the same as <c>etcdctl lock</c> and <c>etcdctl elect</c> have, so that these take part.</summary>
+    /// <summary>The rule of a mutex. <c>etcdctl lock</c> and <c>etcdctl elect</c> use the same rule, so they interoperate with it.</summary>
     public static LockQueueRule Exclusive { get; } = new("", "", 1);
 
     /// <summary>Readers wait for writers only.</summary>
     public static LockQueueRule Reader { get; } = new("read/", "write/", 1);
 
-    /// <summary>A writer waits for everybody.</summary>
+    /// <summary>A writer waits for all other waiters.</summary>
     public static LockQueueRule Writer { get; } = new("write/", "", 1);
 
-    /// <summary>The keys of which one has to go before an entry gets in; null when it is in.</summary>
-    /// <param name="prefix">The queue's.</param>
+    /// <summary>Returns the keys of which one must be deleted before an entry can acquire the lock; null if it holds the lock.</summary>
+    /// <param name="prefix">The queue's prefix.</param>
     /// <param name="queue">All keys of the queue, the oldest first.</param>
     /// <param name="mine">Create revision of the entry.</param>
     public KvRange? Blocker(string prefix, IEnumerable<KvEntry> queue, long mine)
@@ -30,11 +30,11 @@ internal readonly record struct LockQueueRule(string Folder, string WaitsFor, in
             return null;
         }
 
-        return Places == 1 ? ahead[^1].Key : KvRange.Prefix(prefix);       // with one place, only the next in the queue wakes up
+        return Places == 1 ? ahead[^1].Key : KvRange.Prefix(prefix);       // with one slot, only the next waiter wakes up
     }
 }
 
-/// <summary>A queue of waiters: each has a key with a lease of its own, and the oldest get in.</summary>
+/// <summary>A queue of waiters. Each has a key with its own lease, and the oldest acquire the lock.</summary>
 /// <param name="client">The cluster.</param>
 /// <param name="name">Name of the queue; its keys are <c>NAME/…</c>.</param>
 /// <param name="ttl">Time after which a waiter or holder whose process is gone leaves the queue.</param>
@@ -43,11 +43,11 @@ internal sealed class LockQueue(KvClient client, string name, TimeSpan ttl)
     private readonly string _prefix = name + "/";
 
     /// <summary>Joins the queue and waits.</summary>
-    /// <param name="rule">How it gets in.</param>
+    /// <param name="rule">The rule by which this waiter acquires the lock.</param>
     /// <param name="value">Value of its key, for others to read.</param>
     /// <param name="timeout">Time to wait; zero to try only.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Null when the time was up.</returns>
+    /// <returns>Null if the timeout expired.</returns>
     public async Task<KvLockHandle?> EnterAsync(LockQueueRule rule, KvBytes value, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(timeout);

@@ -5,10 +5,10 @@ internal static class EphemeralKeys
 {
     private static readonly KvReadOptions _oldestFirst = new() { KeysOnly = true, OrderBy = KvOrder.CreateRevision };
 
-    /// <summary>Writes a key that ends with a lease, and reads the keys beside it at the same moment.</summary>
+    /// <summary>Writes a key with a lease, and reads its sibling keys in the same transaction.</summary>
     /// <param name="client">The cluster.</param>
-    /// <param name="folder">Begin of the keys to read.</param>
-    /// <param name="key">The key, named after its lease, so that it does no harm when it is written twice.</param>
+    /// <param name="folder">The prefix of the keys to read.</param>
+    /// <param name="key">The key. It is named after its lease, so writing it twice is harmless.</param>
     /// <param name="value">Its value.</param>
     /// <param name="lease">Its lease.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -24,7 +24,7 @@ internal static class EphemeralKeys
     public static Task<KvEntryList> ReadOldestFirstAsync(this KvClient client, KvBytes folder, CancellationToken cancellationToken) =>
         client.ListAsync(KvRange.Prefix(folder), _oldestFirst, cancellationToken);
 
-    /// <summary>Waits until a key of a range was written, or deleted, after a revision. It may also come back when history was compacted: read again.</summary>
+    /// <summary>Waits until a key of a range was written, or deleted, after a revision. It also returns if history was compacted, so read again.</summary>
     public static async Task WaitForAsync(this KvClient client, KvRange range, KvEventKind kind, long after, CancellationToken cancellationToken)
     {
         await foreach (var change in client.WatchAsync(range, new KvWatchOptions { FromRevision = after + 1 }, cancellationToken).ConfigureAwait(false))

@@ -22,7 +22,7 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
     {
         var id = $"{Guid.NewGuid():n}";
 
-        // Arrivals are followed from before the join. If its answer is lost and it is repeated, the others may have entered and finished in between.
+        // Watch for arrivals from before the join. If its response is lost and it is retried, the others may have entered and finished in between.
         var before = await ReadAsync(cancellationToken).ConfigureAwait(false);
         var (inside, members) = await JoinAsync(id, cancellationToken).ConfigureAwait(false);
         if (AreAll([.. members.Select(static member => member.Key)]))
@@ -94,7 +94,7 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
         }
     }
 
-    /// <summary>Gets into the group. What is left of an earlier try has the same id, so that nobody counts twice.</summary>
+    /// <summary>Joins the group. A key left by an earlier attempt has the same id, so no process is counted twice.</summary>
     private async Task<(KvMembership Inside, KvEntryList Members)> JoinAsync(string id, CancellationToken cancellationToken)
     {
         while (true)
@@ -105,12 +105,12 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
             }
             catch (Exception failure) when (failure is KvUnavailableException or KvLeaseNotFoundException)
             {
-                // Nobody answered for a while: again, with another lease.
+                // No member answered for a while: retry with another lease.
             }
         }
     }
 
-    /// <summary>Follows who came and went, change by change: one that was here may be done and gone before this process looks.</summary>
+    /// <summary>Replays joins and departures change by change, because a process may have finished and left before this process checks.</summary>
     private bool IsCompletedBy(KvEventBatch batch, HashSet<KvBytes> there)
     {
         if (batch.IsReset)
@@ -133,6 +133,6 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
         return false;
     }
 
-    /// <summary>Whether the keys are those of as many processes as it takes.</summary>
+    /// <summary>Whether the keys belong to the required number of processes.</summary>
     private bool AreAll(HashSet<KvBytes> keys) => keys.Count >= count && keys.Select(static key => key.ToString()).DistinctBy(static key => key[..key.LastIndexOf('-')]).Count() >= count;
 }

@@ -57,9 +57,9 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
         }
     }
 
-    /// <summary>Becomes a member, and reads the keys of all at the same moment.</summary>
-    /// <param name="begin">Begin of its key's name, which its lease completes.</param>
-    /// <param name="value">For the others to read.</param>
+    /// <summary>Joins the group, and reads all members' keys in the same transaction.</summary>
+    /// <param name="begin">The prefix of its key, to which the lease id is appended.</param>
+    /// <param name="value">The value that the other members can read.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     internal async Task<(KvMembership Membership, KvEntryList Members)> EnterAsync(string begin, KvBytes value, CancellationToken cancellationToken)
     {
@@ -74,7 +74,7 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
             }
             catch (KvLeaseNotFoundException)
             {
-                await lease.DisposeAsync().ConfigureAwait(false);      // it ended while no server answered: once more, with a new one
+                await lease.DisposeAsync().ConfigureAwait(false);      // it expired while no server answered: retry with a new lease
             }
             catch
             {

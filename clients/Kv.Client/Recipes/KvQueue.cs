@@ -3,7 +3,7 @@ namespace Kv.Client.Recipes;
 /// <summary>A queue for many producers and consumers; each item goes to one consumer.</summary>
 /// <remarks>
 /// Items are keys, in the order of their names: <c>NAME/PRIORITY/REVISION-ID</c>. The revision is read before the item is written, so that an item
-/// that is enqueued after another one comes behind it.
+/// that is enqueued after another one sorts after it.
 /// </remarks>
 /// <example><code>
 /// var jobs = new KvQueue(kv, "jobs");
@@ -23,7 +23,7 @@ public sealed class KvQueue(KvClient client, string name)
     /// <summary>Adds an item exactly once.</summary>
     /// <param name="value">The item.</param>
     /// <param name="priority">Items with a smaller number come first; those with the same number keep the order in which they were added.</param>
-    /// <param name="cancellationToken">Cancels the call; the item may be added all the same.</param>
+    /// <param name="cancellationToken">Cancels the call; the item may still be added.</param>
     public async Task EnqueueAsync(KvBytes value, int priority = 0, CancellationToken cancellationToken = default)
     {
         var now = await client.ListAsync(_items, _newest, cancellationToken).ConfigureAwait(false);
@@ -49,7 +49,7 @@ public sealed class KvQueue(KvClient client, string name)
     /// <summary>Removes and returns the first item; null if the queue is empty.</summary>
     public async Task<KvBytes?> TryDequeueAsync(CancellationToken cancellationToken = default) => (await TakeFirstAsync(cancellationToken).ConfigureAwait(false)).Item;
 
-    /// <summary>Takes the first item; null with the revision at which there was none.</summary>
+    /// <summary>Takes the first item. If there is none, returns null and the revision at which the queue was empty.</summary>
     private async Task<(KvBytes? Item, long Revision)> TakeFirstAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -60,7 +60,7 @@ public sealed class KvQueue(KvClient client, string name)
                 return (null, first.Revision);
             }
 
-            // Not to be cancelled: the item would be lost.
+            // This must not be cancelled, or the item would be lost.
             var taking = client.Transaction().If(KvCondition.Exists(first[0].Key)).Then(KvOperation.Delete(first[0].Key)).CommitOnceAsync(CancellationToken.None);
             if ((await taking.ConfigureAwait(false)).Succeeded)
             {

@@ -6,7 +6,7 @@ using Kv.Actors.Protos.Mvccpb;
 
 namespace Kv.Client.Sessions;
 
-/// <summary>A key whose version counts the transactions that went through it, one after the other, and whose value is the latest one's outcome.</summary>
+/// <summary>A key whose version counts the transactions that have used it, one at a time, and whose value is the outcome of the latest one.</summary>
 /// <remarks><code>
 ///   if    version(marker) = writes
 ///   then  txn { if …  then …, put marker id 1  else …, put marker id 0 }
@@ -16,7 +16,10 @@ namespace Kv.Client.Sessions;
 /// </remarks>
 internal sealed class WriteMarker
 {
-    /// <summary>Operations of a branch that leave no room for the marker: a server takes 128 in a transaction, and in one inside another as many as that leaves.</summary>
+    /// <summary>
+    /// The number of operations in a branch that leaves no room for the marker. A server accepts 128 in a transaction, and in a nested one only what remains of
+    /// that.
+    /// </summary>
     private const int FullBranch = 127;
 
     private readonly byte[] _id = RandomNumberGenerator.GetBytes(16);
@@ -30,7 +33,7 @@ internal sealed class WriteMarker
 
     private WriteMarker(KvLease lease, ByteString key, long writes) => (Lease, Key, _writes) = (lease, key, writes);
 
-    /// <summary>The lease with which it ends.</summary>
+    /// <summary>The lease that it is attached to.</summary>
     public KvLease Lease { get; }
 
     /// <summary>Its key.</summary>
@@ -61,13 +64,13 @@ internal sealed class WriteMarker
         ? new KvOutcome(response.Responses[0].ResponseTxn.Succeeded, response.Header.Revision)
         : Read(response.Responses[0].ResponseRange.Kvs);
 
-    /// <summary>The outcome as the marker tells it; null when it does not.</summary>
+    /// <summary>Reads the outcome from the marker; null if the marker does not have it.</summary>
     public KvOutcome? Read(RepeatedField<KeyValue> marker) =>
         marker.Count == 1 && marker[0].Version == _writes + 1 && marker[0].Value.Span is [.. var id, var outcome] && id.SequenceEqual(_id)
             ? new KvOutcome(outcome == 1, marker[0].ModRevision)
             : null;
 
-    /// <summary>A full branch as two transactions inside, one after the other, with half of its operations each.</summary>
+    /// <summary>Splits a full branch into two consecutive nested transactions with half of its operations each.</summary>
     private static IEnumerable<RequestOp> Fit(RepeatedField<RequestOp> branch) => branch.Count < FullBranch
         ? branch
         : branch.Chunk((branch.Count + 1) / 2).Select(static half => new RequestOp { RequestTxn = new TxnRequest { Success = { half } } });

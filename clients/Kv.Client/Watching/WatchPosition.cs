@@ -5,24 +5,24 @@ namespace Kv.Client.Watching;
 /// <summary>Outcomes of a response for a watch.</summary>
 internal enum WatchStep
 {
-    /// <summary>Nothing to tell; the position may have moved.</summary>
+    /// <summary>Nothing to report; the position may have moved.</summary>
     None,
 
-    /// <summary>There are events to tell.</summary>
+    /// <summary>There are events to report.</summary>
     Events,
 
     /// <summary>The history from the position on is gone.</summary>
     Compacted,
 
-    /// <summary>The server's history does not reach the position: a member that lags, or a store that went back in time.</summary>
+    /// <summary>The server's history does not reach the position: the member lags, or the store was rolled back.</summary>
     Ahead,
 
     /// <summary>The server does not serve this watch; the response says why.</summary>
     Refused,
 }
 
-/// <summary>The position of a watch in history, from which it is taken up when its stream breaks (docs/reference/semantics/watch.md §5).</summary>
-/// <param name="from">First revision of interest; 0 for the next one of the store.</param>
+/// <summary>The position of a watch in history, from which it resumes when its stream breaks (docs/reference/semantics/watch.md §5).</summary>
+/// <param name="from">First revision of interest; 0 for the store's next revision.</param>
 /// <remarks><code>
 ///   response                            Next
 ///   created, revision 7                 8       if it was 0
@@ -33,13 +33,13 @@ internal sealed class WatchPosition(long from)
 {
     private ulong _cluster;
 
-    /// <summary>The first revision that was not told yet; 0 as long as no server has answered a watch from now on.</summary>
+    /// <summary>The first revision that has not been reported yet; 0 until a server has answered a watch without a start revision.</summary>
     public long Next { get; private set; } = from;
 
-    /// <summary>Whether the latest response came from another cluster than those before: its revisions mean nothing here.</summary>
+    /// <summary>Whether the latest response came from a different cluster than earlier ones, so that its revisions are not comparable.</summary>
     public bool IsOtherCluster { get; private set; }
 
-    /// <summary>Takes a response and moves on.</summary>
+    /// <summary>Processes a response and advances the position.</summary>
     public WatchStep Take(WatchResponse response)
     {
         if (response.Canceled)
@@ -70,6 +70,6 @@ internal sealed class WatchPosition(long from)
         return WatchStep.Events;
     }
 
-    /// <summary>Goes on after the whole range was read.</summary>
+    /// <summary>Sets the position after the whole range was read.</summary>
     public void ReadAt(long revision) => (Next, IsOtherCluster) = (revision + 1, false);
 }

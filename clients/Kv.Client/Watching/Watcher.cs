@@ -5,8 +5,8 @@ using Kv.Client.Connections;
 
 namespace Kv.Client.Watching;
 
-/// <summary>A watch over as many streams as it takes: each that breaks is followed by another, from where it broke off.</summary>
-/// <remarks>One stream a watch, read only as fast as the caller takes events: a slow reader holds up nobody else.</remarks>
+/// <summary>A watch that outlives its streams: when a stream breaks, a new one resumes from the same position.</summary>
+/// <remarks>Each watch has its own stream, which is read only as fast as the caller consumes events, so a slow reader does not delay others.</remarks>
 internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOptions options)
 {
     private const string Description = " desc = ";
@@ -15,7 +15,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
     private (string Reason, int Losses)? _broke;
     private int _failures;
 
-    /// <summary>Tells the events until it is cancelled.</summary>
+    /// <summary>Returns events until it is cancelled.</summary>
     /// <exception cref="KvException">The server refuses the watch: the user may not read the range, for instance.</exception>
     public async IAsyncEnumerable<KvEventBatch> RunAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -67,7 +67,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
         return new KvEventBatch(events, _position.Next - 1, isReset: false);
     }
 
-    /// <summary>Opens a stream. Without a server that knows the user it waits for one.</summary>
+    /// <summary>Opens a stream, waiting if necessary until a server authenticates the user.</summary>
     private async Task<KvStream<WatchResponse>> OpenAsync(CancellationToken cancellationToken)
     {
         var request = new WatchRequest
@@ -131,7 +131,9 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
         return connection.PauseAsync(++_failures, cancellationToken);
     }
 
-    /// <summary>Tells that the stream was broken, now that there is another. That the whole cluster was lost and is back has been told for all watches at once.</summary>
+    /// <summary>
+    /// Logs that the stream broke, now that it has been replaced. An outage of the whole cluster has already been logged once for all watches.
+    /// </summary>
     private void Resume()
     {
         if (_broke is { } broke)
@@ -146,7 +148,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
         (_broke, _failures) = (null, 0);
     }
 
-    /// <summary>Reads the whole range, as often as it takes.</summary>
+    /// <summary>Reads the whole range, retrying until it succeeds.</summary>
     private async Task<KvEventBatch> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -165,14 +167,14 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
                 Resume();
                 return new KvEventBatch([.. events], revision, isReset: true);
             }
-            catch (KvException failure) when (failure is KvUnavailableException or KvCompactedException)      // the latter: between two pages
+            catch (KvException failure) when (failure is KvUnavailableException or KvCompactedException)      // compacted between two pages
             {
                 await BreakAsync(failure.Message, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>Whether the store itself has not come as far as this watch, rather than the member that serves it.</summary>
+    /// <summary>Whether the store itself is behind this watch, as opposed to only the member that serves it.</summary>
     private async Task<bool> WentBackAsync(CancellationToken cancellationToken)
     {
         if (_position.IsOtherCluster)
@@ -187,11 +189,11 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
         }
         catch (KvUnavailableException)
         {
-            return false;                                        // the stream ends with its leader, and the next one is asked again
+            return false;                                        // the stream ends when it loses its leader, and the check is repeated on the next stream
         }
     }
 
-    /// <summary>Gets another token for a watch that was refused for its old one; throws for every other reason.</summary>
+    /// <summary>Gets a new token for a watch that was refused because of its old token; throws for any other reason.</summary>
     private void Refuse(string reason, Metadata? token)
     {
         if (!_isAuthenticated || !CallFailures.IsTokenRejected(reason) || !connection.RejectToken(token))
@@ -202,7 +204,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
         _isAuthenticated = false;
     }
 
-    /// <summary>The exception of a refusal, whose text etcd wraps in a watch's response: <c>rpc error: code = … desc = …</c>.</summary>
+    /// <summary>Creates the exception for a refusal, whose text etcd wraps in the watch response: <c>rpc error: code = … desc = …</c>.</summary>
     private KvException Refusal(string text, RpcException? cause) =>
         connection.Refuse(text[(text.IndexOf(Description, StringComparison.Ordinal) is >= 0 and var at ? at + Description.Length : 0)..], cause, new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto() });
 }
