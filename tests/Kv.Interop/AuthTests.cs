@@ -141,12 +141,12 @@ public sealed partial class AuthTests : IDisposable
         Assert.Equal("", await Ctl(again.Endpoint, "--user=alice:alice", "get", "later"));
     }
 
-    /// <summary>The commands of docs/operating/operations.md as they stand there.</summary>
+    /// <summary>The commands of docs/operating/security.md as they stand there.</summary>
     [InteropFact("etcdctl")]
     public async Task The_manuals_commands_lead_to_an_administrator_and_a_user()
     {
         await using var server = await KvServer.StartAsync();
-        var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "operations.md"));
+        var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "security.md"));
         var section = page[page.IndexOf("\n## Users\n", StringComparison.Ordinal)..];
         var commands = section.Split("```bash\n")[1].Split("```")[0];
         var variables = new Dictionary<string, string>(_api3) { ["ETCDCTL_ENDPOINTS"] = server.Endpoint, ["ETCDCTL_DIAL_TIMEOUT"] = "20s", ["ETCDCTL_COMMAND_TIMEOUT"] = "30s" };

@@ -47,12 +47,12 @@ public sealed partial class TlsTests : IDisposable
         Assert.EndsWith("status, snapshot\n", printed, StringComparison.Ordinal);
     }
 
-    /// <summary>The commands of docs/operating/operations.md as they stand there, with addresses of this machine, free ports and the program that was built.</summary>
+    /// <summary>The commands of docs/operating/security.md as they stand there, with addresses of this machine, free ports and the program that was built.</summary>
     [InteropFact("etcdctl", "openssl")]
     public async Task The_manual_s_commands_lead_to_three_members_with_tls_and_users()
     {
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
-        var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "operations.md"));
+        var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "security.md"));
         var section = page[page.IndexOf("\n## TLS\n", StringComparison.Ordinal)..];
         var blocks = Block.Matches(section[..section.IndexOf("\n## ", 4, StringComparison.Ordinal)])
             .Select(match => match.Groups["text"].Value
