@@ -30,7 +30,7 @@ public sealed partial class GuideTests : IDisposable
         try
         {
             var last = "";
-            foreach (var line in File.ReadLines(Path.Combine(root, "docs", "guides", "extensions.md")).SkipWhile(static line => line != "## In fifteen minutes").TakeWhile(static line => line != "## What it gets"))
+            foreach (var line in File.ReadLines(Path.Combine(root, "docs", "guides", "extensions.md")).SkipWhile(static line => line != "## In fifteen minutes").TakeWhile(static line => line != "## The extension API"))
             {
                 if (line == "```")
                 {
