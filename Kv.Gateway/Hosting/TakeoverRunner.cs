@@ -28,10 +28,10 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Interval of polling for compactions and user changes, which no watch reports. Users are also checked before changes are replicated.</summary>
-    private static readonly TimeSpan _lookInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Time in which the remaining revisions must arrive once the other cluster is fenced.</summary>
-    private static readonly TimeSpan _restTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _catchUpTimeout = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource<string> _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -157,8 +157,8 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
     private async Task CopyAsync(EtcdSource source, ulong cluster, CancellationToken stop)
     {
         var started = clock.GetTimestamp();
-        var tellsOfUsers = await source.AuthRevisionAsync().ConfigureAwait(false) is not null;
-        Check(await node.Takeover.CopyAsync(cluster, file => source.SnapshotAsync(file, stop), tellsOfUsers, stop).ConfigureAwait(false));
+        var hasAuthRevision = await source.AuthRevisionAsync().ConfigureAwait(false) is not null;
+        Check(await node.Takeover.CopyAsync(cluster, file => source.SnapshotAsync(file, stop), hasAuthRevision, stop).ConfigureAwait(false));
         log.TakeoverCopied(Root.Kv.CurrentRevision, Root.Kv.Stats.Keys, clock.GetElapsedTime(started));
     }
 
@@ -167,7 +167,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
     {
         await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);             // users may have changed during an interruption or a long copy
         await using var watch = source.Watch(Root.Kv.CurrentRevision + 1);
-        var looked = clock.GetTimestamp();
+        var polled = clock.GetTimestamp();
         while (node.Status.Raft.IsLeader && Root.Takeover.Phase == TakeoverPhase.Following)
         {
             if (Root.Takeover.IsSwitching)
@@ -176,11 +176,11 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
                 continue;
             }
 
-            if (clock.GetElapsedTime(looked) > _lookInterval)
+            if (clock.GetElapsedTime(polled) > _pollInterval)
             {
                 await MirrorCompactionAsync(source).ConfigureAwait(false);
                 await MirrorUsersAsync(source, isLast: false, stop).ConfigureAwait(false);
-                looked = clock.GetTimestamp();
+                polled = clock.GetTimestamp();
             }
 
             await AdvanceAsync(source, watch, cluster, stop).ConfigureAwait(false);
@@ -247,9 +247,9 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
             while (Root.Kv.CurrentRevision < last && Root.Takeover.Phase == TakeoverPhase.Following)
             {
                 await AdvanceAsync(source, watch, cluster, stop).ConfigureAwait(false);
-                if (clock.GetElapsedTime(fenced) > _restTimeout)
+                if (clock.GetElapsedTime(fenced) > _catchUpTimeout)
                 {
-                    throw new IOException($"revisions {Root.Kv.CurrentRevision + 1} to {last} did not arrive within {_restTimeout.TotalSeconds} s");
+                    throw new IOException($"revisions {Root.Kv.CurrentRevision + 1} to {last} did not arrive within {_catchUpTimeout.TotalSeconds} s");
                 }
             }
 

@@ -25,16 +25,16 @@ internal sealed record KeySearchResult(IReadOnlyList<KeyMatch> Matches, long Sca
 /// <param name="Limit">Maximum number of matches.</param>
 internal sealed record KeySearch(AsciiText Text, bool InKeys, bool InValues, int Limit)
 {
-    private const int Around = 60, KeysBetweenLooks = 256, BytesBetweenLooks = 1 << 20, MaxResultBytes = 2 << 20;
+    private const int ExcerptMargin = 60, KeysPerTimeCheck = 256, BytesPerTimeCheck = 1 << 20, MaxResultBytes = 2 << 20;
 
     /// <summary>Searches.</summary>
     /// <param name="kv">The keys.</param>
     /// <param name="access">Keys that the user may not read are skipped.</param>
     /// <param name="range">The range to search.</param>
-    /// <param name="isOver">Returns true when the time is up; polled periodically.</param>
-    public KeySearchResult Run(MvccRoot kv, KeyAccess access, KeyRange range, Func<bool> isOver)
+    /// <param name="isTimeUp">Returns true when the time is up; polled periodically.</param>
+    public KeySearchResult Run(MvccRoot kv, KeyAccess access, KeyRange range, Func<bool> isTimeUp)
     {
-        var (matches, scanned, held, looked) = (new List<KeyMatch>(), 0L, 0L, 0L);
+        var (matches, scanned, held, bytesSinceCheck) = (new List<KeyMatch>(), 0L, 0L, 0L);
         foreach (var part in access.ReadableIn(range))
         {
             if (kv.Find(part, IsLast) is { } last)
@@ -48,7 +48,7 @@ internal sealed record KeySearch(AsciiText Text, bool InKeys, bool InValues, int
         bool IsLast(KeyVersion version)
         {
             scanned++;
-            looked += version.Key.Length + (InValues ? version.ValueLength : 0);
+            bytesSinceCheck += version.Key.Length + (InValues ? version.ValueLength : 0);
             if (Match(version) is { } match)
             {
                 matches.Add(match);
@@ -60,13 +60,13 @@ internal sealed record KeySearch(AsciiText Text, bool InKeys, bool InValues, int
                 return true;
             }
 
-            if (scanned % KeysBetweenLooks != 0 && looked < BytesBetweenLooks)
+            if (scanned % KeysPerTimeCheck != 0 && bytesSinceCheck < BytesPerTimeCheck)
             {
                 return false;
             }
 
-            looked = 0;
-            return isOver();
+            bytesSinceCheck = 0;
+            return isTimeUp();
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed record KeySearch(AsciiText Text, bool InKeys, bool InValues, int
 
     private KeyMatch Found(KeyVersion version, bool isInValue, ReadOnlySpan<byte> bytes, int at)
     {
-        var from = Math.Max(0, at - Around);
-        return new KeyMatch(version, isInValue, at, bytes[from..Math.Min(bytes.Length, at + Text.Length + Around)].ToArray(), from);
+        var from = Math.Max(0, at - ExcerptMargin);
+        return new KeyMatch(version, isInValue, at, bytes[from..Math.Min(bytes.Length, at + Text.Length + ExcerptMargin)].ToArray(), from);
     }
 }

@@ -15,13 +15,13 @@ internal sealed record MemberReport(ClusterMember Member, MemberFigures? Figures
 /// <summary>Collects the metrics of all members over the peer port, and serves the same request for them.</summary>
 /// <param name="setup">The member.</param>
 /// <param name="history">This member's metrics of the last hour.</param>
-internal sealed class MemberReports(UiSetup setup, FigureHistory history)
+internal sealed class MemberReports(UiSetup setup, MetricsHistory history)
 {
     /// <summary>Timeout for another member's reply.</summary>
-    private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Maximum number of clients, and of watchers, in a report.</summary>
-    private const int MostOfEach = 20;
+    private const int MaxEntries = 20;
 
     private readonly long _started = setup.Clock.GetTimestamp();
 
@@ -43,7 +43,7 @@ internal sealed class MemberReports(UiSetup setup, FigureHistory history)
 
     private async Task<MemberFigures?> AskAsync(NodeId member, byte[] request)
     {
-        var reply = await setup.Insight.AskAsync(member, PeerRpc.Figures, request, _limit).ConfigureAwait(false);
+        var reply = await setup.Insight.AskAsync(member, PeerRpc.Figures, request, _timeout).ConfigureAwait(false);
         return reply.Error == KvError.None ? MemberFigures.Parser.ParseFrom(reply.Body.Span) : null;
     }
 
@@ -62,8 +62,8 @@ internal sealed class MemberReports(UiSetup setup, FigureHistory history)
             DbBytesInUse = stats.SizeInUseBytes,
             ResidentBytes = Environment.WorkingSet,
             UptimeMs = (long)setup.Clock.GetElapsedTime(_started).TotalMilliseconds,
-            Backup = insight.Backup is { } backup ? FigureMessages.Of(backup) : null,
-            Akka = insight.FindAkkaCluster() is { } akka ? FigureMessages.Of(akka) : null,
+            Backup = insight.Backup is { } backup ? MetricsMessages.Of(backup) : null,
+            Akka = insight.FindAkkaCluster() is { } akka ? MetricsMessages.Of(akka) : null,
             Hour = request.Hour ? history.Copy() : null,
             Usage = request.Usage ? await UsageAsync().ConfigureAwait(false) : null,
         };
@@ -92,9 +92,9 @@ internal sealed class MemberReports(UiSetup setup, FigureHistory history)
     private async Task<UsageFigures> UsageAsync()
     {
         var usage = new UsageFigures();
-        usage.Clients.AddRange(setup.Samples.Clients(MostOfEach).Select(FigureMessages.Of));
-        usage.Methods.AddRange(setup.Samples.Methods().Select(FigureMessages.Of));
-        usage.Watchers.AddRange((await setup.Watches.SlowestAsync(MostOfEach, setup.Clock).ConfigureAwait(false)).Select(FigureMessages.Of));
+        usage.Clients.AddRange(setup.Samples.Clients(MaxEntries).Select(MetricsMessages.Of));
+        usage.Methods.AddRange(setup.Samples.Methods().Select(MetricsMessages.Of));
+        usage.Watchers.AddRange((await setup.Watches.SlowestAsync(MaxEntries, setup.Clock).ConfigureAwait(false)).Select(MetricsMessages.Of));
         return usage;
     }
 }

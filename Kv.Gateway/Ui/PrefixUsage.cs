@@ -19,9 +19,9 @@ internal sealed record PrefixLoad(byte[] Prefix, long Keys, long? Bytes, double?
 /// </remarks>
 internal sealed class PrefixUsage
 {
-    private const int Most = 10, MaxChanges = 10_000, MaxCounted = 20_000, MaxFolders = 1000;
+    private const int MaxPrefixes = 10, MaxChanges = 10_000, MaxCounted = 20_000, MaxFolders = 1000;
 
-    private static readonly TimeSpan _lifetime = TimeSpan.FromMinutes(5), _shared = TimeSpan.FromSeconds(5), _patience = TimeSpan.FromMilliseconds(400), _minute = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _lifetime = TimeSpan.FromMinutes(5), _cacheTime = TimeSpan.FromSeconds(5), _firstScanWait = TimeSpan.FromMilliseconds(400), _minute = TimeSpan.FromMinutes(1);
 
     private readonly UiSetup _setup;
     private readonly CachedResult<IReadOnlyList<FolderSum>> _walk;
@@ -33,7 +33,7 @@ internal sealed class PrefixUsage
     {
         _setup = setup;
         _walk = new CachedResult<IReadOnlyList<FolderSum>>(WalkAsync, _lifetime, setup.Clock);
-        _found = new CachedResult<IReadOnlyList<PrefixLoad>>(FindNowAsync, _shared, setup.Clock);
+        _found = new CachedResult<IReadOnlyList<PrefixLoad>>(FindNowAsync, _cacheTime, setup.Clock);
     }
 
     /// <summary>Returns the heaviest prefixes. Until the first scan has finished, returns the top-level folders with the most keys.</summary>
@@ -48,10 +48,10 @@ internal sealed class PrefixUsage
         }
 
         var walk = _walk.GetAsync();
-        if (_sizes is null && await Task.WhenAny(walk, Task.Delay(_patience, _setup.Clock)).ConfigureAwait(false) != walk)
+        if (_sizes is null && await Task.WhenAny(walk, Task.Delay(_firstScanWait, _setup.Clock)).ConfigureAwait(false) != walk)
         {
             return [.. FolderListing.Enumerate(kv, KeyAccess.All, [], null).Take(MaxFolders).Where(static folder => folder.Keys > 0)
-                .OrderByDescending(static folder => folder.Keys).Take(Most).Select(static folder => new PrefixLoad(folder.Name, folder.Keys, null, null))];
+                .OrderByDescending(static folder => folder.Keys).Take(MaxPrefixes).Select(static folder => new PrefixLoad(folder.Name, folder.Keys, null, null))];
         }
 
         var sizes = _sizes ?? await walk.ConfigureAwait(false);
@@ -68,7 +68,7 @@ internal sealed class PrefixUsage
             busy.Add(key, 1);
         }
 
-        return [.. sizes.Select(static folder => folder.Prefix).Concat(busy.Heaviest(Most).Select(static folder => folder.Prefix))
+        return [.. sizes.Select(static folder => folder.Prefix).Concat(busy.Heaviest(MaxPrefixes).Select(static folder => folder.Prefix))
             .DistinctBy(static prefix => Convert.ToBase64String(prefix))
             .Select(prefix => new PrefixLoad(
                 prefix, kv.Count(KeyRange.Prefix(prefix)), sizes.FirstOrDefault(folder => folder.Prefix.AsSpan().SequenceEqual(prefix))?.Weight ?? Weigh(kv, prefix), changes?.PerMinute(prefix)))];
@@ -90,7 +90,7 @@ internal sealed class PrefixUsage
             sums.Add(version.Key, SizeOf(version));
             return false;
         });
-        return sums.Heaviest(Most);
+        return sums.Heaviest(MaxPrefixes);
     }
 
     private static long? Weigh(MvccRoot kv, byte[] prefix)

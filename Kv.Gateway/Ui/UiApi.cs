@@ -5,12 +5,12 @@ namespace Kv.Gateway.Ui;
 /// <summary>Routes the web UI's requests under <c>/ui/api/</c>. The README of this folder describes each endpoint.</summary>
 internal sealed class UiApi
 {
-    private readonly ClusterAnswers _cluster;
-    private readonly KeyAnswers _keys;
-    private readonly SearchAnswers _search;
+    private readonly ClusterEndpoints _cluster;
+    private readonly KeyEndpoints _keys;
+    private readonly SearchEndpoint _search;
 
     /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
-    public UiApi(UiSetup setup, MemberReports reports) => (_cluster, _keys, _search) = (new ClusterAnswers(setup, reports), new KeyAnswers(setup), new SearchAnswers(setup));
+    public UiApi(UiSetup setup, MemberReports reports) => (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup), new SearchEndpoint(setup));
 
     /// <summary>Handles a request.</summary>
     /// <param name="http">The request.</param>

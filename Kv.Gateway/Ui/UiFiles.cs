@@ -43,43 +43,43 @@ internal sealed class UiFiles
             return Task.CompletedTask;
         }
 
-        var isPacked = TakesGzip(http.Request);
-        if (isPacked)
+        var isCompressed = AcceptsGzip(http.Request);
+        if (isCompressed)
         {
             headers.ContentEncoding = "gzip";
         }
 
-        return TextResponses.Write(http, StatusCodes.Status200OK, file.Type, isPacked ? file.Packed : file.Unpacked(), noSniff: true);
+        return TextResponses.Write(http, StatusCodes.Status200OK, file.Type, isCompressed ? file.Compressed : file.Decompress(), noSniff: true);
     }
 
     /// <summary>Whether the request accepts gzip encoding.</summary>
-    public static bool TakesGzip(HttpRequest request) =>
+    public static bool AcceptsGzip(HttpRequest request) =>
         request.GetTypedHeaders().AcceptEncoding.Any(static one => one.Value.Equals("gzip", StringComparison.OrdinalIgnoreCase) && one.Quality != 0);
 
     /// <summary>A file of the web UI.</summary>
     /// <param name="Type">Its media type.</param>
     /// <param name="Tag">The ETag, a hash of the content.</param>
-    /// <param name="Packed">The content, compressed by gzip.</param>
-    private sealed record UiFile(string Type, string Tag, byte[] Packed)
+    /// <param name="Compressed">The content, compressed by gzip.</param>
+    private sealed record UiFile(string Type, string Tag, byte[] Compressed)
     {
         public static UiFile Read(Assembly assembly, string resource)
         {
             using var content = assembly.GetManifestResourceStream(resource)!;
             using var hash = SHA256.Create();
-            var packed = new MemoryStream();
+            var compressed = new MemoryStream();
             using (var hashed = new CryptoStream(content, hash, CryptoStreamMode.Read))
-            using (var gzip = new GZipStream(packed, CompressionLevel.SmallestSize))
+            using (var gzip = new GZipStream(compressed, CompressionLevel.SmallestSize))
             {
                 hashed.CopyTo(gzip);
             }
 
-            return new UiFile(TypeOf(resource), $"W/\"{Convert.ToHexStringLower(hash.Hash.AsSpan(0, 8))}\"", packed.ToArray());
+            return new UiFile(TypeOf(resource), $"W/\"{Convert.ToHexStringLower(hash.Hash.AsSpan(0, 8))}\"", compressed.ToArray());
         }
 
-        public byte[] Unpacked()
+        public byte[] Decompress()
         {
             var plain = new MemoryStream();
-            using var gzip = new GZipStream(new MemoryStream(Packed), CompressionMode.Decompress);
+            using var gzip = new GZipStream(new MemoryStream(Compressed), CompressionMode.Decompress);
             gzip.CopyTo(plain);
             return plain.ToArray();
         }

@@ -7,7 +7,7 @@ namespace Kv.Gateway.Ui;
 /// <summary>Serves the web UI under <c>/ui/</c>: its files, its own API, and etcd's JSON API for its actions.</summary>
 /// <remarks><code>
 ///  /ui/  /ui/FILE      UiFiles      public: the files hold no cluster data
-///  /ui/api/NAME        UiApi        only the web UI (UiGuard), with the user's permissions (UiVisitor)
+///  /ui/api/NAME        UiApi        only the web UI (UiGuard), with the user's permissions (UiUser)
 ///  /ui/v3/…            JsonGateway  the same; each is a gRPC call like any other
 /// </code></remarks>
 internal sealed class UiPages : IAsyncDisposable
@@ -25,7 +25,7 @@ internal sealed class UiPages : IAsyncDisposable
     private readonly UiSetup _setup;
     private readonly UiGuard _guard;
     private readonly UiFiles _files = new();
-    private readonly FigureHistory _history;
+    private readonly MetricsHistory _history;
     private readonly MemberReports _reports;
     private readonly UiApi _api;
     private ITimer? _sampling;
@@ -35,7 +35,7 @@ internal sealed class UiPages : IAsyncDisposable
     {
         _setup = setup;
         _guard = new UiGuard(setup.HostWhitelist, () => setup.Node().PublishedState.Current.Members.All.SelectMany(static member => member.ClientUrls));
-        _history = new FigureHistory(setup);
+        _history = new MetricsHistory(setup);
         _reports = new MemberReports(setup, _history);
         _api = new UiApi(setup, _reports);
     }
@@ -44,7 +44,7 @@ internal sealed class UiPages : IAsyncDisposable
     public void Start()
     {
         _reports.Serve();
-        _sampling ??= _setup.Clock.CreateTimer(_ => Sample(), null, _firstSample, FigureHistory.Interval);
+        _sampling ??= _setup.Clock.CreateTimer(_ => Sample(), null, _firstSample, MetricsHistory.Interval);
     }
 
     /// <inheritdoc/>
@@ -95,10 +95,10 @@ internal sealed class UiPages : IAsyncDisposable
         headers.CacheControl = "no-store";
         if (UiGuard.CallProblem(http.Request) is { } foreign)
         {
-            return UiAnswer.RefuseAsync(http, new Status(StatusCode.PermissionDenied, foreign));
+            return UiResponse.RefuseAsync(http, new Status(StatusCode.PermissionDenied, foreign));
         }
 
-        return UiAnswer.CatchAsync(http, () => isApi ? _api.AnswerAsync(http, path[Api.Length..]) : CallAsync(http, path[(Root.Length - 1)..]));
+        return UiResponse.CatchAsync(http, () => isApi ? _api.AnswerAsync(http, path[Api.Length..]) : CallAsync(http, path[(Root.Length - 1)..]));
     }
 
     /// <summary>Makes a call of etcd's JSON API.</summary>
@@ -118,7 +118,7 @@ internal sealed class UiPages : IAsyncDisposable
 
         if (!UiCalls.NeedsNoUser(path))
         {
-            await UiVisitor.FindAsync(http, _setup).ConfigureAwait(false);         // etcd's API returns 400 without a login; the web UI needs 401 to prompt for one
+            await UiUser.FindAsync(http, _setup).ConfigureAwait(false);         // etcd's API returns 400 without a login; the web UI needs 401 to prompt for one
         }
 
         if (path == UiCalls.TransferLeadership)

@@ -9,7 +9,7 @@ namespace Kv.Gateway.Ui;
 internal static class UsageJson
 {
     /// <summary>Maximum entries in each list.</summary>
-    private const int Most = 20;
+    private const int MaxEntries = 20;
 
     /// <summary>Writes the lists.</summary>
     public static void Write(Utf8JsonWriter json, IReadOnlyList<PrefixLoad> prefixes, IReadOnlyList<(NodeId Member, UsageFigures Usage)> members)
@@ -72,7 +72,7 @@ internal static class UsageJson
     private static void WriteList<T>(Utf8JsonWriter json, string name, IEnumerable<T> items, Action<Utf8JsonWriter, T> write)
     {
         json.WriteStartArray(name);
-        foreach (var item in items.Take(Most))
+        foreach (var item in items.Take(MaxEntries))
         {
             json.WriteStartObject();
             write(json, item);

@@ -17,10 +17,10 @@ namespace Kv.Gateway.Auth;
 /// </remarks>
 internal sealed class JwtTokens
 {
-    private const int MaxRemembered = 10_000;
+    private const int MaxCached = 10_000;
 
     private readonly JsonWebTokenHandler _handler = new() { SetDefaultTimesOnTokenCreation = false };
-    private readonly ConcurrentDictionary<string, Claims> _good = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Claims> _valid = new(StringComparer.Ordinal);
     private readonly SigningCredentials? _sign;
     private readonly TokenValidationParameters _rules;
     private readonly TimeSpan _life;
@@ -63,7 +63,7 @@ internal sealed class JwtTokens
     public AuthCaller? Find(string token)
     {
         var now = _clock.GetUtcNow();
-        if (_good.TryGetValue(token, out var known))
+        if (_valid.TryGetValue(token, out var known))
         {
             return known.Expires > now ? known.User : null;
         }
@@ -73,12 +73,12 @@ internal sealed class JwtTokens
             return null;
         }
 
-        if (_good.Count >= MaxRemembered)
+        if (_valid.Count >= MaxCached)
         {
-            _good.Clear();
+            _valid.Clear();
         }
 
-        _good[token] = claims;
+        _valid[token] = claims;
         return claims.User;
     }
 

@@ -24,14 +24,14 @@ internal sealed class PasswordHasher : IDisposable
     public const int MaxWaiting = 1024;
 
     /// <summary>Limit of callers that wait for the normal-priority thread.</summary>
-    private const int MaxPrompt = 4;
+    private const int MaxPriorityWaiting = 4;
 
     /// <summary>Size limit of a password in bytes of UTF-8, as bcrypt ignores the rest.</summary>
     public const int MaxPasswordBytes = 72;
 
     private readonly int _cost;
     private readonly BlockingCollection<Action> _work = new(MaxWaiting);
-    private readonly BlockingCollection<Action> _prompt = new(MaxPrompt);
+    private readonly BlockingCollection<Action> _priorityWork = new(MaxPriorityWaiting);
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly ConditionalWeakTable<AuthLogin, byte[]> _verified = [];
     private readonly Lazy<string> _anyHash;
@@ -86,7 +86,7 @@ internal sealed class PasswordHasher : IDisposable
     {
         _isEnded = true;
         _work.CompleteAdding();
-        _prompt.CompleteAdding();
+        _priorityWork.CompleteAdding();
     }
 
     private static bool Matches(string password, string hash)
@@ -106,7 +106,7 @@ internal sealed class PasswordHasher : IDisposable
     {
         Start();
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return _prompt.TryAdd(Complete) || _work.TryAdd(Complete) ? done.Task : Task.FromResult(refused);
+        return _priorityWork.TryAdd(Complete) || _work.TryAdd(Complete) ? done.Task : Task.FromResult(refused);
 
         void Complete()
         {
@@ -137,13 +137,13 @@ internal sealed class PasswordHasher : IDisposable
                 new Thread(Work) { IsBackground = true, Name = "passwords", Priority = ThreadPriority.Lowest }.Start();
             }
 
-            new Thread(WorkPromptly) { IsBackground = true, Name = "passwords" }.Start();
+            new Thread(WorkAtNormalPriority) { IsBackground = true, Name = "passwords" }.Start();
         }
     }
 
-    private void WorkPromptly()
+    private void WorkAtNormalPriority()
     {
-        foreach (var work in _prompt.GetConsumingEnumerable())
+        foreach (var work in _priorityWork.GetConsumingEnumerable())
         {
             var started = Stopwatch.GetTimestamp();
             work();

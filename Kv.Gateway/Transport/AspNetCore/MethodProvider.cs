@@ -66,7 +66,7 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
                 method.Type, method.ServiceName, method.Name,
                 Marshallers.Create<TRequest>(
                     static (_, _) => throw new InvalidOperationException("Requests are read here, never written."),
-                    context => served.Read(context.PayloadAsReadOnlySequence(), isPacked: false, out _)),
+                    context => served.Read(context.PayloadAsReadOnlySequence(), isCompressed: false, out _)),
                 Marshallers.Create<TResponse>(
                     (response, context) => method.ResponseMarshaller.ContextualSerializer(response, new CountedMessage(context, served.Observer)),
                     static _ => throw new InvalidOperationException("Responses are written here, never read.")));

@@ -83,7 +83,7 @@ internal sealed partial class Http2Connection
     public ClientMemory Memory { get; }
 
     /// <summary>Whether so much output is unsent that reading further requests must pause.</summary>
-    private bool IsClogged => Output.ReadyBytes > MaxReadyBytes;
+    private bool IsBackedUp => Output.ReadyBytes > MaxReadyBytes;
 
     /// <summary>Serves the connection until the client disconnects or violates the protocol, or until the server is stopping and no request is left.</summary>
     public async Task RunAsync()
@@ -158,7 +158,7 @@ internal sealed partial class Http2Connection
             while (isPrefaceRead && _state != ConnectionState.Over)
             {
                 ProcessFrames(ref buffer);
-                if (!IsClogged)
+                if (!IsBackedUp)
                 {
                     break;
                 }
@@ -181,7 +181,7 @@ internal sealed partial class Http2Connection
         Output.ReadingThread = Environment.CurrentManagedThreadId;
         try
         {
-            while (_state != ConnectionState.Over && !IsClogged && TryProcessFrame(ref buffer))
+            while (_state != ConnectionState.Over && !IsBackedUp && TryProcessFrame(ref buffer))
             {
             }
         }

@@ -32,7 +32,7 @@ internal sealed class PeerNetwork : IPeerNetwork
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Limit of open connections that are not members' streams.</summary>
-    private const int MaxStrangers = 128;
+    private const int MaxNonMemberConnections = 128;
 
     private static readonly HttpRequestOptionsKey<KvUrl> UrlKey = new("url");
 
@@ -109,7 +109,7 @@ internal sealed class PeerNetwork : IPeerNetwork
         var limits = options.Limits;
         (limits.KeepAliveTimeout, limits.RequestHeadersTimeout) = (StepTimeout, StepTimeout);
         (limits.MinRequestBodyDataRate, limits.MinResponseDataRate) = (null, null);
-        (limits.MaxRequestBodySize, limits.MaxConcurrentConnections) = (64 * 1024, MaxStrangers);
+        (limits.MaxRequestBodySize, limits.MaxConcurrentConnections) = (64 * 1024, MaxNonMemberConnections);
         foreach (var url in _urls)
         {
             Listen(options, url);

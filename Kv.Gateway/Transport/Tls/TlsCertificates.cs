@@ -115,7 +115,7 @@ internal sealed class TlsCertificates
     /// <param name="from">Address that the connection comes from.</param>
     public string? WhyNotClient(X509Certificate? certificate, X509Certificate2Collection sent, IPAddress from)
     {
-        if (!_settings.IsMutual || TakesAny)
+        if (!_settings.IsMutual || AcceptsAny)
         {
             return null;
         }
@@ -133,7 +133,7 @@ internal sealed class TlsCertificates
     /// <param name="host">Name or address that was connected to.</param>
     public string? WhyNotServer(X509Certificate? certificate, X509Certificate2Collection sent, string host)
     {
-        if (TakesAny)
+        if (AcceptsAny)
         {
             return null;
         }
@@ -148,7 +148,7 @@ internal sealed class TlsCertificates
     /// <summary>
     /// Whether a client's certificate identifies its user. False when any certificate is accepted, because a client could then claim any name.
     /// </summary>
-    public bool IdentifiesClients => _settings.ClientCertAuth && !TakesAny;
+    public bool IdentifiesClients => _settings.ClientCertAuth && !AcceptsAny;
 
     /// <summary>Checks the encoding of a certificate's names, which .NET parses lazily; returns the error, or null.</summary>
     public static string? WhyNotReadable(X509Certificate2 certificate)
@@ -204,7 +204,7 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Whether any certificate is accepted, because self-signed certificates cannot be verified.</summary>
-    private bool TakesAny => _settings.AutoTls && _settings.IsEmpty;
+    private bool AcceptsAny => _settings.AutoTls && _settings.IsEmpty;
 
     /// <summary>Verifies a certificate against the CAs, using the cached result of an earlier connection if there is one.</summary>
     /// <returns>The reason for refusing it; null if it is valid.</returns>

@@ -64,7 +64,7 @@ public sealed class KeySearchTests
         var bytes = Encoding.UTF8.GetBytes(value);
         var at = bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(text));
         var version = new KeyVersion([1], ArraySegment<byte>.Empty, new Revision(2, 0), 2, 1, LeaseId.None);
-        Assert.Equal((excerpt, offset), SearchAnswers.Excerpt(new KeyMatch(version, true, at, bytes, 0), Encoding.UTF8.GetByteCount(text)));
+        Assert.Equal((excerpt, offset), SearchEndpoint.Excerpt(new KeyMatch(version, true, at, bytes, 0), Encoding.UTF8.GetByteCount(text)));
     }
 
     private static string AnyText(Prng random, int length) => string.Concat(Enumerable.Range(0, length).Select(_ => "aAbB@`[{"[random.NextInt(8)]));

@@ -80,12 +80,12 @@ internal sealed class Contender(ByteString name, long lease)
     }
 
     /// <summary>Evaluates the response to <see cref="Check"/>.</summary>
-    /// <param name="looked">The response.</param>
+    /// <param name="response">The response.</param>
     /// <param name="before">The key to wait for, if it has to wait.</param>
-    public static Standing StandingOf(TxnResponse looked, out ByteString? before)
+    public static Standing StandingOf(TxnResponse response, out ByteString? before)
     {
-        before = looked.Succeeded ? looked.Responses[0].ResponseRange.Kvs.FirstOrDefault()?.Key : null;
-        return !looked.Succeeded ? Standing.Gone : before is null ? Standing.Owner : Standing.Waiting;
+        before = response.Succeeded ? response.Responses[0].ResponseRange.Kvs.FirstOrDefault()?.Key : null;
+        return !response.Succeeded ? Standing.Gone : before is null ? Standing.Owner : Standing.Waiting;
     }
 
     /// <summary>Leaves the queue; does nothing if the key was deleted or recreated meanwhile.</summary>

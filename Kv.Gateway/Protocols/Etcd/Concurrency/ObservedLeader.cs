@@ -12,7 +12,7 @@ internal sealed class ObservedLeader(byte[]? key)
     public bool IsGone { get; private set; }
 
     /// <summary>Processes the next change; true if it is a proclamation of the leader.</summary>
-    public bool Tells(KeyVersion change)
+    public bool IsProclamation(KeyVersion change)
     {
         if (IsGone)
         {

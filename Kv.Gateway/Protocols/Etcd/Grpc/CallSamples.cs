@@ -120,7 +120,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     {
         lock (_gate)
         {
-            var minutes = Turn();
+            var minutes = DropOldWindows();
             return [.. _windows.SelectMany(static window => window.Clients)
                 .GroupBy(static client => client.Key, static client => client.Value, StringComparer.Ordinal)
                 .GroupBy(static connection => (Address: connection.First().Address?.ToString() ?? connection.Key, connection.First().Agent))
@@ -136,7 +136,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     {
         lock (_gate)
         {
-            var minutes = Turn();
+            var minutes = DropOldWindows();
             return [.. _windows.SelectMany(static window => window.Methods).GroupBy(static method => method.Key, static method => method.Value, StringComparer.Ordinal).Select(method =>
             {
                 var times = new double[Times];
@@ -205,7 +205,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
 
     /// <summary>Drops the windows older than a minute.</summary>
     /// <returns>The time that the remaining windows cover, in minutes.</returns>
-    private double Turn()
+    private double DropOldWindows()
     {
         var now = clock.GetTimestamp();
         At(now);

@@ -26,7 +26,7 @@ public sealed class LeaderLossMonitor : IDisposable
     {
         ArgumentNullException.ThrowIfNull(clock);
         _hasLeader = hasLeader;
-        _timer = clock.CreateTimer(static watch => ((LeaderLossMonitor)watch!).Look(), this, electionTimeout, electionTimeout);
+        _timer = clock.CreateTimer(static watch => ((LeaderLossMonitor)watch!).Check(), this, electionTimeout, electionTimeout);
     }
 
     /// <summary>Returns a token that is cancelled when the leader is lost, if the call requires one; else never.</summary>
@@ -48,7 +48,7 @@ public sealed class LeaderLossMonitor : IDisposable
     public static bool IsAsked(string? value) => value == "true";
 
     /// <summary>Checks once whether there is a leader; called by the timer.</summary>
-    internal void Look()
+    internal void Check()
     {
         CancellationTokenSource? lost = null;
         lock (_gate)

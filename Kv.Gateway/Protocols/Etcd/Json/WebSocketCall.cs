@@ -11,7 +11,7 @@ namespace Kv.Gateway.Json;
 internal static class WebSocketCall
 {
     /// <summary>How long a client has to confirm the close.</summary>
-    private static readonly TimeSpan _farewell = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _closeTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Serves one WebSocket connection.</summary>
     /// <param name="http">The upgrade request.</param>
@@ -39,7 +39,7 @@ internal static class WebSocketCall
 
         // A truncated message breaks the connection, so a message in flight gets time to finish when the client closes.
         using var sending = new CancellationTokenSource();
-        using var leaving = left.Token.UnsafeRegister(static sending => ((CancellationTokenSource)sending!).CancelAfter(_farewell), sending);
+        using var leaving = left.Token.UnsafeRegister(static sending => ((CancellationTokenSource)sending!).CancelAfter(_closeTimeout), sending);
         try
         {
             await SendAsync(socket, answers.Reader, left.Token, sending.Token).ConfigureAwait(false);
@@ -96,7 +96,7 @@ internal static class WebSocketCall
     /// <summary>Closes the connection and waits for the client's confirmation, with a time limit.</summary>
     private static async Task CloseAsync(WebSocket socket, Task receiving)
     {
-        using var timeout = new CancellationTokenSource(_farewell);
+        using var timeout = new CancellationTokenSource(_closeTimeout);
         try
         {
             if (socket.State is WebSocketState.Open or WebSocketState.CloseReceived)

@@ -15,7 +15,7 @@ namespace Kv.Gateway.Services;
 public sealed class ClusterService(KvNode node, RequestAuthorizer authorizer) : Protos.Etcdserverpb.Cluster.ClusterBase
 {
     /// <summary>Timeout of the permission check when the cluster is too unhealthy for the change. It is short because etcdctl gives up after 5 s.</summary>
-    private static readonly TimeSpan _longestWeakCheck = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _unhealthyCheckTimeout = TimeSpan.FromSeconds(3);
 
     /// <inheritdoc/>
     public override async Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
@@ -80,20 +80,20 @@ public sealed class ClusterService(KvNode node, RequestAuthorizer authorizer) : 
     /// Requires an administrator, after a linearizable read: a lagging member may not know yet that auth is enabled, or that a user has lost the root role.
     /// </summary>
     /// <param name="context">The call.</param>
-    /// <param name="weakness">
+    /// <param name="healthError">
     /// Why the cluster is too unhealthy for the change. Reported instead of a timeout, because a linearizable read fails without a quorum.
     /// </param>
-    private async ValueTask RequireAdminAsync(ServerCallContext context, KvError weakness = KvError.None)
+    private async ValueTask RequireAdminAsync(ServerCallContext context, KvError healthError = KvError.None)
     {
         var check = authorizer.RequireAdminAsync(context, linearizable: true).AsTask();
         try
         {
-            await (weakness == KvError.None ? check : check.WaitAsync(_longestWeakCheck)).ConfigureAwait(false);
+            await (healthError == KvError.None ? check : check.WaitAsync(_unhealthyCheckTimeout)).ConfigureAwait(false);
         }
-        catch (Exception none) when (weakness != KvError.None && none is TimeoutException or RpcException { StatusCode: StatusCode.Unavailable })
+        catch (Exception none) when (healthError != KvError.None && none is TimeoutException or RpcException { StatusCode: StatusCode.Unavailable })
         {
             await authorizer.RequireAdminAsync(context).ConfigureAwait(false);
-            throw ErrorMap.Exception(weakness);
+            throw ErrorMap.Exception(healthError);
         }
     }
 

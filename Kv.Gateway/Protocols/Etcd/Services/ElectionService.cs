@@ -96,7 +96,7 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
                 for (var i = 0; i < response.Count; i++)
                 {
                     var change = response[i].Batch[response[i].Index];
-                    if (observed.Tells(change))
+                    if (observed.IsProclamation(change))
                     {
                         await responses.WriteAsync(new LeaderResponse { Header = node.Status.Header(change.ModRevision), Kv = KvMapper.ToKeyValue(change) }, over).ConfigureAwait(false);
                     }

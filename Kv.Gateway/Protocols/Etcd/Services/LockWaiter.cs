@@ -100,15 +100,15 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
     {
         while (true)
         {
-            var looked = await TxnAsync(contender.Check(), call).ConfigureAwait(false);
-            switch (Contender.StandingOf(looked, out var before))
+            var check = await TxnAsync(contender.Check(), call).ConfigureAwait(false);
+            switch (Contender.StandingOf(check, out var before))
             {
                 case Standing.Owner:
-                    return looked.Header;
+                    return check.Header;
                 case Standing.Gone:
                     throw Error(gone);
                 default:
-                    await UntilDeletedAsync([before!, contender.Key], looked.Header.Revision + 1, call, over).ConfigureAwait(false);
+                    await UntilDeletedAsync([before!, contender.Key], check.Header.Revision + 1, call, over).ConfigureAwait(false);
                     break;
             }
         }

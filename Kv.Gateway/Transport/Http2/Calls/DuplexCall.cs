@@ -180,9 +180,9 @@ internal sealed class DuplexMethod<TRequest, TResponse>(
                 {
                     try
                     {
-                        var isPacked = prefix.Flag != 0;
-                        Current = _method.Read(all.Slice(MessagePrefix.Bytes, prefix.Length), isPacked, out var bytes);
-                        _current = isPacked || bytes > HighWaterBytes ? bytes : 0;
+                        var isCompressed = prefix.Flag != 0;
+                        Current = _method.Read(all.Slice(MessagePrefix.Bytes, prefix.Length), isCompressed, out var bytes);
+                        _current = isCompressed || bytes > HighWaterBytes ? bytes : 0;
                     }
                     catch (RpcException refused)
                     {

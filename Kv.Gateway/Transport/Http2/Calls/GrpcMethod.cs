@@ -53,9 +53,9 @@ internal abstract class GrpcMethod(IMethod method, GrpcServerSetup setup)
 
     /// <summary>Reads a request and counts it.</summary>
     /// <exception cref="RpcException">The payload is not a valid request.</exception>
-    protected T Read<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, bool isPacked, out int bytes)
+    protected T Read<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> payload, bool isCompressed, out int bytes)
     {
-        var message = isPacked ? new ReadOnlySequence<byte>(MessageDecoder.Unpack(payload, setup.MaxReceiveBytes)) : payload;
+        var message = isCompressed ? new ReadOnlySequence<byte>(MessageDecoder.Unpack(payload, setup.MaxReceiveBytes)) : payload;
         bytes = (int)message.Length;
         var request = MessageDecoder.Read(marshaller, message, isStream: method.Type is not MethodType.Unary);
         Observer.Received((int)payload.Length);
@@ -81,10 +81,10 @@ internal abstract class GrpcMethod<TRequest, TResponse>(Method<TRequest, TRespon
 
     /// <summary>Reads a request and counts it.</summary>
     /// <param name="payload">Its bytes.</param>
-    /// <param name="isPacked">Whether they are compressed.</param>
+    /// <param name="isCompressed">Whether they are compressed.</param>
     /// <param name="bytes">The size after decompression.</param>
     /// <exception cref="RpcException">The payload is not a valid request.</exception>
-    public TRequest Read(in ReadOnlySequence<byte> payload, bool isPacked, out int bytes) => Read(_requests, payload, isPacked, out bytes);
+    public TRequest Read(in ReadOnlySequence<byte> payload, bool isCompressed, out int bytes) => Read(_requests, payload, isCompressed, out bytes);
 
     /// <summary>Writes a response and counts it.</summary>
     public DataWriter Write(TResponse response) => Write(_responses, response);

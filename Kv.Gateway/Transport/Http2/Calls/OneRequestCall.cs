@@ -98,13 +98,13 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         data.CopyTo(_begun.Next((int)data.Length));
     }
 
-    private void Take(in ReadOnlySequence<byte> payload, bool isPacked)
+    private void Take(in ReadOnlySequence<byte> payload, bool isCompressed)
     {
         TRequest request;
         int bytes;
         try
         {
-            request = _method.Read(payload, isPacked, out bytes);
+            request = _method.Read(payload, isCompressed, out bytes);
         }
         catch (RpcException refused)
         {
@@ -113,7 +113,7 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         }
 
         Release();
-        if (isPacked || _begun is not null)
+        if (isCompressed || _begun is not null)
         {
             Count(bytes);                                      // until the call ends. A request in one frame is small, and counting it would slow down every call
         }

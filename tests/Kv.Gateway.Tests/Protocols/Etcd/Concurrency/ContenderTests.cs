@@ -107,16 +107,16 @@ public sealed class ContenderTests
     public void An_observer_follows_one_leader_until_its_key_is_deleted()
     {
         var observed = new ObservedLeader(null);
-        Assert.False(observed.Tells(Change("e/9", isDeleted: true)));      // of an earlier leader
+        Assert.False(observed.IsProclamation(Change("e/9", isDeleted: true)));      // of an earlier leader
         Assert.False(observed.IsGone);
-        Assert.True(observed.Tells(Change("e/1")));                        // the first to come leads
-        Assert.False(observed.Tells(Change("e/2")));                       // a candidate
-        Assert.True(observed.Tells(Change("e/1")));
-        Assert.False(observed.Tells(Change("e/2", isDeleted: true)));
+        Assert.True(observed.IsProclamation(Change("e/1")));                        // the first to come leads
+        Assert.False(observed.IsProclamation(Change("e/2")));                       // a candidate
+        Assert.True(observed.IsProclamation(Change("e/1")));
+        Assert.False(observed.IsProclamation(Change("e/2", isDeleted: true)));
         Assert.False(observed.IsGone);
-        Assert.False(observed.Tells(Change("e/1", isDeleted: true)));
+        Assert.False(observed.IsProclamation(Change("e/1", isDeleted: true)));
         Assert.True(observed.IsGone);
-        Assert.False(observed.Tells(Change("e/1")));                       // it may be behind others now: to be looked up
+        Assert.False(observed.IsProclamation(Change("e/1")));                       // it may be behind others now: to be looked up
     }
 
     private static Contender Of(string name, long lease) => new(ByteString.CopyFromUtf8(name), lease);

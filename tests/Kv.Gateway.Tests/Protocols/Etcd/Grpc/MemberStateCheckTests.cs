@@ -41,20 +41,20 @@ public class MemberStateCheckTests
         var hasLeader = true;
         using var watch = new LeaderLossMonitor(() => hasLeader, TimeSpan.FromDays(1), TimeProvider.System);
         var first = watch.Lost;
-        Look(without: 2);
-        Look(without: 0);                                          // an election came in between
-        Look(without: 2);
+        Check(without: 2);
+        Check(without: 0);                                          // an election came in between
+        Check(without: 2);
         Assert.False(first.IsCancellationRequested);
-        watch.Look();
+        watch.Check();
         Assert.True(SpinWait.SpinUntil(() => first.IsCancellationRequested, TimeSpan.FromSeconds(10)));
         Assert.False(watch.Lost.IsCancellationRequested);          // whoever comes after that begins anew
 
-        void Look(int without)
+        void Check(int without)
         {
             hasLeader = without == 0;
             for (var i = 0; i < Math.Max(1, without); i++)
             {
-                watch.Look();
+                watch.Check();
             }
         }
     }

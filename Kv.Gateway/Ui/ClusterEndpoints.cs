@@ -10,13 +10,13 @@ using Kv.Gateway.Protos.Kvactorspb;
 namespace Kv.Gateway.Ui;
 
 /// <summary>The web UI's endpoints for the cluster and its members.</summary>
-internal sealed class ClusterAnswers
+internal sealed class ClusterEndpoints
 {
     /// <summary>How long the other members' reports are cached for all users.</summary>
-    private static readonly TimeSpan _shared = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _cacheTime = TimeSpan.FromSeconds(1);
 
     /// <summary>Cache time of the last hour's metrics, which change every ten seconds.</summary>
-    private static readonly TimeSpan _hourShared = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _hourCacheTime = TimeSpan.FromSeconds(5);
 
     private readonly UiSetup _setup;
     private readonly CachedResult<MemberReport[]> _members, _usage;
@@ -24,51 +24,51 @@ internal sealed class ClusterAnswers
     private readonly PrefixUsage _prefixes;
 
     /// <summary>Sets up the caches; nothing is fetched until the first request.</summary>
-    public ClusterAnswers(UiSetup setup, MemberReports reports)
+    public ClusterEndpoints(UiSetup setup, MemberReports reports)
     {
         (_setup, _prefixes) = (setup, new PrefixUsage(setup));
-        (_members, _usage) = (Shared(new MemberFiguresRequest()), Shared(new MemberFiguresRequest { Usage = true }));
-        _hour = new CachedResult<ArrayBufferWriter<byte>>(async () => Hour(await reports.AskAsync(new MemberFiguresRequest { Hour = true }).ConfigureAwait(false)), _hourShared, setup.Clock);
+        (_members, _usage) = (Cached(new MemberFiguresRequest()), Cached(new MemberFiguresRequest { Usage = true }));
+        _hour = new CachedResult<ArrayBufferWriter<byte>>(async () => Hour(await reports.AskAsync(new MemberFiguresRequest { Hour = true }).ConfigureAwait(false)), _hourCacheTime, setup.Clock);
 
-        CachedResult<MemberReport[]> Shared(MemberFiguresRequest request) => new(() => reports.AskAsync(request), _shared, setup.Clock);
+        CachedResult<MemberReport[]> Cached(MemberFiguresRequest request) => new(() => reports.AskAsync(request), _cacheTime, setup.Clock);
     }
 
     /// <summary>Serves each member's metrics of the last hour.</summary>
     public async Task FiguresAsync(HttpContext http)
     {
-        await UiVisitor.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
-        await UiAnswer.SendAsync(http, await _hour.GetAsync().ConfigureAwait(false)).ConfigureAwait(false);
+        await UiUser.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
+        await UiResponse.SendAsync(http, await _hour.GetAsync().ConfigureAwait(false)).ConfigureAwait(false);
     }
 
     /// <summary>Serves the top sources of load. Administrators only, because the response names keys and clients.</summary>
     public async Task UsageAsync(HttpContext http)
     {
-        var visitor = await UiVisitor.FindAsync(http, _setup).ConfigureAwait(false);
-        if (!visitor.IsAdmin)
+        var user = await UiUser.FindAsync(http, _setup).ConfigureAwait(false);
+        if (!user.IsAdmin)
         {
-            throw UiAnswer.Exception(KvError.PermissionDenied);
+            throw UiResponse.Exception(KvError.PermissionDenied);
         }
 
         var (members, prefixes) = (_usage.GetAsync(), _prefixes.FindAsync());
         await Task.WhenAll(members, prefixes).ConfigureAwait(false);
         var found = await prefixes.ConfigureAwait(false);
         var known = (await members.ConfigureAwait(false)).Where(static member => member.Figures?.Usage is not null).Select(static member => (member.Member.Id, member.Figures!.Usage)).ToList();
-        await UiAnswer.WriteAsync(http, json => UsageJson.Write(json, found, known)).ConfigureAwait(false);
+        await UiResponse.WriteAsync(http, json => UsageJson.Write(json, found, known)).ConfigureAwait(false);
     }
 
     /// <summary>Serves the state of the cluster and of each member. Like <c>/metrics</c>, it needs no login.</summary>
     public async Task OverviewAsync(HttpContext http)
     {
-        var visitor = await UiVisitor.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
+        var user = await UiUser.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
         var members = await _members.GetAsync().ConfigureAwait(false);
         var node = _setup.Node();
-        await UiAnswer.WriteAsync(http, json => Write(json, node, visitor, members, _setup.Clock.GetUtcNow())).ConfigureAwait(false);
+        await UiResponse.WriteAsync(http, json => Write(json, node, user, members, _setup.Clock.GetUtcNow())).ConfigureAwait(false);
     }
 
-    private ArrayBufferWriter<byte> Hour(MemberReport[] members) => UiAnswer.Document(json =>
+    private ArrayBufferWriter<byte> Hour(MemberReport[] members) => UiResponse.Document(json =>
     {
-        json.WriteNumber("everyMs", (long)FigureHistory.Interval.TotalMilliseconds);
-        json.WriteNumber("from", (_setup.Clock.GetUtcNow() - (FigureHistory.Samples * FigureHistory.Interval)).ToUnixTimeMilliseconds());
+        json.WriteNumber("everyMs", (long)MetricsHistory.Interval.TotalMilliseconds);
+        json.WriteNumber("from", (_setup.Clock.GetUtcNow() - (MetricsHistory.Samples * MetricsHistory.Interval)).ToUnixTimeMilliseconds());
         json.WriteStartArray("members");
         foreach (var (member, figures) in members)
         {
@@ -84,9 +84,9 @@ internal sealed class ClusterAnswers
         json.WriteEndArray();
     });
 
-    private static void Write(Utf8JsonWriter json, KvNode node, UiVisitor visitor, MemberReport[] members, DateTimeOffset now)
+    private static void Write(Utf8JsonWriter json, KvNode node, UiUser user, MemberReport[] members, DateTimeOffset now)
     {
-        var (root, raft) = (visitor.Root, node.Status.Raft);
+        var (root, raft) = (user.Root, node.Status.Raft);
         json.WriteNumber("now", now.ToUnixTimeMilliseconds());
         json.WriteString("servedBy", node.Status.Self.ToString());
         json.WriteString("cluster", node.Status.Cluster.ToString());
@@ -98,8 +98,8 @@ internal sealed class ClusterAnswers
         json.WriteNumber("compactRevision", root.Kv.CompactRevision);
         json.WriteStartObject("user");
         json.WriteBoolean("on", root.Auth.IsEnabled);
-        json.WriteString("name", visitor.Name);
-        json.WriteBoolean("isRoot", visitor.IsAdmin);
+        json.WriteString("name", user.Name);
+        json.WriteBoolean("isRoot", user.IsAdmin);
         json.WriteEndObject();
         json.WriteBoolean("write", node.Settings.UiWrites);
         json.WriteStartArray("members");
@@ -196,7 +196,7 @@ internal sealed class ClusterAnswers
     private static void Write(Utf8JsonWriter json, string name, IEnumerable<double>? series)
     {
         json.WriteStartArray(name);
-        foreach (var value in series ?? Enumerable.Repeat(double.NaN, FigureHistory.Samples))
+        foreach (var value in series ?? Enumerable.Repeat(double.NaN, MetricsHistory.Samples))
         {
             if (double.IsFinite(value))
             {

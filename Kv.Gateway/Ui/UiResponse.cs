@@ -11,10 +11,10 @@ namespace Kv.Gateway.Ui;
 /// <summary>
 /// Writes responses of the web UI's API: one JSON document, or <c>{"error":TEXT,"code":N}</c> with the gRPC code and the matching HTTP status.
 /// </summary>
-internal static class UiAnswer
+internal static class UiResponse
 {
     /// <summary>Size range of documents that are compressed, in bytes. Larger documents hold a large value and would take too long.</summary>
-    private const int PackFrom = 2048, PackUpTo = 1 << 20;
+    private const int MinCompressedBytes = 2048, MaxCompressedBytes = 1 << 20;
 
     /// <summary>Returns the exception for an error. Any error that a login would fix is UNAUTHENTICATED (401), whatever its code in etcd.</summary>
     public static RpcException Exception(KvError error) =>
@@ -122,16 +122,16 @@ internal static class UiAnswer
     public static Task SendAsync(HttpContext http, ArrayBufferWriter<byte> body)
     {
         http.Response.ContentType = "application/json";
-        if (body.WrittenCount is >= PackFrom and <= PackUpTo && UiFiles.TakesGzip(http.Request))
+        if (body.WrittenCount is >= MinCompressedBytes and <= MaxCompressedBytes && UiFiles.AcceptsGzip(http.Request))
         {
             http.Response.Headers.ContentEncoding = "gzip";
-            body = Packed(body);
+            body = Compress(body);
         }
 
         return JsonBody.SendCountedAsync(http, body.WrittenMemory, isOnly: true);
     }
 
-    private static ArrayBufferWriter<byte> Packed(ArrayBufferWriter<byte> body)
+    private static ArrayBufferWriter<byte> Compress(ArrayBufferWriter<byte> body)
     {
         using var stream = new MemoryStream();
         using (var gzip = new GZipStream(stream, CompressionLevel.Fastest, leaveOpen: true))
@@ -139,8 +139,8 @@ internal static class UiAnswer
             gzip.Write(body.WrittenSpan);
         }
 
-        var packed = new ArrayBufferWriter<byte>((int)stream.Length);
-        packed.Write(stream.GetBuffer().AsSpan(0, (int)stream.Length));
-        return packed;
+        var compressed = new ArrayBufferWriter<byte>((int)stream.Length);
+        compressed.Write(stream.GetBuffer().AsSpan(0, (int)stream.Length));
+        return compressed;
     }
 }

@@ -6,13 +6,13 @@ using Kv.Actors.Model;
 namespace Kv.Gateway.Ui;
 
 /// <summary>The web UI's search endpoint. A search is limited to a second, and only a few run at once; the others wait.</summary>
-internal sealed class SearchAnswers(UiSetup setup)
+internal sealed class SearchEndpoint(UiSetup setup)
 {
-    private const int AtATime = 2, MaxTextBytes = 1024;
+    private const int MaxConcurrent = 2, MaxTextBytes = 1024;
 
-    private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(900), _patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(900), _queueTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly SemaphoreSlim _turns = new(AtATime);
+    private readonly SemaphoreSlim _slots = new(MaxConcurrent);
 
     /// <summary>Searches.</summary>
     public async Task SearchAsync(HttpContext http)
@@ -30,11 +30,11 @@ internal sealed class SearchAnswers(UiSetup setup)
             throw UiQuery.Invalid("text", $"has more than {MaxTextBytes} bytes");
         }
 
-        var visitor = await UiVisitor.FindAsync(http, setup).ConfigureAwait(false);
-        var (keys, range) = (visitor.Keys(), KeyRange.Prefix(prefix));
+        var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
+        var (keys, range) = (user.Keys(), KeyRange.Prefix(prefix));
         range = after is not null && after.AsSpan().SequenceCompareTo(range.Key) >= 0 ? new KeyRange([.. after, 0], range.End) : range;
         var search = new KeySearch(new AsciiText(text), places != "values", places != "keys", limit);
-        if (!await _turns.WaitAsync(_patience, http.RequestAborted).ConfigureAwait(false))
+        if (!await _slots.WaitAsync(_queueTimeout, http.RequestAborted).ConfigureAwait(false))
         {
             throw new RpcException(new Status(StatusCode.ResourceExhausted, "too many searches are running: try again"));
         }
@@ -43,14 +43,14 @@ internal sealed class SearchAnswers(UiSetup setup)
         try
         {
             var began = setup.Clock.GetTimestamp();
-            found = await UiWork.RunAsync(() => search.Run(keys, visitor.Access, range, () => setup.Clock.GetElapsedTime(began) >= _limit || http.RequestAborted.IsCancellationRequested)).ConfigureAwait(false);
+            found = await UiWork.RunAsync(() => search.Run(keys, user.Access, range, () => setup.Clock.GetElapsedTime(began) >= _limit || http.RequestAborted.IsCancellationRequested)).ConfigureAwait(false);
         }
         finally
         {
-            _turns.Release();
+            _slots.Release();
         }
 
-        await UiAnswer.WriteAsync(http, json => Write(json, found, text.Length)).ConfigureAwait(false);
+        await UiResponse.WriteAsync(http, json => Write(json, found, text.Length)).ConfigureAwait(false);
     }
 
     private static void Write(Utf8JsonWriter json, KeySearchResult found, int length)

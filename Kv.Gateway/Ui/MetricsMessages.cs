@@ -7,7 +7,7 @@ using Kv.Gateway.Protos.Kvactorspb;
 namespace Kv.Gateway.Ui;
 
 /// <summary>Converts a member's metrics to the messages that it sends to other members.</summary>
-internal static class FigureMessages
+internal static class MetricsMessages
 {
     public static BackupFigures Of(BackupStatus backup)
     {

@@ -11,14 +11,14 @@ namespace Kv.Gateway.Ui;
 /// <param name="Name">The user's name; null when auth is off or the user is not logged in.</param>
 /// <param name="Access">The keys that the user may read.</param>
 /// <param name="IsAdmin">Whether the user has the role root, or auth is off.</param>
-internal sealed record UiVisitor(StoreRoot Root, string? Name, KeyAccess Access, bool IsAdmin)
+internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bool IsAdmin)
 {
     /// <summary>Authenticates a request.</summary>
     /// <param name="http">The request.</param>
     /// <param name="setup">Provides the authorizer.</param>
     /// <param name="needsUser">Whether a request without a login is refused.</param>
     /// <exception cref="RpcException">UNAUTHENTICATED when the user must log in.</exception>
-    public static async ValueTask<UiVisitor> FindAsync(HttpContext http, UiSetup setup, bool needsUser = true)
+    public static async ValueTask<UiUser> FindAsync(HttpContext http, UiSetup setup, bool needsUser = true)
     {
         var (call, authorizer) = (new Credentials(http), setup.Authorizer());
         var root = (await authorizer.FindRootAsync(call, linearizable: false).ConfigureAwait(false)).OrRefuse();
@@ -26,15 +26,15 @@ internal sealed record UiVisitor(StoreRoot Root, string? Name, KeyAccess Access,
         var error = root.Auth.FindAccess(caller, out var access);
         if (error == KvError.UserEmpty && !needsUser)
         {
-            return new UiVisitor(root, null, KeyAccess.None, IsAdmin: false);
+            return new UiUser(root, null, KeyAccess.None, IsAdmin: false);
         }
 
-        return error == KvError.None ? new UiVisitor(root, root.Auth.IsEnabled ? caller.User : null, access, root.CheckAdmin(caller) == KvError.None) : throw UiAnswer.Exception(error);
+        return error == KvError.None ? new UiUser(root, root.Auth.IsEnabled ? caller.User : null, access, root.CheckAdmin(caller) == KvError.None) : throw UiResponse.Exception(error);
     }
 
     /// <summary>Returns the state of the keys.</summary>
     /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
-    public Actors.Mvcc.MvccRoot Keys() => Root.Kv.IsPartial ? throw UiAnswer.Exception(KvError.TakeoverCopying) : Root.Kv;
+    public Actors.Mvcc.MvccRoot Keys() => Root.Kv.IsPartial ? throw UiResponse.Exception(KvError.TakeoverCopying) : Root.Kv;
 
     /// <summary>Presents an HTTP request's credentials as a gRPC call context, which the authorizer expects.</summary>
     private sealed class Credentials : ServerCallContext

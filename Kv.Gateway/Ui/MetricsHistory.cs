@@ -5,7 +5,7 @@ using Kv.Gateway.Protos.Kvactorspb;
 namespace Kv.Gateway.Ui;
 
 /// <summary>This member's metrics of the last hour: one sample every ten seconds, taken from existing counters. Thread-safe.</summary>
-internal sealed class FigureHistory(UiSetup setup)
+internal sealed class MetricsHistory(UiSetup setup)
 {
     /// <summary>Samples in an hour.</summary>
     public const int Samples = 360;

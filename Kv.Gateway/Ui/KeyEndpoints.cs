@@ -6,7 +6,7 @@ using Kv.Actors.Mvcc;
 namespace Kv.Gateway.Ui;
 
 /// <summary>The web UI's endpoints for keys. They read this member's local state, with the user's permissions.</summary>
-internal sealed class KeyAnswers(UiSetup setup)
+internal sealed class KeyEndpoints(UiSetup setup)
 {
     /// <summary>Maximum bytes of a value in one response.</summary>
     private const int MaxValueBytes = 4 << 20;
@@ -22,11 +22,11 @@ internal sealed class KeyAnswers(UiSetup setup)
     {
         var query = new UiQuery(http.Request.Query);
         var (prefix, after, limit) = (query.Bytes("prefix") ?? [], query.Bytes("after"), (int)query.Number("limit", 200, 1, 1000));
-        var visitor = await UiVisitor.FindAsync(http, setup).ConfigureAwait(false);
-        var keys = visitor.Keys();
-        var entries = FolderListing.Enumerate(keys, visitor.Access, prefix, after).Take(limit + 1).ToList();
+        var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
+        var keys = user.Keys();
+        var entries = FolderListing.Enumerate(keys, user.Access, prefix, after).Take(limit + 1).ToList();
         var next = entries.Count > limit ? entries[limit - 1].Name : null;
-        await UiAnswer.WriteAsync(http, json =>
+        await UiResponse.WriteAsync(http, json =>
         {
             json.WriteNumber("revision", keys.CurrentRevision);
             json.WriteStartArray("items");
@@ -54,9 +54,9 @@ internal sealed class KeyAnswers(UiSetup setup)
     {
         var query = new UiQuery(http.Request.Query);
         var (key, revision) = (query.RequiredBytes("key"), query.Number("revision", 0, 0, long.MaxValue));
-        var visitor = await UiVisitor.FindAsync(http, setup).ConfigureAwait(false);
-        Require(visitor, key);
-        var found = visitor.Keys().Range(new RangeQuery(KeyRange.One(key)) { Revision = revision }).OrRefuse().Kvs;
+        var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
+        Require(user, key);
+        var found = user.Keys().Range(new RangeQuery(KeyRange.One(key)) { Revision = revision }).OrRefuse().Kvs;
         if (found.IsEmpty)
         {
             throw new RpcException(new Status(StatusCode.NotFound, revision == 0 ? "there is no such key" : $"there was no such key at revision {revision}"));
@@ -64,7 +64,7 @@ internal sealed class KeyAnswers(UiSetup setup)
 
         var version = found[0];
         var lease = version.Lease.IsNone ? null : await LeaseAsync(version.Lease).ConfigureAwait(false);
-        await UiAnswer.WriteAsync(http, json =>
+        await UiResponse.WriteAsync(http, json =>
         {
             json.WriteBase64String("key", key);
             WriteValue(json, version, MaxValueBytes);
@@ -92,9 +92,9 @@ internal sealed class KeyAnswers(UiSetup setup)
     {
         var query = new UiQuery(http.Request.Query);
         var (key, before, limit) = (query.RequiredBytes("key"), query.Number("before", long.MaxValue, 1, long.MaxValue), (int)query.Number("limit", 50, 1, 1000));
-        var visitor = await UiVisitor.FindAsync(http, setup).ConfigureAwait(false);
-        Require(visitor, key);
-        var (keys, times) = (visitor.Keys(), setup.Insight.Times);
+        var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
+        Require(user, key);
+        var (keys, times) = (user.Keys(), setup.Insight.Times);
         var (versions, bytes) = (new List<KeyVersion>(), 0L);
         long? next = null;
         foreach (var version in keys.Versions(key, before))
@@ -109,7 +109,7 @@ internal sealed class KeyAnswers(UiSetup setup)
             bytes += Math.Min(version.ValueLength, MaxOldValueBytes);
         }
 
-        await UiAnswer.WriteAsync(http, json =>
+        await UiResponse.WriteAsync(http, json =>
         {
             json.WriteNumber("compactRevision", keys.CompactRevision);
             json.WriteBoolean("complete", keys.CompactRevision <= 1);          // a compaction leaves no trace of the versions it removes
@@ -133,25 +133,25 @@ internal sealed class KeyAnswers(UiSetup setup)
     public async Task RevisionAsync(HttpContext http)
     {
         var at = new UiQuery(http.Request.Query).Number("at", -1, 0, long.MaxValue);
-        await UiVisitor.FindAsync(http, setup).ConfigureAwait(false);
+        await UiUser.FindAsync(http, setup).ConfigureAwait(false);
         if (at < 0)
         {
             throw UiQuery.Invalid("at", "is missing");
         }
 
         var note = setup.Insight.Times.At(at) ?? throw new RpcException(new Status(StatusCode.NotFound, "this member has no record of the revision at that time"));
-        await UiAnswer.WriteAsync(http, json =>
+        await UiResponse.WriteAsync(http, json =>
         {
             json.WriteNumber("revision", note.Revision);
             json.WriteNumber("at", note.At);
         }).ConfigureAwait(false);
     }
 
-    private static void Require(UiVisitor visitor, byte[] key)
+    private static void Require(UiUser user, byte[] key)
     {
-        if (!visitor.Access.CanRead(key))
+        if (!user.Access.CanRead(key))
         {
-            throw UiAnswer.Exception(KvError.PermissionDenied);
+            throw UiResponse.Exception(KvError.PermissionDenied);
         }
     }
 
