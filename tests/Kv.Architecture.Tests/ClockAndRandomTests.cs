@@ -31,6 +31,7 @@ public partial class ClockAndRandomTests
         ["Kv.Actors/Backups/BackupSurvey.cs"] = (["DateTime"], "compares dates that a caller gives; it reads no clock"),
         ["Kv.Actors/Backups/BackupListing.cs"] = (["DateTimeOffset"], "a date in a file's name; it reads no clock"),
         ["Kv.Actors/Backups/BackupWriter.cs"] = (["DateTime"], "dates from the TimeProvider that it is given"),
+        ["Kv.Actors/Adapters/Shared/StoreClient.cs"] = (["Task.Delay"], "the one place where adapters wait, by the clock that it is given"),
         ["Kv.Actors/Metrics/EtcdCompatibilityMetrics.cs"] = (["ThreadPool"], "the runtime's own figures, read when somebody asks"),
         ["Kv.Actors/Metrics/MetricsProcess.cs"] = (["File", "DateTime", "ThreadPool"], "the process's own figures, read from /proc when somebody asks"),
         ["Kv.Actors/Metrics/MetricsInstruments.cs"] = (["Stopwatch"], "turns ticks that a caller took into seconds; it takes none"),

@@ -1,0 +1,15 @@
+using Kv.Actors.Auth;
+using Kv.Actors.Model;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Adapters.Shared;
+
+/// <summary>The sender of a request. Each protocol implements it for its own kind of credentials.</summary>
+internal interface IStoreCaller
+{
+    /// <summary>Cancelled when the caller no longer waits for the response.</summary>
+    CancellationToken Aborted { get; }
+
+    /// <summary>Authenticates the caller in a state and returns its permissions. It is called again for each state that a request reads.</summary>
+    ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root);
+}

@@ -1,0 +1,161 @@
+using Kv.Actors.Auth;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.State;
+using Kv.Actors.Watch;
+
+namespace Kv.Actors.Adapters.Shared;
+
+/// <summary>The in-process client that protocol adapters use for reads, conditional writes, leases and watches. Thread-safe.</summary>
+/// <remarks>
+/// An adapter checks its caller's permissions itself and writes as root, because one key of a protocol may be several keys of the store. Each write
+/// carries the auth revision of the state in which the permissions were checked. If users or roles change before the write is applied, the store
+/// rejects it and the caller is checked again.
+/// </remarks>
+/// <param name="node">Returns the member. It is not called before the first request, so the client can be created before the member starts.</param>
+/// <param name="clock">The clock for all waits and timestamps.</param>
+/// <param name="stopping">Cancelled when the protocol stops serving.</param>
+internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, CancellationToken stopping)
+{
+    /// <summary>The member.</summary>
+    public KvNode Node => node();
+
+    /// <summary>The clock for all waits and timestamps.</summary>
+    public TimeProvider Clock => clock;
+
+    /// <summary>Cancelled when the protocol stops serving.</summary>
+    public CancellationToken Stopping => stopping;
+
+    /// <summary>The caller for background work, which has all permissions.</summary>
+    public IStoreCaller Member { get; } = new UnrestrictedCaller(stopping);
+
+    /// <summary>The newest state that this member has applied. It may be stale.</summary>
+    public StoreRoot LocalState => Node.PublishedState.Current;
+
+    /// <summary>Authenticates a caller in a state.</summary>
+    public static async ValueTask<Result<StoreView>> AuthorizeAsync(IStoreCaller caller, StoreRoot root)
+    {
+        var access = await caller.FindAccessAsync(root).ConfigureAwait(false);
+        return access.Ok ? new StoreView(root, access.Value) : access.Error;
+    }
+
+    /// <summary>Whether a write failed because users or roles changed after its caller was checked.</summary>
+    public static bool HasAuthChanged(KvError error) => error is KvError.AuthOldRevision or KvError.UserEmpty;
+
+    /// <summary>Returns the state for a read request, with the caller's permissions.</summary>
+    /// <param name="caller">The sender of the request.</param>
+    /// <param name="allowsStale">Whether the local state is good enough. The read is linearizable anyway while the member lacks the cluster's data.</param>
+    /// <exception cref="OperationCanceledException">The caller has gone.</exception>
+    public async ValueTask<Result<StoreView>> ReadAsync(IStoreCaller caller, bool allowsStale = false)
+    {
+        var root = allowsStale && Node.HasCurrentData ? LocalState : await ReadLinearizableAsync(caller.Aborted).ConfigureAwait(false);
+        if (!root.Ok)
+        {
+            return root.Error;
+        }
+
+        return root.Value.Kv.IsPartial ? KvError.TakeoverCopying : await AuthorizeAsync(caller, root.Value).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns a state that contains every write acknowledged before this call.</summary>
+    /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
+    public async ValueTask<Result<StoreRoot>> ReadLinearizableAsync(CancellationToken cancel)
+    {
+        var root = await Node.Reads.LinearizableAsync(cancel).ConfigureAwait(false);
+        return root.Ok ? root.Value : root.Error;
+    }
+
+    /// <summary>Plans a write and commits it, and repeats both after a conflict.</summary>
+    /// <remarks>Use <see cref="ConditionalWrite"/> directly if the plan has a result, or needs asynchronous steps.</remarks>
+    /// <param name="caller">The sender of the request.</param>
+    /// <param name="plan">May be called several times.</param>
+    /// <returns>Null, or the error of the plan or of the store.</returns>
+    public async Task<AdapterError?> WriteAsync(IStoreCaller caller, Func<StoreView, WritePlan> plan)
+    {
+        var write = new ConditionalWrite(this, caller);
+        while (true)
+        {
+            var view = await write.ReadAsync().ConfigureAwait(false);
+            if (!view.Ok)
+            {
+                return view.Error;
+            }
+
+            var commit = await write.CommitAsync(plan(view.Value)).ConfigureAwait(false);
+            if (!commit.MustRetry)
+            {
+                return commit.Error;
+            }
+        }
+    }
+
+    /// <summary>Replicates a request as root. The adapter must have checked its caller's permissions.</summary>
+    public async Task<Outcome<T>> ProposeAsync<T>(InternalRaftRequest request)
+        where T : class
+    {
+        while (true)
+        {
+            var outcome = await ProposeOnceAsync<T>(request, LocalState.Auth).ConfigureAwait(false);
+            if (!HasAuthChanged(outcome.Error))
+            {
+                return outcome;
+            }
+
+            if (await Node.Reads.LinearizableAsync(stopping).ConfigureAwait(false) is { Ok: false } failed)
+            {
+                return failed.Error;
+            }
+        }
+    }
+
+    /// <summary>Replicates a request as root, on condition that users and roles are still those of <paramref name="auth"/>.</summary>
+    public Task<Outcome<T>> ProposeOnceAsync<T>(InternalRaftRequest request, AuthState auth)
+        where T : class => Node.ProposeAsync<T>(request, auth.IsEnabled ? new AuthCaller(AuthState.Root, auth.Revision) : AuthCaller.Anonymous);
+
+    /// <summary>Returns an unused lease id.</summary>
+    public LeaseId NextLeaseId() => Node.Leases.NextId();
+
+    /// <summary>Grants a lease. The TTL is rounded up to whole seconds.</summary>
+    public async Task<Result<LeaseId>> GrantLeaseAsync(TimeSpan ttl)
+    {
+        var lease = NextLeaseId();
+        return await GrantLeaseAsync(lease, (long)Math.Ceiling(ttl.TotalSeconds)).ConfigureAwait(false) is { } error ? error : lease;
+    }
+
+    /// <summary>Grants a lease with an id from <see cref="NextLeaseId"/>, for at least one second.</summary>
+    public async Task<AdapterError?> GrantLeaseAsync(LeaseId lease, long ttlSeconds)
+    {
+        var request = new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = lease.Value, TTL = Math.Max(1, ttlSeconds) } };
+        return StoreError.Of((await ProposeAsync<LeaseGrantResponse>(request).ConfigureAwait(false)).Error);
+    }
+
+    /// <summary>Renews a lease without writing to the log.</summary>
+    /// <returns>False if the lease has expired or does not exist.</returns>
+    public async Task<Result<bool>> RenewLeaseAsync(LeaseId lease)
+    {
+        var renewed = await Node.Leases.KeepAliveAsync(lease).ConfigureAwait(false);
+        return renewed.Error is KvError.None or KvError.LeaseNotFound ? renewed.TtlSeconds > 0 : renewed.Error;
+    }
+
+    /// <summary>Revokes a lease, which deletes its keys. A lease that does not exist is not an error.</summary>
+    public async Task<AdapterError?> RevokeLeaseAsync(LeaseId lease)
+    {
+        var request = new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } };
+        var revoked = await ProposeAsync<LeaseRevokeResponse>(request).ConfigureAwait(false);
+        return revoked.Error == KvError.LeaseNotFound ? null : StoreError.Of(revoked.Error);
+    }
+
+    /// <summary>Opens a watch stream for a client that needs every event. Listeners that only need a wake-up share a <see cref="ChangeFeed"/>.</summary>
+    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => Node.OpenWatchAsync(write);
+
+    /// <summary>Creates a promise on the member's executor, so that a simulation controls where its continuations run.</summary>
+    public TaskCompletionSource<T> Promise<T>() => Node.Setup.Shared.Executor.Promise<T>();
+
+    /// <summary>Creates a promise without a value, as <see cref="Promise{T}"/> does.</summary>
+    public TaskCompletionSource Promise() => Node.Setup.Shared.Executor.Promise();
+
+    /// <summary>Waits for a time, or until the protocol stops.</summary>
+    public async Task PauseAsync(TimeSpan time) => await Task.Delay(time, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+}
