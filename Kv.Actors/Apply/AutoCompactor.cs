@@ -13,7 +13,7 @@ namespace Kv.Actors.Apply;
 ///   1:00  compact to the sample of 0:00   then every I, to the revision of one period ago
 /// revision, keep 1000: every 5 min compact to current - 1000
 /// </code>
-/// Only the leader's should be asked: on other members call <see cref="Pause"/>, and the samples go on being taken.
+/// Only the leader should compact. On other members call <see cref="Pause"/>; samples are still taken.
 /// </remarks>
 internal sealed class AutoCompactor
 {
@@ -74,7 +74,8 @@ internal sealed class AutoCompactor
     public void Resume() => _paused = false;
 
     /// <summary>Returns the revision to compact to at <paramref name="now"/>, or null; does nothing before <see cref="NextCheck"/>.</summary>
-    /// <returns>The revision to compact to, or null. After proposing it, call <see cref="Succeeded"/>; after a failure nothing, and the next look tries again.</returns>
+    /// <returns>The revision to compact to, or null. Call <see cref="Succeeded"/> after the compaction. After a failure call nothing; the next check
+    /// retries.</returns>
     public long? Decide(MonotonicTime now, long currentRevision)
     {
         if (now < _nextCheck)
@@ -92,7 +93,7 @@ internal sealed class AutoCompactor
     public void Succeeded(long revision)
     {
         _lastRevision = revision;
-        _lastSuccess = _lastCheck;                  // not the time of the answer: a slow disk must not move the rhythm
+        _lastSuccess = _lastCheck;                  // not the time of the response, so that a slow disk does not shift the schedule
         if (_period > TimeSpan.Zero)
         {
             _wait = _interval;

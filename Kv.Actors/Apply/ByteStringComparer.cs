@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Compares byte strings by content, with hashes that nobody outside the process can predict.</summary>
+/// <summary>Compares byte strings by content, with hashes that cannot be predicted from outside the process.</summary>
 /// <remarks>Protobuf's own hash is the same everywhere: a client could choose thousands of keys with one hash, each of which is then compared with all others.</remarks>
 internal sealed class ByteStringComparer : IEqualityComparer<ByteString>
 {

@@ -9,7 +9,7 @@ internal static class ConfChangeMapper
 {
     /// <summary>Converts a membership change to a Raft configuration change.</summary>
     /// <param name="change">The membership change.</param>
-    /// <param name="request">Finds the caller that waits for it; 0 when nobody does.</param>
+    /// <param name="request">Identifies the waiting caller; 0 if there is none.</param>
     /// <exception cref="ArgumentException">It is <see cref="MemberChange.Unreadable"/>.</exception>
     public static ConfChange Encode(MemberChange change, RequestId request = default)
     {
@@ -30,7 +30,7 @@ internal static class ConfChangeMapper
     /// <see cref="MemberSet"/> nor Raft's configuration changes (<see cref="RaftCore.ApplyConfChange(ulong, ConfChangeV2)"/> is not
     /// called).
     /// </summary>
-    /// <remarks>One that changes several members is accepted or refused as a whole; the end of a joint configuration changes no member.</remarks>
+    /// <remarks>A change of several members is accepted or refused as a whole; the end of a joint configuration changes no member.</remarks>
     public static MembershipResult Apply(MemberSet members, ConfChangeV2 change)
     {
         ArgumentNullException.ThrowIfNull(change);

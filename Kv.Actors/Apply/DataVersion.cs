@@ -4,22 +4,26 @@ namespace Kv.Actors.Apply;
 
 /// <summary>The version of the rules by which log entries are applied, so that members of different releases never apply one differently.</summary>
 /// <remarks>
-/// <para>Each member publishes the <see cref="Latest"/> version that its program knows. The version in force is the lowest of them, and never goes back.</para>
-/// <para>A release that adds a kind of entry or a field to one, or gives one another result, raises <see cref="Latest"/>, and proposes what is new only once
-/// that version is in force (<see cref="State.StoreRoot.DataVersion"/>). So members can be updated one by one, and put back until the last one is.</para>
+/// <para>Each member publishes the <see cref="Latest"/> version that its program supports. The version in force is the lowest of them, and never
+/// decreases.</para>
+/// <para>A release that adds a kind of entry or a field, or changes an entry's result, raises <see cref="Latest"/>. It proposes the new entries only once that
+/// version is in force (<see cref="State.StoreRoot.DataVersion"/>). So members can be upgraded one by one, and downgraded again until the last one is
+/// upgraded.</para>
 /// </remarks>
 public static class DataVersion
 {
     /// <summary>The newest version that this program knows.</summary>
     public const int Latest = HasLineage;
 
-    /// <summary>From this version on, an operator's removal of a member may say that none joins by itself at its URLs.</summary>
+    /// <summary>From this version on, an operator's removal of a member may block automatic joins at its URLs.</summary>
     public const int RemembersRemovals = 2;
 
     /// <summary>From this version on, the state has a lineage. The entry that begins a new lineage brings this version into force at once.</summary>
     internal const int HasLineage = 3;
 
-    /// <summary>The first release that knows each version, from version 1 on. Whoever raises <see cref="Latest"/> adds the release that is next.</summary>
+    /// <summary>
+    /// The first release that supports each version, starting with version 1. When you raise <see cref="Latest"/>, add the next release here.
+    /// </summary>
     private static readonly string[] _firstReleases = ["0.1.0", "0.1.0", "0.2.0"];
 
     /// <summary>Returns the oldest release that can read data of a version.</summary>
@@ -28,7 +32,7 @@ public static class DataVersion
     /// <summary>Calculates the version in force.</summary>
     /// <param name="inForce">The version until now.</param>
     /// <param name="members">The members; one that has not started yet counts with version 1.</param>
-    /// <exception cref="NewerDataException">This program does not know it.</exception>
+    /// <exception cref="NewerDataException">This program does not support it.</exception>
     public static int Next(int inForce, MemberSet members)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -43,5 +47,5 @@ public static class DataVersion
         : throw new NewerDataException($"the cluster's data has version {version}, but this program supports only versions up to {Latest}");
 }
 
-/// <summary>A later release has written what this program cannot apply. Its member must stop: it would differ from the others without a word.</summary>
+/// <summary>A later release has written data that this program cannot apply. The member must stop, or it would silently diverge from the others.</summary>
 public sealed class NewerDataException(string message) : Exception(message);

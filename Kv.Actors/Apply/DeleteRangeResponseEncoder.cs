@@ -5,7 +5,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>A DeleteRangeResponse, written from the versions that were deleted: nothing of them is read before a client takes the answer.</summary>
+/// <summary>A DeleteRangeResponse that is written from the deleted versions. Their values are not read until a client consumes the response.</summary>
 /// <remarks>
 /// <code>
 ///  DeleteRangeResponse    1 header   2 deleted   3 prev_kvs
@@ -13,7 +13,7 @@ namespace Kv.Actors.Apply;
 /// </remarks>
 /// <param name="header">Its fields must be set before <see cref="KeyValueResponseEncoder.Size"/> is called.</param>
 /// <param name="deleted">How many keys were deleted.</param>
-/// <param name="previous">Their last versions; null when they were not asked for.</param>
+/// <param name="previous">Their last versions; null when they were not requested.</param>
 public sealed class DeleteRangeResponseEncoder(ResponseHeader header, long deleted, RangeResult? previous) : KeyValueResponseEncoder(0x1a, keysOnly: false)
 {
     private readonly DeleteRangeResponse _head = new() { Header = header, Deleted = deleted };

@@ -4,7 +4,7 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Apply;
 
 /// <summary>A response that is written straight from the store's versions, without a message object for each key.</summary>
-/// <remarks>Values that lie in files are read when their turn comes: an answer may be larger than memory.</remarks>
+/// <remarks>Values in files are read only when they are written, because a response may be larger than memory.</remarks>
 /// <param name="kvTag">The tag of the keys' field.</param>
 /// <param name="keysOnly">Leave values out.</param>
 public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
@@ -16,13 +16,15 @@ public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
     /// <summary>The versions that are written.</summary>
     public abstract ReadOnlySpan<KeyVersion> Kvs { get; }
 
-    /// <summary>Counts the bytes that stay in memory for this response alone, as the store may drop them before it is written. O(keys) if there can be any.</summary>
+    /// <summary>
+    /// Counts the bytes that only this response may keep in memory, because the store can drop them before it is written. O(keys) if there can be any.
+    /// </summary>
     public virtual long CountOwnBytes() => 0;
 
     /// <summary>Bytes of the fields before the keys; at most 64.</summary>
     protected abstract int HeadSize { get; }
 
-    /// <summary>Bytes of the fields behind the keys; at most 16.</summary>
+    /// <summary>Bytes of the fields after the keys; at most 16.</summary>
     protected virtual int TailSize => 0;
 
     /// <summary>Bytes of the message. O(keys) the first time.</summary>
@@ -50,7 +52,7 @@ public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
     }
 
     /// <summary>Writes a part of the message: keys from number <paramref name="from"/> on until <paramref name="enough"/> bytes are written.</summary>
-    /// <param name="output">Where to.</param>
+    /// <param name="output">The destination.</param>
     /// <param name="from">Index of the part's first key, 0 at first. Set to that of the next part, or to the number of keys after the last part.</param>
     /// <param name="enough">About how many bytes are wanted. The part ends with a whole key.</param>
     /// <returns>How many bytes were written.</returns>
@@ -98,6 +100,6 @@ public abstract class KeyValueResponseEncoder(byte kvTag, bool keysOnly)
     /// <summary>Writes the fields before the keys and returns their size.</summary>
     protected abstract int WriteHead(Span<byte> target);
 
-    /// <summary>Writes the fields behind the keys and returns their size.</summary>
+    /// <summary>Writes the fields after the keys and returns their size.</summary>
     protected virtual int WriteTail(Span<byte> target) => 0;
 }

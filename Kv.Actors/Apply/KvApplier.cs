@@ -5,7 +5,7 @@ using Kv.Actors.Protos.Mvccpb;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Executes key-value requests on the store and keeps the leases' lists of keys in step.</summary>
+/// <summary>Executes key-value requests on the store and keeps the leases' lists of keys in sync.</summary>
 /// <remarks>
 /// Requests have passed <see cref="RequestValidation"/>; what is checked here is what only the state can tell: leases, earlier versions,
 /// revisions. A request that fails changes nothing. Response headers hold the revision; the caller fills in cluster, member and
@@ -20,7 +20,7 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
 
     /// <summary>Puts a key. Errors: <see cref="KvError.LeaseNotFound"/>, <see cref="KvError.KeyNotFound"/>.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="isAwaited">Whether somebody waits for the answer; if not, no values are read for it.</param>
+    /// <param name="isAwaited">Whether a caller waits for the response; if not, no values are read for it.</param>
     public Outcome<PutResponse> Apply(PutRequest request, bool isAwaited = true)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -50,7 +50,7 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
 
     /// <summary>Runs a transaction. Errors: those of its puts, and <see cref="KvError.FutureRev"/> and <see cref="KvError.Compacted"/> of its ranges.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="isAwaited">Whether somebody waits for the answer; if not, it is without keys and values.</param>
+    /// <param name="isAwaited">Whether a caller waits for the response; if not, it has no keys and values.</param>
     public Outcome<TxnResponse> Apply(TxnRequest request, bool isAwaited = true)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -92,10 +92,10 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
         return txn.End();
     }
 
-    /// <summary>Repeats a transaction of another store at the revision that it has there.</summary>
+    /// <summary>Replays a transaction of another store at the same revision.</summary>
     /// <param name="revision">Above the store's current one.</param>
     /// <param name="changes">Its events, all of them and in order. Their leases exist.</param>
-    /// <returns>False when a key turns out otherwise than it did there, so that the two stores did not hold the same before.</returns>
+    /// <returns>False if a key's result differs from the other store's, which means that the two stores had already diverged.</returns>
     public bool Repeat(long revision, IReadOnlyList<Event> changes)
     {
         ArgumentNullException.ThrowIfNull(changes);
@@ -140,7 +140,7 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
         return KvError.None;
     }
 
-    /// <summary>Puts a key that has been checked, and returns its version before.</summary>
+    /// <summary>Puts a key that has been checked, and returns its previous version.</summary>
     private KeyVersion? Put(MvccStore.WriteTxn txn, PutRequest request)
     {
         var value = request.Value;

@@ -11,7 +11,7 @@ namespace Kv.Actors.Apply;
 public static class KvMapper
 {
     /// <summary>Returns the array behind <paramref name="bytes"/>, or a copy where it is part of a larger one.</summary>
-    /// <remarks>A parsed message owns its arrays alone and nobody changes a ByteString, so taking the array over is safe.</remarks>
+    /// <remarks>A parsed message owns its arrays exclusively and a ByteString is immutable, so taking over the array is safe.</remarks>
     public static byte[] Take(ByteString bytes)
     {
         ArgumentNullException.ThrowIfNull(bytes);
@@ -21,7 +21,7 @@ public static class KvMapper
             : bytes.ToByteArray();
     }
 
-    /// <summary>Wraps <paramref name="bytes"/>, which nobody changes any more, as a ByteString without copying them.</summary>
+    /// <summary>Wraps <paramref name="bytes"/>, which must not be modified afterwards, as a ByteString without copying them.</summary>
     public static ByteString Wrap(ReadOnlyMemory<byte> bytes)
     {
         return bytes.Length == 0 ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(bytes);
@@ -69,7 +69,7 @@ public static class KvMapper
         };
     }
 
-    /// <summary>The answer to a put at a revision, perhaps with the version before it; the header holds the revision only.</summary>
+    /// <summary>Creates the response to a put at a revision, optionally with the previous version. The header holds only the revision.</summary>
     public static PutResponse ToResponse(long revision, KeyVersion? previous) => new()
     {
         Header = new ResponseHeader { Revision = revision },

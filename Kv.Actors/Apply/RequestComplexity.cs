@@ -13,7 +13,7 @@ namespace Kv.Actors.Apply;
 /// </remarks>
 public static class RequestComplexity
 {
-    /// <summary>Levels of transactions in each other beyond which protobuf reads none.</summary>
+    /// <summary>The nesting depth of transactions beyond which protobuf refuses to parse.</summary>
     private const int MaxDepth = 100;
 
     private const int LeastLimit = 10_000, Lists = 4;
@@ -23,7 +23,7 @@ public static class RequestComplexity
     public static int MaxTxnParts(int maxOps) => (int)Math.Min(int.MaxValue / 2, Math.Max(LeastLimit, (long)Lists * maxOps));
 
     /// <summary>Whether a transaction has more parts than the limit, or an operation with several requests.</summary>
-    /// <exception cref="InvalidDataException">The bytes are no message.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not a valid message.</exception>
     public static bool IsTxnExcessive(ReadOnlyMemory<byte> txn, int maxParts)
     {
         try
@@ -37,7 +37,7 @@ public static class RequestComplexity
     }
 
     /// <summary>Whether a message of a watch stream has several requests.</summary>
-    /// <exception cref="InvalidDataException">The bytes are no message.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not a valid message.</exception>
     public static bool IsWatchExcessive(ReadOnlyMemory<byte> watch)
     {
         try
@@ -62,7 +62,7 @@ public static class RequestComplexity
             {
                 if (reader.WireType is StartGroup or EndGroup or > Last)
                 {
-                    return reader.WireType > Last;             // no field of etcd's is a group, and what follows one may be anything
+                    return reader.WireType > Last;             // etcd has no group fields, and anything may follow one
                 }
 
                 if (!reader.HasBytes || type.FindFieldByNumber(number) is not { FieldType: FieldType.Message } field)
@@ -79,11 +79,11 @@ public static class RequestComplexity
         }
         catch (RaftWireException)
         {
-            return false;                                      // the parser is the judge of anything else
+            return false;                                      // any other error is left to the parser
         }
     }
 
-    /// <summary>Whether a message has more than one of the fields from 1 on that are a oneof.</summary>
+    /// <summary>Whether a message sets more than one field of a oneof whose field numbers start at 1.</summary>
     private static bool HasSeveralRequests(ReadOnlyMemory<byte> message, int last)
     {
         var reader = new ProtoReader(message);
@@ -97,7 +97,7 @@ public static class RequestComplexity
         return count > 1;
     }
 
-    /// <summary>Counts up to the limit and no further; an operation with several requests is beyond it.</summary>
+    /// <summary>Counts parts, and stops at the limit. An operation with several requests counts as exceeding it.</summary>
     private static int CountParts(ReadOnlyMemory<byte> txn, int maxParts, int depth)
     {
         const int Compare = 1, Failure = 3, Nested = 4;

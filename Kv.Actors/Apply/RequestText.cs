@@ -6,14 +6,17 @@ using Kv.Actors.Protos.Internal;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Describes a request for the log in etcd's form: with its keys, and the sizes of values in their place. Of users and roles there is the kind of request only.</summary>
+/// <summary>
+/// Describes a request for the log in etcd's format, with its keys and with sizes instead of values. For user and role requests it gives only the kind of
+/// request.
+/// </summary>
 /// <remarks><code>
 ///  header:&lt;ID:7 &gt; put:&lt;key:"k1" value_size:2 &gt;
 ///  header:&lt;ID:8 &gt; txn:&lt;compare:&lt;target:MOD key:"a" mod_revision:3 &gt; success:&lt;request_put:&lt;key:"a" value_size:1 &gt;&gt; failure:&lt;&gt;&gt;
 /// </code></remarks>
 public static class RequestText
 {
-    /// <summary>Limit of characters; what is longer ends in <c>…</c>.</summary>
+    /// <summary>The maximum number of characters; longer text ends in <c>…</c>.</summary>
     public const int MaxLength = 1024;
 
     private const int MaxKeyBytes = 256;
@@ -47,7 +50,7 @@ public static class RequestText
 
     private static string Bounded(StringBuilder text) => text.Length <= MaxLength ? text.ToString() : $"{text.ToString(0, MaxLength)}…";
 
-    /// <summary>Appends the fields that are set, each with a blank behind it, in Go's text format of protobuf messages; of a value its size.</summary>
+    /// <summary>Appends the fields that are set, each followed by a space, in Go's protobuf text format. A value is replaced by its size.</summary>
     private static StringBuilder Append(StringBuilder text, IMessage message)
     {
         foreach (var field in message.Descriptor.Fields.InFieldNumberOrder())
@@ -99,10 +102,10 @@ public static class RequestText
         _ => text.Append("<>"),
     };
 
-    /// <summary>Formats a key for a log line: in quotes, with what cannot be printed escaped.</summary>
+    /// <summary>Formats a key for a log line: in quotes, with unprintable characters escaped.</summary>
     internal static string Of(byte[] key) => Quote(new StringBuilder(), UnsafeByteOperations.UnsafeWrap(key)).ToString().TrimEnd();
 
-    /// <summary>Quotes a key as Go does: what cannot be printed is escaped.</summary>
+    /// <summary>Quotes a key as Go does, escaping unprintable characters.</summary>
     private static StringBuilder Quote(StringBuilder text, ByteString key)
     {
         text.Append('"');

@@ -22,7 +22,7 @@ public static class RequestValidation
     public static KvError CheckSize(int bytes, int maxRequestBytes) => bytes > maxRequestBytes ? KvError.RequestTooLarge : KvError.None;
 
     /// <summary>Checks the names of a user or role that is added, which become keys of the database file: <see cref="KvError.RequestTooLarge"/> or none.</summary>
-    /// <remarks>etcd has no answer for a longer one: the write fails there on each member and ends its process.</remarks>
+    /// <remarks>etcd does not check this: a longer name fails on each member when it is written, and ends the process.</remarks>
     public static KvError CheckName(InternalRaftRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -52,7 +52,7 @@ public static class RequestValidation
             : KvError.None;
     }
 
-    /// <summary>Checks a streamed range: as <see cref="CheckRange"/>, and it takes neither an order nor bounds on revisions.</summary>
+    /// <summary>Checks a streamed range: as <see cref="CheckRange"/>, and it accepts neither a sort order nor revision filters.</summary>
     public static KvError CheckRangeStream(RangeRequest request)
     {
         var error = CheckRange(request);
@@ -130,7 +130,7 @@ public static class RequestValidation
         return PutOverheadBytes + request.Key.Length + request.Value.Length;
     }
 
-    /// <summary>Bytes that a transaction counts against the quota: those of the dearer branch, at every level; 0 if neither puts.</summary>
+    /// <summary>Bytes that a transaction counts against the quota: those of the costlier branch, at every level; 0 if neither puts.</summary>
     public static long PutCost(TxnRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -222,15 +222,15 @@ public static class RequestValidation
 
     /// <summary>The keys put and the ranges deleted by a list of operations, nested transactions included.</summary>
     /// <remarks>
-    /// Order decides: deletes of the level, then nested transactions one by one, then puts of the level. So of two nested
-    /// transactions "delete k" then "put k" is refused, and "put k" then "delete k" is not. A deletion of all keys from one on is not
-    /// looked at, as in etcd, which takes its end for a key that lies before it.
+    /// The order of the checks matters: first this level's deletes, then nested transactions one by one, then this level's puts. So for two nested
+    /// transactions, "delete k" followed by "put k" is refused, but "put k" followed by "delete k" is not. A from-key deletion is ignored, as in etcd, which
+    /// treats its range end as a key that sorts before its start.
     /// </remarks>
     private sealed class Modifications
     {
         private readonly HashSet<ByteString> _puts = new(ByteStringComparer.Instance);
         private readonly List<KeyRange> _deletes = [];
-        private KeyRanges? _deleted;                           // the union of the deletes, once a put asks for it
+        private KeyRanges? _deleted;                           // the union of the deletes, built when a put first needs it
 
         /// <summary>Collects the modifications; null when a key is modified twice.</summary>
         internal static Modifications? Collect(RepeatedField<RequestOp> ops)

@@ -13,8 +13,8 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Apply;
 
 /// <summary>The result of applying one request.</summary>
-/// <param name="Response">The API's message, or what writes it, its header holding the revision only; null with an error.</param>
-/// <param name="Error">Why there is none.</param>
+/// <param name="Response">The API's response or its encoder, with only the revision in its header; null on error.</param>
+/// <param name="Error">The error, or none.</param>
 public readonly record struct ApplyResult(object? Response, KvError Error);
 
 /// <summary>The replicated state machine: applies committed requests in order. One writer; nothing else changes the state.</summary>
@@ -40,7 +40,8 @@ internal sealed class StateMachine
 
     /// <summary>Creates an empty state.</summary>
     /// <param name="self">This member, the one whose quota is checked.</param>
-    /// <param name="quotaBytes">Puts and grants that would pass this size are applied, answered with an error, and lead to an alarm; 0 or less is no limit.</param>
+    /// <param name="quotaBytes">The quota. Puts and grants that exceed it are applied, but get an error response and raise an alarm; 0 or less is no
+    /// limit.</param>
     public StateMachine(NodeId self, long quotaBytes)
         : this(self, quotaBytes, new MvccStore())
     {
@@ -58,7 +59,7 @@ internal sealed class StateMachine
     }
 
     /// <summary>Creates an empty state with the same settings.</summary>
-    /// <param name="store">Its keys, if they are being restored already: <see cref="Restore"/> ends it.</param>
+    /// <param name="store">Its store, if the keys are already being restored; <see cref="Restore"/> completes that.</param>
     public StateMachine CreateEmpty(MvccStore? store = null) => new(_self, _quotaBytes, store ?? new MvccStore());
 
     /// <summary>Keys, values and history.</summary>
@@ -73,7 +74,7 @@ internal sealed class StateMachine
     /// <summary>The members of the cluster, published or not.</summary>
     public MemberSet Members => _members;
 
-    /// <summary>Whether a write passed the quota since the last call while no alarm was raised.</summary>
+    /// <summary>Whether a write exceeded the quota since the last call while no alarm was raised.</summary>
     public bool TakeSpaceExceeded()
     {
         var exceeded = _spaceExceeded && !_alarms.Contains(_self, AlarmType.Nospace);
@@ -96,11 +97,13 @@ internal sealed class StateMachine
         return taken;
     }
 
-    /// <summary>Applies one request. What changes is the same on every member, and so is an error, but for two of writes
-    /// that were applied: <see cref="KvError.NoSpace"/>, which a member over its own quota answers, and <see cref="KvError.AnswerTooLarge"/>.</summary>
+    /// <summary>
+    /// Applies one request. The changes and the error are the same on every member, except for two errors of writes that were applied:
+    /// <see cref="KvError.NoSpace"/>, from a member that is over its own quota, and <see cref="KvError.AnswerTooLarge"/>.
+    /// </summary>
     /// <param name="request">The request.</param>
-    /// <param name="index">Index of its log entry, which tokens are made from.</param>
-    /// <param name="isAwaited">Whether somebody waits for the answer here. If not, the values that would be in it are not read.</param>
+    /// <param name="index">Index of its log entry, which tokens are derived from.</param>
+    /// <param name="isAwaited">Whether a caller on this member waits for the response. If not, the response's values are not read.</param>
     public ApplyResult Apply(InternalRaftRequest request, ulong index = 0, bool isAwaited = true)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -203,7 +206,7 @@ internal sealed class StateMachine
         };
     }
 
-    /// <summary>Records the election that the following entries stem from.</summary>
+    /// <summary>Records the election that the following entries come from.</summary>
     /// <param name="entry">An entry of type <see cref="EntryType.TermStart"/>.</param>
     public void BeginTerm(Entry entry) => _terms = _terms.With(TermHistory.From(entry));
 
@@ -239,10 +242,10 @@ internal sealed class StateMachine
 
     /// <summary>Replaces the whole state by a checkpoint's content and publishes it.</summary>
     /// <param name="source">The checkpoint's buckets.</param>
-    /// <param name="meta">Which entry it stands at, and the membership as of that.</param>
+    /// <param name="meta">The snapshot's last entry, and the membership as of that entry.</param>
     /// <param name="executor">Reads records ahead while earlier ones are loaded; null to do one after the other.</param>
     /// <param name="file">The source's file if the values stay in it; null to copy them into memory.</param>
-    /// <exception cref="InvalidDataException">A record is not what its bucket holds.</exception>
+    /// <exception cref="InvalidDataException">A record is malformed.</exception>
     internal StoreRoot Restore(IBucketSource source, SnapshotMeta meta, BackgroundExecutor? executor = null, ValuesInFile? file = null)
     {
         ArgumentNullException.ThrowIfNull(meta);
@@ -288,7 +291,7 @@ internal sealed class StateMachine
         return new ApplyResult(response, KvError.None);
     }
 
-    /// <summary>The password was checked by the member that proposed this, which also puts its secret before the index to make the token.</summary>
+    /// <summary>Applies a login. The proposing member has checked the password, and builds the token from its secret and the index.</summary>
     private ApplyResult Authenticate(InternalAuthenticateRequest request, ulong index)
     {
         if (!_auth.IsEnabled)

@@ -9,18 +9,19 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Applies the steps of taking over from an etcd that runs: <see cref="TakeoverState"/> draws their order.</summary>
+/// <summary>Applies the steps of taking over from a running etcd. <see cref="TakeoverState"/> shows their order.</summary>
 /// <remarks>
-/// Steps that copy or change keys name the copy that they belong to, or the revision that they follow.
-/// A step that does not fit changes nothing. So a step that comes twice, late, or from a
-/// leader that was replaced does no harm, and the state alone tells the leader which step is next. After a step the store has exactly the other side's
-/// revisions, versions and history.
+/// Steps that copy or change keys name the copy that they belong to, or the revision that they follow. A step that does not match the state changes nothing. So
+/// a step that is duplicated, late, or from a deposed leader is harmless, and the state alone tells the leader which step is next. After a step, the store has
+/// exactly the other cluster's revisions, versions and history.
 /// </remarks>
 /// <param name="kv">Changed only here during a take-over: clients' writes are refused until its end (<see cref="WriteAdmission"/>).</param>
 /// <param name="leases">Leases of the other side. They begin to expire when the take-over has ended.</param>
 internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
 {
-    /// <summary>TTL of a lease that is known only from a key attached to it; the other side's list tells the real one before the end.</summary>
+    /// <summary>
+    /// The TTL of a lease that is known only from a key attached to it. The other cluster's lease list supplies the real TTL before the takeover ends.
+    /// </summary>
     public const long UnknownTtlSeconds = 60;
 
     private readonly ValueSegments _values = new();            // holds the bytes of the copied values
@@ -30,7 +31,7 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
 
     private MvccStore Store => kv.Store;
 
-    /// <summary>Goes on from a checkpoint, whose content the store has.</summary>
+    /// <summary>Resumes from a checkpoint whose content the store has loaded.</summary>
     public void Restore(TakeoverState state)
     {
         State = state;
@@ -51,7 +52,7 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
         switch (step.StepCase)
         {
             case TakeoverStep.StepOneofCase.Begin when State.IsActive ? State.Source == step.Begin.SourceCluster : State.Phase == TakeoverPhase.None && IsEmpty(auth):
-                BeginCopy(id);                                 // users of an earlier copy stay: they say who may see this one
+                BeginCopy(id);                                 // the users of an earlier copy stay, and control access to this one
                 State = State with { Source = step.Begin.SourceCluster };
                 return KvError.None;
             case TakeoverStep.StepOneofCase.Records when IsCopy(step.Records.Copy):
@@ -76,7 +77,7 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
                 State = State with { IsSwitching = true, Failure = null };   // an administrator asks for the end of the take-over
                 return KvError.None;
             case TakeoverStep.StepOneofCase.GivenUp when State.IsActive:
-                State = State with { IsSwitching = false, Failure = step.GivenUp.Reason };   // the end has failed: the other etcd goes on as the writer
+                State = State with { IsSwitching = false, Failure = step.GivenUp.Reason };   // the switch has failed: the other etcd remains the writer
                 return KvError.None;
             case TakeoverStep.StepOneofCase.End when State.Phase == TakeoverPhase.Following && State.IsSwitching && step.End.Revision == Store.CurrentRevision:
                 AttachKeys();
@@ -87,7 +88,7 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
         }
     }
 
-    /// <summary>Drops everything for a copy.</summary>
+    /// <summary>Drops everything in order to start a new copy.</summary>
     /// <param name="id">Number of the copy that begins; 0 when no Begin step has started one yet.</param>
     private void BeginCopy(ulong id)
     {
@@ -122,7 +123,7 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
         return KvError.None;
     }
 
-    /// <summary>Repeats whole revisions. If one turns out otherwise than on the other side, the content is not to be trusted, and a new copy is due.</summary>
+    /// <summary>Replays whole revisions. If a result differs from the other cluster's, the content cannot be trusted, and a new copy is needed.</summary>
     private void Repeat(RepeatedField<Event> events)
     {
         for (int from = 0, to; from < events.Count; from = to)

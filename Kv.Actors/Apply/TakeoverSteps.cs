@@ -5,19 +5,19 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Makes the steps by which the content of an etcd database is replicated (<see cref="TakeoverApplier"/>), each small enough for an entry of the log.</summary>
+/// <summary>Creates the steps by which the content of an etcd database is replicated (<see cref="TakeoverApplier"/>), each small enough for an entry of the log.</summary>
 internal static class TakeoverSteps
 {
-    /// <summary>Bytes of keys and values aimed at in one step: a sync costs little beside them, and they cost little beside a heartbeat.</summary>
+    /// <summary>The target size of one step's keys and values: large enough to amortize a sync, and small enough not to delay a heartbeat.</summary>
     public const int TargetBytes = 384 * 1024;
 
     private const int LeasesInStep = 10_000;
 
-    /// <summary>The steps of a copy after its beginning: records, then users and the compact revision, then leases. Read as they are asked for.</summary>
+    /// <summary>Returns the steps of a copy after its Begin step: records, then users and the compact revision, then leases. They are read lazily.</summary>
     /// <param name="source">The database.</param>
     /// <param name="copy">Number of the request that began the copy.</param>
-    /// <param name="withPermissions">Whether roles keep theirs (<see cref="TakeoverAuthPolicy"/>).</param>
-    /// <exception cref="InvalidDataException">A record is not what its bucket holds.</exception>
+    /// <param name="withPermissions">Whether roles keep their permissions (<see cref="TakeoverAuthPolicy"/>).</param>
+    /// <exception cref="InvalidDataException">A record is malformed.</exception>
     public static IEnumerable<TakeoverStep> Copy(IBucketSource source, ulong copy, bool withPermissions)
     {
         foreach (var records in Records(source))

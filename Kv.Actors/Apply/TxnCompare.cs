@@ -37,7 +37,7 @@ internal static class TxnCompare
         Compare.Types.CompareTarget.Version => (kv?.Version ?? 0).CompareTo(compare.Version),
         Compare.Types.CompareTarget.Create => (kv?.CreateRevision ?? 0).CompareTo(compare.CreateRevision),
         Compare.Types.CompareTarget.Mod => (kv?.ModRevision ?? 0).CompareTo(compare.ModRevision),
-        Compare.Types.CompareTarget.Value when kv is not null && !NeedsValue(compare, kv) => 1,        // not equal is all that counts
+        Compare.Types.CompareTarget.Value when kv is not null && !NeedsValue(compare, kv) => 1,        // only inequality matters
         Compare.Types.CompareTarget.Value => (kv?.ReadValue() ?? default).Span.SequenceCompareTo(compare.Value.Span),
         Compare.Types.CompareTarget.Lease => (kv?.Lease.Value ?? 0).CompareTo(compare.Lease),
         _ => 0,

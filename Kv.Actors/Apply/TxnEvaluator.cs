@@ -18,7 +18,7 @@ namespace Kv.Actors.Apply;
 /// </remarks>
 /// <param name="state">A root for a read-only transaction, the open write transaction otherwise.</param>
 /// <param name="leases">Null for a read-only transaction.</param>
-/// <param name="isAwaited">Whether somebody waits for the answer. If not, as on the other members and when a log is replayed, nothing is read for it.</param>
+/// <param name="isAwaited">Whether a caller waits for the response. If not, as on other members and during replay, nothing is read for it.</param>
 internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, bool isAwaited)
 {
     private readonly List<bool> _path = [];
@@ -31,10 +31,11 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
 
     /// <summary>Runs <paramref name="request"/>.</summary>
     /// <param name="request">The transaction.</param>
-    /// <param name="put">Puts a key and returns its version before.</param>
+    /// <param name="put">Puts a key and returns its previous version.</param>
     /// <param name="delete">Deletes a range and returns the versions that were in it.</param>
     /// <returns>
-    /// An error means that nothing was changed, except <see cref="KvError.AnswerTooLarge"/>: that is found while the answer is made, and only where somebody waits for it.
+    /// An error means that nothing was changed, except for <see cref="KvError.AnswerTooLarge"/>, which is detected while the response is built and only if a
+    /// caller waits for it.
     /// </returns>
     internal Outcome<TxnResponse> Evaluate(
         TxnRequest request,
@@ -52,7 +53,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         var error = Check(request);
         if (error == KvError.None)
         {
-            error = _rangeError;        // after those of the puts, wherever they stand
+            error = _rangeError;        // errors of puts take precedence, regardless of position
         }
 
         if (error != KvError.None)
@@ -110,7 +111,9 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return KvError.None;
     }
 
-    /// <summary>Remembers a deletion of all keys from one on. Validation refuses a put after any other deletion of its key, but does not look at these (<see cref="RequestValidation"/>).</summary>
+    /// <summary>
+    /// Remembers a from-key deletion. Validation refuses a put after any other deletion of its key, but ignores these (<see cref="RequestValidation"/>).
+    /// </summary>
     private KvError NoteDelete(DeleteRangeRequest delete)
     {
         if (KvMapper.RangeOf(delete.Key, delete.RangeEnd).IsFromKey && (_deletedFrom is null || delete.Key.Span.SequenceCompareTo(_deletedFrom.Span) < 0))
@@ -121,7 +124,10 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return KvError.None;
     }
 
-    /// <summary>Whether a put keeps the value or lease of a key that does not exist, or that an operation before it deletes. Unlike in a put on its own this comes before its lease.</summary>
+    /// <summary>
+    /// Whether a put keeps the value or lease of a key that does not exist, or that an earlier operation deletes. Unlike for a standalone put, this is checked
+    /// before the lease.
+    /// </summary>
     private bool KeepsWhatIsNotThere(PutRequest put) => (put.IgnoreValue || put.IgnoreLease)
         && ((_deletedFrom is not null && put.Key.Span.SequenceCompareTo(_deletedFrom.Span) >= 0) || state.Get(put.Key.Span) is null);
 
@@ -135,7 +141,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return KvError.None;
     }
 
-    /// <summary>Checks the revision of a range inside a transaction: unlike in a range on its own, a negative one is below the compact revision.</summary>
+    /// <summary>Checks the revision of a range inside a transaction: unlike in a standalone range, a negative one is below the compact revision.</summary>
     private KvError CheckRange(long revision)
     {
         if (revision == 0)
@@ -195,7 +201,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return response;
     }
 
-    /// <summary>Reads a range, unless nobody gets the answer.</summary>
+    /// <summary>Reads a range, unless no caller waits for the response.</summary>
     private RangeResponse Range(RangeRequest request)
     {
         if (!HasRoomFor([]))
@@ -208,7 +214,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
         return HasRoomFor(found.Kvs, request.KeysOnly) ? KvMapper.ToResponse(found, request.KeysOnly) : new RangeResponse();
     }
 
-    /// <summary>Counts what is to be in the answer, before its values are read, of which there may be more than memory. False when nobody gets the answer.</summary>
+    /// <summary>Adds up the response's size before its values are read, because they may not fit in memory. False if no caller gets the response.</summary>
     private bool HasRoomFor(ReadOnlySpan<KeyVersion> kvs, bool keysOnly = false)
     {
         if (!isAwaited)

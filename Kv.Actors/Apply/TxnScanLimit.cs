@@ -6,7 +6,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Bounds the keys that one transaction looks at: every member applies it, and no other write is applied meanwhile.</summary>
+/// <summary>Limits the number of keys that one transaction scans, because every member applies it and no other write is applied meanwhile.</summary>
 /// <remarks>
 /// Nested transactions fit tens of thousands of ranges into one request. If each covered a thousand keys, the answers would fill the memory of all members,
 /// and again whenever one replays its log. A few ranges are never refused, nor is a transaction that reads each key of the store twice.
@@ -21,7 +21,7 @@ internal static class TxnScanLimit
     private const int AllowedRanges = 4;
     private const long AllowedKeys = 1_000_000;
 
-    /// <summary>Whether a transaction looks at too many keys. Stops counting at the limit.</summary>
+    /// <summary>Whether a transaction scans too many keys. Stops counting at the limit.</summary>
     public static bool IsTooMuch(IKvReader state, TxnRequest request)
     {
         if (CountRanges(request) <= AllowedRanges)

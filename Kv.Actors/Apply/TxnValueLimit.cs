@@ -4,10 +4,12 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Bounds the values that the conditions of one transaction read: every member reads them, perhaps from its disk, and sends no heartbeat meanwhile.</summary>
+/// <summary>
+/// Limits the bytes of values that the conditions of one transaction read. Every member reads them, possibly from disk, and sends no heartbeat meanwhile.
+/// </summary>
 /// <remarks>
-/// Only the member that proposes a transaction checks this. Where it is applied it would not do: an earlier version knows no such limit, and all members must come
-/// to the same result.
+/// Only the member that proposes a transaction checks this. It cannot be checked on apply: earlier releases have no such limit, and all members must reach the
+/// same result.
 /// </remarks>
 internal static class TxnValueLimit
 {
@@ -18,7 +20,7 @@ internal static class TxnValueLimit
         Collect(request, ref compares);
         if (compares is null || TxnScanLimit.IsTooMuch(state, request))
         {
-            return false;                                  // what looks at too many keys is refused where it is applied
+            return false;                                  // a transaction that scans too many keys is refused on apply
         }
 
         var bytes = 0L;

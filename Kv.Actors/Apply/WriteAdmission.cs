@@ -8,8 +8,8 @@ namespace Kv.Actors.Apply;
 
 /// <summary>Decides which writes are refused: by an alarm, by the quota, or because another etcd is still the writer. Source: docs/reference/semantics/membership.md §6.</summary>
 /// <remarks>
-/// The member that answers asks for all of it before it proposes. Where a request is applied the quota refuses nothing, as quotas and sizes differ from
-/// member to member: one that is over its own applies the write as all others do, and answers that there is no space.
+/// The member that receives a request makes all these checks before it proposes. On apply, the quota refuses nothing, because quotas and sizes differ between
+/// members. A member that is over its quota applies the write like all others, and responds that there is no space.
 /// </remarks>
 internal static class WriteAdmission
 {
@@ -54,14 +54,17 @@ internal static class WriteAdmission
     public static bool IsOverQuota(in WriteCost cost, in MvccStats stats, long quotaBytes) =>
         quotaBytes > 0 && cost.Store > 0 && stats.SizeBytesWithoutEvents + cost.Store >= quotaBytes;
 
-    /// <summary>Whether a request has events for which their quota has no room. It is refused where it is proposed and nowhere else, so that all members apply the same, whatever their quotas; no alarm is raised.</summary>
+    /// <summary>
+    /// Whether a request has events that exceed their quota. It is refused only where it is proposed, so that all members apply the same writes regardless of
+    /// their quotas. No alarm is raised.
+    /// </summary>
     /// <param name="cost">What the request costs.</param>
     /// <param name="stats">Sizes of the store before it.</param>
     /// <param name="quotaBytes">Quota of persisted events; snapshots may exceed it by an eighth.</param>
     public static bool IsOverEventQuota(in WriteCost cost, in MvccStats stats, long quotaBytes) =>
         cost.Persisted > 0 && stats.EventBytes + cost.Persisted > (cost.Events > 0 ? quotaBytes : quotaBytes + (quotaBytes / 8));
 
-    /// <summary>Whether a request concerns this cluster and none of the data that it copies.</summary>
+    /// <summary>Whether a request concerns only this cluster itself, and not the data that it copies.</summary>
     private static bool IsOwn(InternalRaftRequest.BodyOneofCase body) => body is InternalRaftRequest.BodyOneofCase.Takeover or InternalRaftRequest.BodyOneofCase.Alarm
         or InternalRaftRequest.BodyOneofCase.Authenticate or InternalRaftRequest.BodyOneofCase.MemberAttributes
         or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet or InternalRaftRequest.BodyOneofCase.LineageSet;

@@ -5,7 +5,10 @@ using Kv.Actors.Protos.Internal;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Bytes that a request counts against the quotas: the store's own, and that of persisted events and snapshots. Of a transaction, those of the dearer branch for each.</summary>
+/// <summary>
+/// The bytes that a request counts against the store's quota and against that of persisted events and snapshots. For a transaction, each is that of the
+/// costlier branch.
+/// </summary>
 internal readonly record struct WriteCost(long Store, long Events, long Snapshots)
 {
     /// <summary>The events and snapshots together, which share a quota.</summary>

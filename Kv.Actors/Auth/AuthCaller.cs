@@ -1,7 +1,7 @@
 namespace Kv.Actors.Auth;
 
 /// <summary>The user on whose behalf a request is made.</summary>
-/// <param name="User">Name; empty for a client that showed no credentials.</param>
+/// <param name="User">Name; empty for a client that presented no credentials.</param>
 /// <param name="Revision">Auth revision at which the credentials were checked, or a JWT was signed. A request for keys is refused when users or permissions have changed since.</param>
 public sealed record AuthCaller(string User, ulong Revision)
 {

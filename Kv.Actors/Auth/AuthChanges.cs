@@ -6,8 +6,8 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Actors.Auth;
 
-/// <summary>Applies changes of users, roles and the auth switch: one pure method for each request, from a state to the next or to an error.</summary>
-/// <remarks>Passwords come as hashes: what is replicated holds none in clear text.</remarks>
+/// <summary>Applies changes to users, roles and the auth switch. Each request has a pure method that returns the next state or an error.</summary>
+/// <remarks>Passwords arrive as hashes, so no clear-text password is replicated.</remarks>
 internal static class AuthChanges
 {
     /// <summary>Enables auth. This needs a user root with the role root, and does not raise the auth revision.</summary>
@@ -27,7 +27,7 @@ internal static class AuthChanges
         return root.IsAdmin ? state.With(isEnabled: true) : KvError.RootRoleNotExist;
     }
 
-    /// <summary>Disables auth. Each user's credentials are replaced by a copy, which makes the tokens issued before void.</summary>
+    /// <summary>Disables auth. Each user's credentials are replaced by a copy, which invalidates all earlier tokens.</summary>
     public static Outcome<AuthState> Disable(AuthState state)
     {
         ArgumentNullException.ThrowIfNull(state);

@@ -7,8 +7,8 @@ namespace Kv.Actors.Auth;
 
 /// <summary>Users, roles, and whether auth is enabled: the part of the replicated state that decides what a user may do. Immutable.</summary>
 /// <remarks>
-/// Permissions are checked in the state that a request is served from: a read by the published root it reads, a write by the state at its place in the log.
-/// So nothing changes between the check and what it allows.
+/// Permissions are checked in the state that serves the request: for a read, the published root that it reads; for a write, the state at its position in the
+/// log. So nothing can change between the check and the operation.
 /// </remarks>
 public sealed class AuthState
 {
@@ -34,14 +34,14 @@ public sealed class AuthState
     /// <summary>Users by name.</summary>
     public ImmutableSortedDictionary<string, AuthUser> Users { get; }
 
-    /// <summary>Roles by name, their permissions in order of key. Nobody changes these messages.</summary>
+    /// <summary>Roles by name, their permissions in order of key. These messages must not be modified.</summary>
     public ImmutableSortedDictionary<string, Role> Roles { get; }
 
     /// <summary>Creates the state from the records of etcd's buckets.</summary>
     /// <param name="isEnabled">Whether auth is on.</param>
     /// <param name="revision">Auth revision; 0 where none was written, which counts as 1.</param>
     /// <param name="users">In any order.</param>
-    /// <param name="roles">In any order; the state's own from here on.</param>
+    /// <param name="roles">In any order. The state takes ownership of them.</param>
     public static AuthState Load(bool isEnabled, ulong revision, IEnumerable<User> users, IEnumerable<Role> roles)
     {
         ArgumentNullException.ThrowIfNull(users);
@@ -125,7 +125,9 @@ public sealed class AuthState
         return KvError.None;
     }
 
-    /// <summary>Copies this state, which was loaded anew, with the credentials of an earlier one wherever they are the same: tokens given out there stay good.</summary>
+    /// <summary>
+    /// Copies this newly loaded state, reusing an earlier state's credentials wherever they are equal, so that tokens issued there stay valid.
+    /// </summary>
     internal AuthState WithLoginsOf(AuthState before)
     {
         if (!IsEnabled || !before.IsEnabled)
@@ -155,7 +157,7 @@ public sealed class AuthState
         var permissions = user.Roles.SelectMany(name => Roles.TryGetValue(name, out var role) ? role.KeyPermission : []).ToList();
         return new KeyAccess(Of(Permission.Types.Type.Write), Of(Permission.Types.Type.Read));
 
-        // Both kinds but the other one: READWRITE is either.
+        // Exclude only the opposite type, because READWRITE counts as both.
         KeyRanges Of(Permission.Types.Type other) =>
             KeyRanges.Union(permissions.Where(permission => permission.PermType != other && Enum.IsDefined(permission.PermType)).Select(PermissionRecords.RangeOf));
     }

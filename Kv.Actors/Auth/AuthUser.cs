@@ -16,7 +16,7 @@ public sealed record AuthUser(string Name, ImmutableArray<string> Roles, AuthLog
     /// <summary>Whether the user has a role.</summary>
     public bool Has(string role) => Roles.BinarySearch(role, StringComparer.Ordinal) >= 0;
 
-    /// <summary>Converts a user record of etcd's.</summary>
+    /// <summary>Converts an etcd user record.</summary>
     internal static AuthUser From(User stored) => new(
         stored.Name.ToStringUtf8(),
         [.. stored.Roles.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)],
@@ -31,12 +31,12 @@ public sealed record AuthUser(string Name, ImmutableArray<string> Roles, AuthLog
     }
 }
 
-/// <summary>The credentials of a user. A new object replaces them whenever earlier logins become void, so tokens refer to the object.</summary>
-/// <param name="hash">Hash of the password by bcrypt; empty when no password fits.</param>
+/// <summary>The credentials of a user. A new object replaces them whenever earlier logins become invalid, so tokens refer to the object.</summary>
+/// <param name="hash">Hash of the password by bcrypt; empty when no password can match.</param>
 /// <param name="options">As stored; null in data of etcd 3.3, which had none.</param>
 public sealed class AuthLogin(ByteString hash, UserAddOptions? options)
 {
-    /// <summary>Hash of the password by bcrypt, such as <c>$2a$10$…</c>; empty when no password fits.</summary>
+    /// <summary>Hash of the password by bcrypt, such as <c>$2a$10$…</c>; empty when no password can match.</summary>
     public ByteString Hash { get; } = hash;
 
     /// <summary>Whether the user has no password and can only identify itself by a certificate.</summary>
@@ -44,6 +44,6 @@ public sealed class AuthLogin(ByteString hash, UserAddOptions? options)
 
     internal UserAddOptions? Options { get; } = options;
 
-    /// <summary>Copies the credentials with the same password, which makes earlier logins void.</summary>
+    /// <summary>Copies the credentials with the same password, which invalidates earlier logins.</summary>
     internal AuthLogin Renewed() => new(Hash, Options);
 }

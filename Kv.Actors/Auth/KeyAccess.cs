@@ -5,10 +5,10 @@ namespace Kv.Actors.Auth;
 /// <summary>The keys that one user may read and write, merged over all its roles. Immutable; a check allocates nothing.</summary>
 public sealed class KeyAccess
 {
-    /// <summary>Access to every key: that of the role root, and of everybody while auth is disabled.</summary>
+    /// <summary>Access to every key, as for the role root and for every caller while auth is disabled.</summary>
     public static readonly KeyAccess All = new(KeyRanges.None, KeyRanges.None) { IsUnlimited = true };
 
-    /// <summary>Access to no key: that of somebody who is not logged in.</summary>
+    /// <summary>Access to no key, as for a caller that is not logged in.</summary>
     public static readonly KeyAccess None = new(KeyRanges.None, KeyRanges.None);
 
     private readonly KeyRanges _read;
@@ -32,11 +32,11 @@ public sealed class KeyAccess
     /// <summary>Enumerates the parts of a range whose keys may be read, in ascending order.</summary>
     public IEnumerable<KeyRange> ReadableIn(KeyRange range) => IsUnlimited ? [range] : _read.PartsOf(range);
 
-    /// <summary>Whether each of some keys may be read. O(log n) for each permitted range that has any of them.</summary>
+    /// <summary>Whether all of the given keys may be read. O(log n) for each permitted range that has any of them.</summary>
     /// <param name="keys">In ascending order.</param>
     public bool CanReadAll(IReadOnlyList<byte[]> keys) => IsUnlimited || _read.ContainAll(keys);
 
-    /// <summary>Whether each of some keys may be written. O(log n) for each permitted range that has any of them.</summary>
+    /// <summary>Whether all of the given keys may be written. O(log n) for each permitted range that has any of them.</summary>
     /// <param name="keys">In ascending order.</param>
     public bool CanWriteAll(IReadOnlyList<byte[]> keys) => IsUnlimited || _write.ContainAll(keys);
 }

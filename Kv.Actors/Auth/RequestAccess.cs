@@ -7,8 +7,8 @@ namespace Kv.Actors.Auth;
 
 /// <summary>Maps each request to the permissions that it needs; checked where a write is applied and where a read is served.</summary>
 /// <remarks>
-/// A transaction needs what each of its operations would need alone, in both branches and at every depth: a key must show neither by
-/// a compare nor by which branch was taken.
+/// A transaction needs the permissions of all its operations, in both branches and at every depth. Otherwise a compare, or the branch that was taken, could
+/// reveal a key.
 /// </remarks>
 public static class RequestAccess
 {
@@ -29,12 +29,12 @@ public static class RequestAccess
     }
 
     /// <summary>
-    /// Checks a request before it is proposed, so that those who may not make it fill no log and raise no alarm. The keys of leases are
-    /// left to the check where it is applied: they change with the log.
+    /// Checks a request before it is proposed, so that unauthorized callers cannot fill the log or raise an alarm. The keys of leases are checked only when the
+    /// request is applied, because they change with the log.
     /// </summary>
     /// <param name="state">A state that this member has applied, which may lack the newest permissions.</param>
     /// <param name="request">The request, still without a header.</param>
-    /// <param name="caller">Who makes it.</param>
+    /// <param name="caller">The caller.</param>
     /// <returns>As <see cref="Check(AuthState, InternalRaftRequest, Func{LeaseId, KeyAccess, bool})"/>.</returns>
     public static KvError CheckProposal(AuthState state, InternalRaftRequest request, AuthCaller caller)
     {
@@ -59,9 +59,9 @@ public static class RequestAccess
             case InternalRaftRequest.BodyOneofCase.Alarm when request.Alarm.Action == AlarmRequest.Types.AlarmAction.Get:
                 return state.CheckUser(caller);
             case InternalRaftRequest.BodyOneofCase.Authenticate:
-                return KvError.None;                           // the password was checked before; nobody has a token yet
+                return KvError.None;                           // the password was already checked, and there is no token yet
             default:
-                return state.CheckAdmin(caller);               // whatever a later version adds is for administrators until it says otherwise
+                return state.CheckAdmin(caller);               // requests that a later version adds are admin-only by default
         }
     }
 
@@ -122,7 +122,7 @@ public static class RequestAccess
         return true;
     }
 
-    /// <summary>Asks once for each lease of a request: a transaction may name one with many keys in thousands of puts.</summary>
+    /// <summary>Checks each lease of a request only once, because a transaction may name a lease with many keys in thousands of puts.</summary>
     private sealed class LeaseChecks(Func<LeaseId, KeyAccess, bool> canWriteKeysOf)
     {
         private Dictionary<LeaseId, bool>? _known;

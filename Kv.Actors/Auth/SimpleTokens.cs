@@ -12,14 +12,13 @@ namespace Kv.Actors.Auth;
 /// <code>
 ///  AbCdEfGhIjKlMnOp.1234      16 random letters, and the index of the log entry of the login
 /// </code>
-/// The entry, which every member applies, holds a hash of the letters: whoever reads a log or this table learns no token.
-/// A token counts for as long as its user has the same password and auth was not turned off meanwhile, and until it lay unused for its life.
-/// A member that starts knows none: its clients log in again.
+/// The entry, which every member applies, holds only a hash of the letters, so neither the log nor this table reveals a token. A token stays valid until its
+/// user's password changes, auth is disabled, or it goes unused for its lifetime. A restarted member knows no tokens, so its clients log in again.
 /// </remarks>
 /// <param name="life">How long a token lives after its last use on this member.</param>
 public sealed class SimpleTokens(TimeSpan life)
 {
-    /// <summary>Tokens that one user may have at a time; a further one takes the place of the oldest.</summary>
+    /// <summary>The maximum number of tokens per user; a further token replaces the oldest.</summary>
     public const int MaxOfUser = 65_536;
 
     private const int SweepFrom = 1024;
@@ -29,19 +28,19 @@ public sealed class SimpleTokens(TimeSpan life)
     private readonly Dictionary<string, Queue<(UInt128 Hash, ulong Index)>> _byUser = new(StringComparer.Ordinal);
     private int _sweepAt = SweepFrom;
 
-    /// <summary>Number of tokens held, among them expired ones that were not used since.</summary>
+    /// <summary>Number of tokens held, including expired ones that have not been removed yet.</summary>
     public int Count => _tokens.Count;
 
-    /// <summary>A token's random part as log entries hold it: 32 digits in hex.</summary>
+    /// <summary>Hashes a token's random part to the form that log entries hold: 32 hex digits.</summary>
     public static string Hide(string secret) => Hash(secret).ToString("x32", CultureInfo.InvariantCulture);
 
     /// <summary>Reads the log index from a token; 0 when it is malformed.</summary>
     public static ulong IndexOf(string token) => TryRead(token, out _, out var index) ? index : 0;
 
-    /// <summary>Adds a token. Called by one thread; now and then it removes the expired ones, O(1) a call on average.</summary>
-    /// <param name="hidden">What <see cref="Hide"/> gave.</param>
+    /// <summary>Adds a token. Called by one thread only. It occasionally removes expired tokens, in amortized O(1).</summary>
+    /// <param name="hidden">The result of <see cref="Hide"/>.</param>
     /// <param name="index">The login's log index.</param>
-    /// <param name="user">Who logged in.</param>
+    /// <param name="user">The user who logged in.</param>
     /// <param name="now">The time.</param>
     public void Add(string hidden, ulong index, AuthUser user, MonotonicTime now)
     {
@@ -92,9 +91,9 @@ public sealed class SimpleTokens(TimeSpan life)
         _sweepAt = Math.Max(SweepFrom, 2 * _tokens.Count);
     }
 
-    /// <summary>Finds the user of a token and extends its life; null when the token is unknown, expired or void.</summary>
-    /// <param name="token">As the client showed it.</param>
-    /// <param name="state">The users there are.</param>
+    /// <summary>Finds the user of a token and extends its lifetime; null if the token is unknown, expired or invalidated.</summary>
+    /// <param name="token">The token as the client presented it.</param>
+    /// <param name="state">The current users.</param>
     /// <param name="now">The time.</param>
     public string? FindUser(string token, AuthState state, MonotonicTime now)
     {

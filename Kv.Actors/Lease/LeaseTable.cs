@@ -29,8 +29,8 @@ public sealed class LeaseTable : ILeaseAttachments
     /// <summary>Adds a lease. The id 0 must have been replaced by a generated one before the request was proposed.</summary>
     /// <param name="lease">Any id but 0; negative ones are fine.</param>
     /// <param name="ttlSeconds">
-    /// As proposed. The member that was asked has raised it to its minimum (<see cref="LessorLimits.MinimumTtlSeconds"/>), which may be another one here; below 1 it
-    /// counts as 1.
+    /// The proposed TTL. The member that received the request has already raised it to its own minimum (<see cref="LessorLimits.MinimumTtlSeconds"/>), which
+    /// may differ from this member's. A value below 1 counts as 1.
     /// </param>
     /// <param name="grantedSeconds">The TTL in force; 0 when refused.</param>
     /// <returns><see cref="KvError.None"/>, <see cref="KvError.LeaseTTLTooLarge"/>, <see cref="KvError.LeaseExist"/>, or
@@ -59,7 +59,7 @@ public sealed class LeaseTable : ILeaseAttachments
     }
 
     /// <summary>Adds a lease as a checkpoint holds it; keys follow by <see cref="Attach"/>.</summary>
-    /// <exception cref="InvalidDataException">The id is 0, or already there: the checkpoint lists it twice.</exception>
+    /// <exception cref="InvalidDataException">The id is 0, or already exists because the checkpoint lists it twice.</exception>
     public void Load(LeaseInfo lease)
     {
         if (lease.Id.IsNone || _leases.ContainsKey(lease.Id.Value))
@@ -144,7 +144,7 @@ public sealed class LeaseTable : ILeaseAttachments
     /// <summary>The keys attached to a lease at this moment, in ascending order; empty when it has none or does not exist. O(1), and never changes.</summary>
     public IReadOnlyList<byte[]> KeysOf(LeaseId lease) => _leases.TryGetValue(lease.Value, out var entry) ? entry.Keys : [];
 
-    /// <summary>The keys of each lease, as <see cref="KeysOf"/> returns them, in no order of leases.</summary>
+    /// <summary>The keys of each lease, as <see cref="KeysOf"/> returns them, in no particular order.</summary>
     public IEnumerable<IReadOnlyList<byte[]>> AllKeys => _leases.Select(static lease => lease.Value.Keys);
 
     /// <summary>Takes an immutable view of every lease, for a published root. O(n / 1024); later changes copy at most 2 KiB each.</summary>

@@ -5,7 +5,7 @@ namespace Kv.Actors.Lease;
 /// <summary>The stored state of one lease.</summary>
 /// <param name="Id">The lease.</param>
 /// <param name="TtlSeconds">The TTL granted.</param>
-/// <param name="RemainingSeconds">The last checkpoint of what was left of it; 0 without one.</param>
+/// <param name="RemainingSeconds">The remaining TTL at the last checkpoint; 0 without one.</param>
 public readonly record struct LeaseInfo(LeaseId Id, long TtlSeconds, long RemainingSeconds);
 
 /// <summary>Every lease at one moment. Immutable, readable from any thread.</summary>

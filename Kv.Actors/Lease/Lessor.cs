@@ -12,7 +12,7 @@ public enum Renewal
     /// <summary>There is no such lease: the client is told TTL 0.</summary>
     Gone,
 
-    /// <summary>The deadline has passed and the revocation is not applied yet: ask again when it is, or when another member leads.</summary>
+    /// <summary>The deadline has passed and the revocation is not applied yet: ask again when it is, or when the leader changes.</summary>
     Expiring,
 
     /// <summary>This member does not lead, so it keeps no deadlines.</summary>
@@ -24,13 +24,13 @@ public enum Renewal
 
 /// <summary>The deadlines of all leases, kept by the leader; empty on every other member.</summary>
 /// <remarks>
-/// Not thread-safe and without a clock: every call that needs the time is given it, from one monotonic clock. A lease is never
-/// handed over as expired before its deadline. One handed over stays here until <see cref="Forget"/> says that its revocation was
-/// applied, and is handed over again <see cref="RetryAfter"/> later if that does not come.
+/// It is not thread-safe and has no clock: callers pass in the time, from one monotonic clock. A lease is never reported as expired before its deadline. An
+/// expired lease stays here until <see cref="Forget"/> confirms that its revocation was applied, and is reported again after <see cref="RetryAfter"/> if that
+/// does not happen.
 /// <code>
 ///  t=0    Promote([7: 60 s], election timeout 1 s)   7 due at 61
 ///  t=40   Renew(7) -> Renewed, 60                    7 due at 100
-///  t=100  PopExpired -> [7]                          7 handed over, due again at 103; Renew(7) -> Expiring
+///  t=100  PopExpired -> [7]                          7 reported, due again at 103; Renew(7) -> Expiring
 ///  t=100.2 Forget(7)                                 gone; Renew(7) -> Gone
 /// </code>
 /// Source: docs/reference/semantics/lease.md §4 to §8.
@@ -41,13 +41,13 @@ public sealed class Lessor(LessorLimits limits)
     private readonly LeaseHeap _expiries = new();
     private readonly LeaseHeap _checkpoints = new();
 
-    /// <summary>Time after which an expired lease that is still there is handed over for revocation again.</summary>
+    /// <summary>The time after which an expired lease that has not been revoked is reported again.</summary>
     public static TimeSpan RetryAfter { get; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Number of leases from which a promotion spreads the expiries.</summary>
+    /// <summary>The number of leases at which a promotion starts to spread the expiries.</summary>
     public const int PileUpLeases = 1000;
 
-    /// <summary>Leases that end within one second at most after a promotion that spreads the expiries.</summary>
+    /// <summary>The maximum number of leases that expire in one second after such a promotion.</summary>
     public const int PileUpPerSecond = 750;
 
     /// <summary>Whether this member keeps the deadlines.</summary>
@@ -75,7 +75,7 @@ public sealed class Lessor(LessorLimits limits)
 
     /// <summary>
     /// Starts keeping deadlines. Each lease gets its checkpointed remainder or else its full TTL, plus an election timeout, during
-    /// which its holder may have been unable to renew it. A punctual one gets no such time.
+    /// which its holder may have been unable to renew it. Leases in the punctual set get no such extension.
     /// </summary>
     /// <remarks>From <see cref="PileUpLeases"/> leases on, deadlines are moved later, never earlier and never past one another, until
     /// any second holds at most <see cref="PileUpPerSecond"/>. O(n log n).</remarks>
@@ -185,8 +185,8 @@ public sealed class Lessor(LessorLimits limits)
     }
 
     /// <summary>
-    /// Hands over the leases whose deadline is at or before <paramref name="now"/>, and those handed over <see cref="RetryAfter"/>
-    /// ago that are still there.
+    /// Returns the leases whose deadline is at or before <paramref name="now"/>, and those that were returned <see cref="RetryAfter"/> ago and have not been
+    /// revoked.
     /// </summary>
     /// <returns>The number written; call again while it equals <c>expired.Length</c>. O(log n) for each lease.</returns>
     public int PopExpired(MonotonicTime now, Span<LeaseId> expired)
@@ -201,7 +201,7 @@ public sealed class Lessor(LessorLimits limits)
         return count;
     }
 
-    /// <summary>Hands a lease whose revocation failed over again at <paramref name="retryAt"/>, if it is still there.</summary>
+    /// <summary>Schedules a lease whose revocation failed to be reported again at <paramref name="retryAt"/>, if it still exists.</summary>
     public void Retry(LeaseId lease, MonotonicTime retryAt) => HandOver(lease, retryAt);
 
     /// <summary>Returns the leases whose remaining TTL is due to be checkpointed, rounded up to seconds. Each is due again one interval later.</summary>

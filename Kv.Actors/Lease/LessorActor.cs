@@ -6,9 +6,11 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Lease;
 
 /// <summary>The proposals that the lessor makes. Each task completes when the entries are applied on this member, or are known not to be.</summary>
-/// <remarks>Each is told the term in which this member became primary: a leader of another term must refuse it, for another member may
-/// have renewed the lease since.</remarks>
-/// <param name="Revoke">Proposes the revocation of each lease. How it ends does not matter: a lease that is still there is tried again.</param>
+/// <remarks>
+/// Each proposal carries the term in which this member became primary. A leader of another term must refuse it, because another member may have renewed the
+/// lease since.
+/// </remarks>
+/// <param name="Revoke">Proposes the revocation of each lease. The result does not matter, because a lease that still exists is retried.</param>
 /// <param name="Checkpoint">Proposes remaining TTLs, 0 to clear one.</param>
 internal sealed record LessorProposals(
     Func<long, IReadOnlyList<LeaseId>, Task> Revoke,
@@ -29,8 +31,7 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     /// <summary>
-    /// Keep-alives that wait for the revocation of their lease, at most as many as clients have streams. They end with it, or with
-    /// the leadership.
+    /// Keep-alives that wait for the revocation of their lease, at most one per client stream. They complete when the lease is revoked or the leadership ends.
     /// </summary>
     private readonly Dictionary<LeaseId, List<LessorCommand.KeepAlive>> _expiring = [];
     private MonotonicTime _armed = MonotonicTime.Never;
@@ -76,7 +77,7 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
     /// <inheritdoc/>
     protected override void PostStop()
     {
-        _lessor.Demote();                                   // nobody would revoke what it keeps renewing
+        _lessor.Demote();                                   // otherwise it would keep renewing leases that are never revoked
         AskAgain();
         base.PostStop();
     }
@@ -130,7 +131,7 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Answers those who wait for a revocation when this member's leadership has begun or ended.</summary>
+    /// <summary>Answers the keep-alives that wait for a revocation when this member gains or loses leadership.</summary>
     private void AskAgain()
     {
         var asks = _expiring.OrderBy(static waiting => waiting.Key.Value).SelectMany(static waiting => waiting.Value).ToList();
@@ -201,14 +202,14 @@ internal sealed class LessorActor : HandlerActor, IWithTimers
             var allowed = _rateLimiter.Allowed(now);
             if (allowed <= 0)
             {
-                Arm(now, _rateLimiter.RetryAt(now));             // or an answer comes first
+                Arm(now, _rateLimiter.RetryAt(now));             // unless a response arrives first
                 return;
             }
 
             var expired = _lessor.PopExpired(allowed);
             if (expired.Length == 0)
             {
-                break;                                     // what is due is a checkpoint
+                break;                                     // the next deadline is a checkpoint
             }
 
             _rateLimiter.Proposed(expired.Length);

@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Lease;
 
-/// <summary>The messages that <c>LessorActor</c> accepts. Questions carry a promise, which costs a sixth of an Ask.</summary>
+/// <summary>The messages that <c>LessorActor</c> accepts. Queries carry a promise, which costs a sixth as much as an Ask.</summary>
 internal abstract record LessorCommand
 {
     private LessorCommand()
@@ -14,7 +14,9 @@ internal abstract record LessorCommand
     /// <param name="Leases">Every lease as of that entry. Later changes follow as <see cref="Applied"/>.</param>
     public sealed record Promote(long Term, LeaseView Leases) : LessorCommand
     {
-        /// <summary>Leases that get no more than their TTL: their holders renew them so often that they need no time to find the new leader.</summary>
+        /// <summary>
+        /// Leases that get no extension beyond their TTL, because their holders renew them so often that they need no time to find the new leader.
+        /// </summary>
         public IReadOnlySet<LeaseId> Punctual { get; init; } = System.Collections.Immutable.ImmutableHashSet<LeaseId>.Empty;
     }
 

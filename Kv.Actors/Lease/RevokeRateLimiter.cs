@@ -3,7 +3,7 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Lease;
 
 /// <summary>Limits revocations: the number that is unanswered, and the number proposed in a second.</summary>
-/// <remarks>Tokens refill at the rate and fill up to what one tenth of a second brings, so a lease that expires alone never waits.</remarks>
+/// <remarks>A token bucket that refills at the rate and holds a tenth of a second's worth of tokens, so a lease that expires alone never waits.</remarks>
 internal sealed class RevokeRateLimiter
 {
     private const long Second = 1_000_000_000;
@@ -50,8 +50,8 @@ internal sealed class RevokeRateLimiter
     public void Answered(int count) => Outstanding -= count;
 
     /// <summary>
-    /// The time to call <see cref="Allowed"/> again after it returned 0 for want of tokens; <see cref="MonotonicTime.Never"/> if
-    /// answers are missing.
+    /// The time to call <see cref="Allowed"/> again after it returned 0 because it ran out of tokens; <see cref="MonotonicTime.Never"/> if it is waiting for
+    /// responses.
     /// </summary>
     public MonotonicTime RetryAt(MonotonicTime now) =>
         Outstanding >= _limits.MaxOutstandingRevokes

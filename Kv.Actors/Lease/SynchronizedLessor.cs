@@ -4,9 +4,9 @@ namespace Kv.Actors.Lease;
 
 /// <summary>A thread-safe <see cref="Lessor"/> with a clock, so that the gateway answers a keep-alive on its own thread, without a mailbox.</summary>
 /// <remarks>
-/// The lock is held for one heap update, well under a microsecond, except at a promotion and while all deadlines are copied.
-/// <see cref="LessorActor"/> alone calls what is internal: it starts and stops the deadlines and takes out what expired. A lease that
-/// was just granted may not be known here yet: on <see cref="Renewal.Gone"/> ask the actor, whose mailbox holds the grant.
+/// The lock is held for one heap update, well under a microsecond, except during a promotion and while all deadlines are copied. Only <see cref="LessorActor"/>
+/// calls the internal methods, which start and stop the deadlines and remove expired leases. A lease that was just granted may not be known here yet: on
+/// <see cref="Renewal.Gone"/>, ask the actor, whose mailbox holds the grant.
 /// </remarks>
 public sealed class SynchronizedLessor
 {
@@ -29,7 +29,7 @@ public sealed class SynchronizedLessor
     /// <summary>The limits it was created with.</summary>
     public LessorLimits Limits { get; }
 
-    /// <summary>Number of lease changes it has processed; a change applied beyond them may have ended a lease that still counts here.</summary>
+    /// <summary>The number of lease changes processed here. A later applied change may have ended a lease that still appears to exist here.</summary>
     public long AppliedChanges
     {
         get
@@ -123,7 +123,7 @@ public sealed class SynchronizedLessor
         }
     }
 
-    /// <summary>Returns all leases, those with the least time left first, equals by id; empty unless primary. O(n log n); the lock is held for O(n).</summary>
+    /// <summary>Returns all leases by remaining time, shortest first and then by id; empty unless primary. O(n log n); the lock is held for O(n).</summary>
     public LeaseId[] InOrderOfExpiry()
     {
         (MonotonicTime Expiry, long Lease)[] expiries;
@@ -132,7 +132,7 @@ public sealed class SynchronizedLessor
             expiries = _lessor.CopyExpiries();
         }
 
-        Array.Sort(expiries);                              // outside the lock: keep-alives go on meanwhile
+        Array.Sort(expiries);                              // outside the lock: keep-alives continue meanwhile
         return Array.ConvertAll(expiries, static expiry => new LeaseId(expiry.Lease));
     }
 

@@ -1,19 +1,19 @@
 namespace Kv.Actors.Model;
 
-/// <summary>Counts those on this member that follow every change: streams of watchers, and extensions. Thread-safe.</summary>
-/// <remarks>Without any, a follower may learn a little later of what is committed, which spares the leader a message for each write.</remarks>
+/// <summary>Counts this member's subscribers to changes: watch streams and extensions. Thread-safe.</summary>
+/// <remarks>Without subscribers, a follower may learn of commits a little later, which saves the leader one message per write.</remarks>
 internal sealed class ChangeAudience
 {
     private int _count;
     private volatile Action? _arrived;
 
-    /// <summary>Whether nobody follows the changes.</summary>
+    /// <summary>Whether there are no subscribers.</summary>
     public bool IsEmpty => Volatile.Read(ref _count) == 0;
 
-    /// <summary>Sets what is called, on any thread, when somebody comes after there was nobody.</summary>
+    /// <summary>Sets the callback that runs, on any thread, when the first subscriber joins.</summary>
     public void OnFirst(Action arrived) => _arrived = arrived;
 
-    /// <summary>Adds one.</summary>
+    /// <summary>Adds a subscriber.</summary>
     public void Join()
     {
         if (Interlocked.Increment(ref _count) == 1)
@@ -22,6 +22,6 @@ internal sealed class ChangeAudience
         }
     }
 
-    /// <summary>Removes one.</summary>
+    /// <summary>Removes a subscriber.</summary>
     public void Leave() => Interlocked.Decrement(ref _count);
 }

@@ -1,6 +1,6 @@
 namespace Kv.Actors.Model;
 
-/// <summary>Identifies one run of a member's process, so that a late answer to an earlier run is not taken for one to this run.</summary>
+/// <summary>Identifies one run of a member's process, so that a late response to an earlier run is not mistaken for a response to this run.</summary>
 /// <remarks>
 /// The start's wall-clock milliseconds, or more where the clock was set back: each run has a higher number than the one before. Request ids are
 /// counted up from <see cref="RequestIdBase"/>, a million for each millisecond: more than a run can send, so no two runs use the same id.

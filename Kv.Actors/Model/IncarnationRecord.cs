@@ -5,34 +5,34 @@ namespace Kv.Actors.Model;
 
 /// <summary>The incarnations that a member's data directory remembers, its own and those of other members, and whether the directory may be an old copy.</summary>
 /// <remarks>
-/// A directory that went back to an earlier state (an old image of a disk, a restored backup) knows fewer incarnations than the other members do; in one that was
-/// copied the record names another file than the one it is in (<see cref="FileIdentity"/>), or the directory was made at another time than it says.
+/// A directory that was rolled back (an old disk image, a restored backup) knows fewer incarnations than the other members do. In a copied directory, the
+/// record names a different file than the one that holds it (<see cref="FileIdentity"/>), or the directory's creation time differs from the recorded one.
 /// </remarks>
 /// <param name="Incarnations">
-/// This member's latest incarnations, ascending, at most <see cref="MaxIncarnations"/>; the last one is the present. An incarnation that goes on for long adds a mark from time to time, a number like
-/// that of an incarnation, so that an older copy of the disk is told from it.
+/// This member's latest incarnations, ascending, at most <see cref="MaxIncarnations"/>; the last is the current one. A long-running incarnation periodically
+/// adds a rollback marker, a number like that of an incarnation, so that an older copy of the disk can be detected.
 /// </param>
-/// <param name="DirectoryMadeAt">When the data directory was made, in UTC ticks.</param>
+/// <param name="DirectoryMadeAt">When the data directory was created, in UTC ticks.</param>
 /// <param name="Doubt">
-/// Why this member may have forgotten what it voted for and acknowledged, as a clause for the log; null if nothing says so. Kept over restarts until
-/// a record without it is saved.
+/// Why this member may have lost votes and acknowledgements, as a clause for the log; null if there is no such reason. It survives restarts until a record
+/// without it is saved.
 /// </param>
-/// <param name="Peers">The latest incarnations and marks heard of, by member; ascending, at most <see cref="MaxIncarnations"/> each.</param>
+/// <param name="Peers">The latest incarnations and rollback markers heard of, by member; ascending, at most <see cref="MaxIncarnations"/> each.</param>
 public sealed record IncarnationRecord(
     ImmutableArray<ulong> Incarnations, long DirectoryMadeAt, string? Doubt, ImmutableSortedDictionary<ulong, ImmutableArray<ulong>> Peers)
 {
     /// <summary>
-    /// The doubt of a founder of a cluster with several members: it cannot know whether it founded the cluster before and lost its
-    /// data. The others know, or are at their first start too.
+    /// The doubt of an initial member of a cluster with several members: it cannot know whether it bootstrapped the cluster before and lost its data. The
+    /// others either know, or are also at their first start.
     /// </summary>
     public const string FirstStart = "it has no data, and may have had some before";
 
-    /// <summary>The doubt of a founder that comes late, and of which the others have said that it has not served yet.</summary>
+    /// <summary>The doubt of an initial member that starts late, and that has not served yet according to the others.</summary>
     internal const string LateStart = "it has no data, and comes later than the others";
 
     /// <summary>
-    /// Incarnations and marks remembered for each member. One older than all of these counts as known, so they must reach back beyond any disk image that may be
-    /// put back.
+    /// The number of incarnations and rollback markers remembered for each member. An incarnation older than all of these counts as known, so they must reach
+    /// back further than any disk image that may be restored.
     /// </summary>
     public const int MaxIncarnations = 512;
 
@@ -41,14 +41,13 @@ public sealed record IncarnationRecord(
     /// leaves an incarnation a billion of them.
     /// </summary>
     /// <remarks>
-    /// It matters where the clock is behind, as on a machine that sets it only after booting. The time is added, so that a disk that
-    /// was put back to an earlier incarnation does not repeat the number of an incarnation it has forgotten, which nobody would notice.
+    /// This matters if the clock is behind, as on a machine that sets it only after booting. The time is added so that a disk that was rolled back does not
+    /// reuse the number of an incarnation that it has lost, which would go unnoticed.
     /// </remarks>
     private const ulong MinStep = 1 << 22;
 
     /// <summary>
-    /// The incarnation recorded beside the log, which may be on another disk: a different one means that one of the two disks was put back
-    /// to an earlier state. 0 for none.
+    /// The incarnation recorded next to the log, which may be on another disk. A mismatch means that one of the two disks was rolled back. 0 for none.
     /// </summary>
     public ulong LogIncarnation { get; init; }
 
@@ -62,15 +61,15 @@ public sealed record IncarnationRecord(
     public (ulong Term, ulong Index) LeastLogForVote { get; init; }
 
     /// <summary>
-    /// The term in which this member resumed although a majority had lost votes or acknowledgements, or had yet to found the cluster; 0 once a leader has committed an entry since.
-    /// Until then it cannot end another member's doubt.
+    /// The term in which this member resumed although a majority had lost votes or acknowledgements, or had yet to bootstrap the cluster; 0 once a leader has
+    /// committed an entry since. Until then it cannot end another member's doubt.
     /// </summary>
     public ulong LossyTerm { get; init; }
 
     /// <summary>The current incarnation; higher than the one before, whatever the clock says.</summary>
     public Incarnation Current => new(Incarnations[^1]);
 
-    /// <summary>Whether this is the doubt of a founder without data.</summary>
+    /// <summary>Whether this is the doubt of an initial member without data.</summary>
     internal static bool IsFirstStart(string? doubt) => doubt is FirstStart or LateStart;
 
     /// <summary>Creates the record of a member that has never run before.</summary>
@@ -79,19 +78,19 @@ public sealed record IncarnationRecord(
     /// <summary>Creates the record of the incarnation that begins now.</summary>
     /// <param name="previous">The record of the incarnation before; null if there is none.</param>
     /// <param name="now">The incarnation's number by the clock.</param>
-    /// <param name="directoryMadeAt">When the data directory was made, in UTC ticks.</param>
+    /// <param name="directoryMadeAt">When the data directory was created, in UTC ticks.</param>
     /// <param name="isFirst">The member has no identity yet, so it has promised nothing that it could have forgotten.</param>
-    /// <param name="logIncarnation">The incarnation that is noted beside the log; 0 if there is none.</param>
+    /// <param name="logIncarnation">The incarnation that is recorded next to the log; 0 if there is none.</param>
     public static IncarnationRecord Next(IncarnationRecord? previous, Incarnation now, long directoryMadeAt, bool isFirst, ulong logIncarnation = 0) =>
         Next(previous, now, directoryMadeAt, isFirst, logIncarnation, logFile: default, isCopied: false);
 
-    /// <summary>Creates the record of the incarnation that begins now, in a directory whose files tell whether they are copies.</summary>
+    /// <summary>Creates the record of the incarnation that begins now, in a directory whose files reveal whether they are copies.</summary>
     /// <param name="previous">The record of the incarnation before; null if there is none.</param>
     /// <param name="now">The incarnation's number by the clock.</param>
-    /// <param name="directoryMadeAt">When the data directory was made, in UTC ticks.</param>
+    /// <param name="directoryMadeAt">When the data directory was created, in UTC ticks.</param>
     /// <param name="isFirst">The member has no identity yet, so it has promised nothing that it could have forgotten.</param>
-    /// <param name="logIncarnation">The incarnation that is noted beside the log; 0 if there is none.</param>
-    /// <param name="logFile">The file in which it is noted.</param>
+    /// <param name="logIncarnation">The incarnation that is recorded next to the log; 0 if there is none.</param>
+    /// <param name="logFile">The file that records it.</param>
     /// <param name="isCopied">The previous record is not in the file that it was written into.</param>
     internal static IncarnationRecord Next(
         IncarnationRecord? previous, Incarnation now, long directoryMadeAt, bool isFirst, ulong logIncarnation, FileIdentity logFile, bool isCopied)

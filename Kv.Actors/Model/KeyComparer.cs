@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Kv.Actors.Model;
 
-/// <summary>The order and equality of keys, everywhere in the service: by unsigned bytes, a prefix before what it begins.</summary>
+/// <summary>The order and equality of keys, everywhere in the service: by unsigned bytes, with a prefix before the keys that extend it.</summary>
 internal sealed class KeyComparer : IEqualityComparer<byte[]>, IComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     /// <summary>The only instance.</summary>
@@ -38,7 +38,9 @@ internal sealed class KeyComparer : IEqualityComparer<byte[]>, IComparer<byte[]>
     /// <summary>Compares two keys: below 0 where <paramref name="x"/> comes first, 0 where they are equal.</summary>
     public static int Compare(ReadOnlySpan<byte> x, ReadOnlySpan<byte> y) => x.SequenceCompareTo(y);
 
-    /// <summary>Returns the index of the first of some ascending keys that is not below <paramref name="key"/>; their number if there is none. O(log n).</summary>
+    /// <summary>
+    /// Returns the index of the first of the sorted keys that is not below <paramref name="key"/>, or their count if there is none. O(log n).
+    /// </summary>
     public static int LowerBound(ReadOnlySpan<byte[]> keys, ReadOnlySpan<byte> key)
     {
         var (from, to) = (0, keys.Length);
@@ -58,7 +60,7 @@ internal sealed class KeyComparer : IEqualityComparer<byte[]>, IComparer<byte[]>
         return from;
     }
 
-    /// <summary>Returns the first eight bytes of a key as a number that orders as the keys do; equal numbers say nothing.</summary>
+    /// <summary>Returns the first eight bytes of a key as a number with the same order as the keys. Equal numbers do not imply equal keys.</summary>
     public static ulong PrefixOf(ReadOnlySpan<byte> key)
     {
         if (key.Length >= sizeof(ulong))

@@ -63,7 +63,7 @@ internal sealed class KeyRanges
         return KeyComparer.Compare(key, end) < 0 && rangeEnd is not [0] && KeyComparer.Compare(rangeEnd, end) <= 0;
     }
 
-    /// <summary>Whether each of some keys lies in the union. Goes from range to range, not from key to key: O(log n) for each range that has any of them.</summary>
+    /// <summary>Whether all of the given keys are in the union. It iterates over ranges, not keys: O(log n) for each range that has any of them.</summary>
     /// <param name="keys">In ascending order.</param>
     public bool ContainAll(IReadOnlyList<byte[]> keys)
     {
@@ -115,7 +115,7 @@ internal sealed class KeyRanges
         }
     }
 
-    /// <summary>Finds the first of some keys, from a position on, that is not below <paramref name="end"/>; their number when all are.</summary>
+    /// <summary>Finds the first key, from a position on, that is not below <paramref name="end"/>; returns the key count if there is none.</summary>
     private static int FirstFrom(IReadOnlyList<byte[]> keys, int low, byte[] end)
     {
         var high = keys.Count;

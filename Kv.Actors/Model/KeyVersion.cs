@@ -6,7 +6,7 @@ namespace Kv.Actors.Model;
 /// <remarks>It is also the event of that change: a watch's PUT or DELETE carries exactly these fields. Source: docs/reference/semantics/kv.md §1.</remarks>
 public sealed class KeyVersion
 {
-    private object? _holder;                                   // null for the moment in which the value moves
+    private object? _holder;                                   // null while the value is being moved
     private long _offset;
     private uint _checksum;
 
@@ -34,7 +34,7 @@ public sealed class KeyVersion
         Lease = lease;
     }
 
-    /// <summary>The key's bytes, which nobody may change.</summary>
+    /// <summary>The key's bytes, which must not be modified.</summary>
     public byte[] Key { get; }
 
     /// <summary>Bytes of the value; 0 for a tombstone.</summary>
@@ -64,8 +64,11 @@ public sealed class KeyVersion
     /// <summary>The main and sub revision together.</summary>
     public Revision Revision => new(ModRevision, Sub);
 
-    /// <summary>The holder of the value now, as <see cref="ValuePlace"/> describes it, and where the value begins in it.</summary>
-    /// <remarks>The holder is read before and after the offset: when it is the same, no move lay between, as no value returns to where it was.</remarks>
+    /// <summary>The value's current holder, as <see cref="ValuePlace"/> describes it, and the value's offset in it.</summary>
+    /// <remarks>
+    /// The holder is read before and after the offset. If it is unchanged, the value did not move in between, because a value never returns to an earlier
+    /// holder.
+    /// </remarks>
     internal (object Holder, long Offset) Place
     {
         get
@@ -85,7 +88,7 @@ public sealed class KeyVersion
     /// <summary>The file that holds the value; null for one in memory.</summary>
     internal ValueFile? InFile => Place.Holder is ValueFile[] file ? file[0] : null;
 
-    /// <summary>CRC-32C of the value, known of one that is in a file or was.</summary>
+    /// <summary>The CRC-32C of the value; known if the value is or was in a file.</summary>
     internal uint Checksum => _checksum;
 
     /// <summary>Returns the CRC-32C of the value, without reading a file.</summary>
@@ -95,10 +98,10 @@ public sealed class KeyVersion
 
     /// <summary>The value's bytes, which never change; empty for a tombstone.</summary>
     /// <remarks>
-    /// Those of a large store are read from the newest checkpoint or the log, into a new array. Those in memory keep their whole segment there for as
-    /// long as somebody holds them.
+    /// In a large store, values are read from the newest checkpoint or the log into a new array. A value in memory keeps its whole segment alive as long as it
+    /// is referenced.
     /// </remarks>
-    /// <exception cref="IOException">The disk fails, or the file has other bytes than were written; the node stops then.</exception>
+    /// <exception cref="IOException">The disk fails, or the file's content is corrupt; the node then stops.</exception>
     public ReadOnlyMemory<byte> ReadValue()
     {
         var (holder, offset) = Place;
@@ -112,7 +115,7 @@ public sealed class KeyVersion
         return value;
     }
 
-    /// <summary>Copies the value to the start of <paramref name="target"/>, without an array between. Errors are those of <see cref="ReadValue"/>.</summary>
+    /// <summary>Copies the value to the start of <paramref name="target"/>, without an intermediate array. Errors are those of <see cref="ReadValue"/>.</summary>
     public void CopyValueTo(Span<byte> target)
     {
         var (holder, offset) = Place;
@@ -125,7 +128,7 @@ public sealed class KeyVersion
         Unsafe.As<ValueFile[]>(holder)[0].Read(target[..ValueLength], offset, _checksum);
     }
 
-    /// <summary>Exchanges the place of the value for another that holds the same bytes. One thread at a time; readers are not disturbed.</summary>
+    /// <summary>Moves the value to another location that holds the same bytes. One thread at a time; readers are not affected.</summary>
     internal void MoveValue(in ValuePlace to)
     {
         Volatile.Write(ref _holder, null);

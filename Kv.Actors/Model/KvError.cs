@@ -1,7 +1,7 @@
 namespace Kv.Actors.Model;
 
 /// <summary>
-/// The closed list of failures that a client can cause or meet. Codes and exact texts are in <c>Kv.Gateway/Frontend/ErrorMap.cs</c>;
+/// The closed list of failures that a client can cause or encounter. Codes and exact texts are in <c>Kv.Gateway/Frontend/ErrorMap.cs</c>;
 /// docs/reference/semantics/errors.md explains them.
 /// </summary>
 public enum KvError
@@ -21,7 +21,7 @@ public enum KvError
     /// <summary>Ignore_lease together with a lease.</summary>
     LeaseProvided,
 
-    /// <summary>Txn exceeds max-txn-ops, or its ranges look at too many keys.</summary>
+    /// <summary>Txn exceeds max-txn-ops, or its ranges scan too many keys.</summary>
     TooManyOps,
 
     /// <summary>The answer to a txn exceeds what may be sent. What it wrote stays written.</summary>
@@ -183,16 +183,16 @@ public enum KvError
     /// <summary>Downgrade to a version that is not one minor below the cluster's.</summary>
     InvalidDowngradeTargetVersion,
 
-    /// <summary>Downgrade while another one is under way.</summary>
+    /// <summary>Downgrade while another one is in progress.</summary>
     DowngradeInProcess,
 
-    /// <summary>Downgrade cancel while none is under way.</summary>
+    /// <summary>Downgrade cancel while none is in progress.</summary>
     NoInflightDowngrade,
 
     /// <summary>Request context cancelled inside the server.</summary>
     Canceled,
 
-    /// <summary>A write found no leader within the request timeout. Its text is that of a deadline of the client's own.</summary>
+    /// <summary>A write found no leader within the request timeout. Its text is the same as for a client's own deadline.</summary>
     DeadlineExceeded,
 
     /// <summary>Metadata client-api-version is not valid UTF-8.</summary>
@@ -219,7 +219,7 @@ public enum KvError
     /// <summary>RangeStream with a revision filter.</summary>
     RangeStreamFilter,
 
-    /// <summary>Authenticate for a user that was made without a password.</summary>
+    /// <summary>Authenticate for a user that was created without a password.</summary>
     NoPasswordUser,
 
     /// <summary>Authenticate on a member that has only the public key of JWTs.</summary>
@@ -231,7 +231,7 @@ public enum KvError
     /// <summary>Health check of a service that is not served.</summary>
     HealthUnknownService,
 
-    /// <summary>A read while the data of the etcd to take over from are being copied.</summary>
+    /// <summary>A read while a takeover is copying the other etcd's data.</summary>
     TakeoverCopying,
 
     /// <summary>A write while another etcd is followed.</summary>
@@ -240,6 +240,6 @@ public enum KvError
     /// <summary>A step of a take-over that does not fit its state.</summary>
     TakeoverOutOfStep,
 
-    /// <summary>Put of an event of a persistent actor while their quota is used up.</summary>
+    /// <summary>A put of a persistent actor's event while the events' quota is used up.</summary>
     EventsFull,
 }

@@ -120,10 +120,10 @@ internal static class KvWire
     /// <summary>Reads the message in a bbolt record, this service's or etcd's. O(bytes); allocates the version and its key.</summary>
     /// <param name="message">The KeyValue message.</param>
     /// <param name="revision">The record's own revision.</param>
-    /// <param name="tombstone">Whether the record is a delete's, of which only the key counts.</param>
+    /// <param name="tombstone">Whether the record is a tombstone, of which only the key is used.</param>
     /// <param name="values">Keeps the value.</param>
     /// <param name="version">The decoded version.</param>
-    /// <returns>False when it is no KeyValue message, or none that belongs to the record: no key, no version, another revision.</returns>
+    /// <returns>False if it is not a KeyValue message, or does not match the record: no key, no version, or another revision.</returns>
     public static bool TryReadRecord(ReadOnlySpan<byte> message, Revision revision, bool tombstone, IValueKeeper values, [NotNullWhen(true)] out KeyVersion? version)
     {
         version = null;
@@ -160,7 +160,7 @@ internal static class KvWire
         return true;
     }
 
-    /// <summary>Writes a revision as bbolt's records and marks have it, 17 bytes.</summary>
+    /// <summary>Writes a revision in the 17-byte form of etcd's record keys and compaction markers.</summary>
     public static void WriteRevision(Span<byte> target, Revision revision)
     {
         System.Buffers.Binary.BinaryPrimitives.WriteInt64BigEndian(target, revision.Main);
@@ -178,7 +178,7 @@ internal static class KvWire
     /// <summary>Size of an integer field with a tag of one byte; 0 for zero.</summary>
     public static int Int64Size(long value) => value == 0 ? 0 : 1 + VarintSize((ulong)value);
 
-    /// <summary>Writes an integer field unless it is zero. Returns where the next goes.</summary>
+    /// <summary>Writes an integer field unless it is zero. Returns the offset of the next field.</summary>
     public static int WriteInt64(Span<byte> target, int at, byte tag, long value)
     {
         if (value == 0)
@@ -239,7 +239,7 @@ internal static class KvWire
         return true;
     }
 
-    /// <summary>Passes over a field that this version does not know. Groups, which no protocol of etcd has, are refused.</summary>
+    /// <summary>Skips a field that this version does not know. Groups, which no protocol of etcd has, are refused.</summary>
     private static bool TrySkip(scoped ref ReadOnlySpan<byte> message, ulong tag)
     {
         if (tag < 8 || tag > uint.MaxValue)

@@ -5,8 +5,8 @@ namespace Kv.Actors.Model;
 
 /// <summary>A request to replicate, with a promise of the answer. Every write enters the log as one of these.</summary>
 /// <remarks>
-/// <c>Proposer</c> creates one for each request of the gateway, the lessor or an extension. Completing it runs the waiter's
-/// continuation on the completing thread, so complete many of them on another thread than an actor's.
+/// <c>Proposer</c> creates one for each request of the gateway, the lessor or an extension. Completing it runs the waiter's continuation on the completing
+/// thread, so do not complete large batches on an actor's thread.
 /// </remarks>
 internal abstract class Proposal
 {
@@ -19,7 +19,7 @@ internal abstract class Proposal
         _bytes = bytes;
     }
 
-    /// <summary>The time it was made at; it fails once it has waited for the request timeout.</summary>
+    /// <summary>Its creation time; it fails once it has waited for the request timeout.</summary>
     public MonotonicTime Since { get; }
 
     /// <summary>The only term in which a leader may accept the proposal; 0 for any. A leader's own proposals must not outlive its term.</summary>
@@ -32,7 +32,7 @@ internal abstract class Proposal
     /// <remarks>No leader of another term accepts it. If it still waits when an entry of a later term is applied here, it is lost and may be proposed again.</remarks>
     internal ulong ProposedTerm { get; set; }
 
-    /// <summary>The decoded request, which applying on this member uses as it is.</summary>
+    /// <summary>The decoded request, which this member applies without decoding it again.</summary>
     public InternalRaftRequest Request { get; }
 
     /// <summary>The request's id, by which this proposal is found when its entry is applied.</summary>

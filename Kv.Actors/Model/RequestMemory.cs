@@ -3,32 +3,34 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Actors.Model;
 
-/// <summary>Memory for requests on their way through the log, in arrays of up to a megabyte. The store keeps a value where its request lies.</summary>
+/// <summary>
+/// Memory for requests on their way through the log, in arrays of up to a megabyte. The store keeps each value in place, inside its encoded request.
+/// </summary>
 /// <remarks>
 /// <code>
 ///  array      [ put a = value ][ put b = value ][ txn: c = value, d = value ][        ]
 ///                       ▲                ▲                  ▲          ▲
 ///  versions             a                b                  c          d       keep the array
-///  log              entry            entry              entry                  let go of it when the log is compacted
+///  log              entry            entry              entry                  release it when the log is compacted
 /// </code>
-/// A request with an array of its own lives just long enough to become old for the collector, and leaves a hole among the keys when it goes: after
-/// 400,000 puts of 1 KiB more than half of the heap were such holes. Thread-safe; what was reserved is nobody else's for good.
+/// A request in its own array lives just long enough to reach the old generation, and leaves a gap among the keys when it is freed: after 400,000 puts of 1
+/// KiB, more than half of the heap was such gaps. Thread-safe; reserved memory is never reused.
 /// </remarks>
 internal sealed class RequestMemory
 {
-    /// <summary>Smallest value that is worth keeping in place: a smaller one is copied, so that the rest of its request can go.</summary>
+    /// <summary>The smallest value that is worth keeping in place. A smaller one is copied, so that the rest of its request can be freed.</summary>
     internal const int MinValueBytes = 128;
 
     private const int FirstArrayBytes = 16 * 1024;
     private readonly Lock _gate = new();
     private Block _current = new([]);
 
-    /// <summary>Reserves memory, which the caller fills before anybody else sees it.</summary>
+    /// <summary>Reserves memory, which the caller fills before sharing it.</summary>
     internal Memory<byte> Reserve(int bytes)
     {
         if (bytes >= ValueSegments.LargeValueBytes)
         {
-            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: true)).Memory;      // pinned arrays lie apart from the small objects, and stay where they are
+            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: true)).Memory;      // pinned arrays are allocated apart from small objects, and never move
         }
 
         while (true)
@@ -50,8 +52,8 @@ internal sealed class RequestMemory
         }
     }
 
-    /// <summary>Finds the place of bytes that lie in such memory.</summary>
-    /// <returns>False for bytes that came from elsewhere, and whose array may be anybody's.</returns>
+    /// <summary>Finds the location of bytes that are in such memory.</summary>
+    /// <returns>False for bytes from elsewhere, whose array may have another owner.</returns>
     internal static bool TryFind(ReadOnlyMemory<byte> bytes, out ValuePlace place)
     {
         if (MemoryMarshal.TryGetMemoryManager<byte, Block>(bytes, out var block, out var start, out var length))
@@ -64,7 +66,7 @@ internal sealed class RequestMemory
         return false;
     }
 
-    /// <summary>An array that only this class gives out parts of, by which they are known.</summary>
+    /// <summary>An array that only this class hands out parts of. Its type identifies those parts.</summary>
     private sealed class Block(byte[] bytes) : MemoryManager<byte>
     {
         private int _used;

@@ -1,13 +1,13 @@
 namespace Kv.Actors.Model;
 
-/// <summary>The place where the bytes of a value lie.</summary>
+/// <summary>The location of a value's bytes.</summary>
 /// <param name="Holder">An array of bytes, or the <see cref="ValueFile.Holder"/> of a file.</param>
 /// <param name="Offset">Where the value begins in it.</param>
 /// <param name="Length">Bytes of the value.</param>
 /// <param name="Checksum">CRC-32C of the value, for one in a file.</param>
 internal readonly record struct ValuePlace(object Holder, long Offset, int Length, uint Checksum = 0);
 
-/// <summary>A file that holds values, each of which is read when it is asked for. Safe for any number of readers.</summary>
+/// <summary>A file that holds values, which are read on demand. Safe for any number of readers.</summary>
 internal abstract class ValueFile
 {
     /// <summary>Creates it.</summary>
@@ -15,8 +15,8 @@ internal abstract class ValueFile
 
     /// <summary>The file, in an array of one.</summary>
     /// <remarks>
-    /// A pinned array counts as old for the collector from the start. With a young object, a million old versions that begin to refer to it
-    /// would all be looked through in the next collection, which stops the process for a quarter of a second.
+    /// A pinned array is in the old generation from the start. With a young object, the next collection would have to scan a million old versions that have
+    /// begun to refer to it, which pauses the process for a quarter of a second.
     /// </remarks>
     internal ValueFile[] Holder { get; } = GC.AllocateArray<ValueFile>(1, pinned: true);
 
@@ -27,7 +27,7 @@ internal abstract class ValueFile
     /// <param name="target">Receives the value.</param>
     /// <param name="offset">Where it begins in the file.</param>
     /// <param name="checksum">Its CRC-32C.</param>
-    /// <exception cref="IOException">The disk fails, or has other bytes there.</exception>
+    /// <exception cref="IOException">The disk fails, or the checksum does not match.</exception>
     internal abstract void Read(Span<byte> target, long offset, uint checksum);
 }
 

@@ -1,15 +1,15 @@
 namespace Kv.Actors.Model;
 
-/// <summary>Copies values into arrays of up to a megabyte, the segments, so that the collector has few objects to look at and none to move.</summary>
+/// <summary>Copies values into arrays of up to a megabyte, the segments, so that the collector has few objects to scan and none to move.</summary>
 /// <remarks>
 /// <code>
-///  a request         [ key ][ value ]      dies young, and all of it
+///  a request         [ key ][ value ]      dies young as a whole
 ///                               │ copied
 ///                               ▼
 ///  segment   [ value ][ value ][ value ][        ]     kept as long as a version refers to one of its values
 /// </code>
-/// Without this each value stays in the array that its request came in, among others that are gone soon: of the heap that a million puts of
-/// 1 KiB left, more than half were such holes. For one thread.
+/// Without this, each value stays in the array that its request arrived in, among others that are soon freed. After a million puts of 1 KiB, more than half of
+/// the heap was the resulting gaps. Not thread-safe.
 /// </remarks>
 internal sealed class ValueSegments : IValueKeeper
 {
@@ -26,8 +26,8 @@ internal sealed class ValueSegments : IValueKeeper
     /// <inheritdoc/>
     public ValuePlace Keep(ReadOnlySpan<byte> message, int at, int length) => Add(message.Slice(at, length));
 
-    /// <summary>Copies a value, unless it lies in <see cref="RequestMemory"/> or is a large one that fills its array: those stay where they are.</summary>
-    /// <param name="value">Nobody changes it any more.</param>
+    /// <summary>Copies a value, unless it is in <see cref="RequestMemory"/> or is a large value that fills its array.</summary>
+    /// <param name="value">The value, which must not be modified afterwards.</param>
     internal ValuePlace Add(ReadOnlyMemory<byte> value) =>
         value.Length >= RequestMemory.MinValueBytes && RequestMemory.TryFind(value, out var place) ? place
         : value.Length >= LargeValueBytes && System.Runtime.InteropServices.MemoryMarshal.TryGetArray(value, out var own) && own.Count == own.Array!.Length

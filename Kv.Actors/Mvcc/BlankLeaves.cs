@@ -1,15 +1,15 @@
 namespace Kv.Actors.Mvcc;
 
-/// <summary>Blank leaves for the copies that changes make. In a large tree many are allocated at a time, so that they lie side by side.</summary>
+/// <summary>Provides blank leaves for copy-on-write. In a large tree they are allocated in bulk, so that they are adjacent in memory.</summary>
 /// <remarks>
-/// The leaf of a large tree is so old when it is copied that the collector leaves a hole in its place, and never moves what lies around it:
+/// A leaf of a large tree is in the old generation by the time it is copied, so the collector leaves a gap in its place and never compacts around it:
 /// <code>
-///  allocated one by one    [key][version][    ][key][version][    ][key][version]      holes into which next to nothing fits
-///  many at a time          [key][version][key][version][key][version] … [             ]     used again
+///  allocated one by one    [key][version][    ][key][version][    ][key][version]      gaps too small to reuse
+///  many at a time          [key][version][key][version][key][version] … [             ]     reused
 /// </code>
-/// A third of the heap were such holes after a million puts of scattered keys. For one thread.
+/// After a million puts of scattered keys, a third of the heap was such gaps. Not thread-safe.
 /// </remarks>
-/// <param name="maxAtOnce">Most leaves to allocate at a time.</param>
+/// <param name="maxAtOnce">The maximum number of leaves to allocate at a time.</param>
 internal sealed class BlankLeaves(int maxAtOnce)
 {
     internal const int MaxAtOnce = 1024;

@@ -6,7 +6,7 @@ namespace Kv.Actors.Mvcc;
 /// <remarks>
 /// <code>
 ///  separators   s0    s1    s2          child i holds the keys k with s(i) &lt;= k &lt; s(i+1)
-///  children     c0    c1    c2          what lies below s0 is in c0 as well
+///  children     c0    c1    c2          keys below s0 are in c0 as well
 ///  live         12    40     7
 /// </code>
 /// </remarks>
@@ -57,7 +57,7 @@ internal sealed class BranchNode : KeyNode
     {
         if (index == 1 && KeyComparer.Compare(separator, KeyAt(0)) <= 0)
         {
-            // The first child took in keys below its bound and was split among them: the bound follows.
+            // The first child received keys below its bound and was split among them, so the bound is lowered.
             var first = OwnPlace(0);
             _separators[first] = _children[first].KeyAt(0);
             ResetPrefixes();

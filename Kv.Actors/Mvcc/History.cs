@@ -5,8 +5,7 @@ namespace Kv.Actors.Mvcc;
 
 /// <summary>The changes in revision order as of one root: every change at or above the compact revision.</summary>
 /// <remarks>
-/// A view of chunks that later roots go on appending to, behind what this one counts. Reading it costs no copy and takes no lock.
-/// Looking up a revision is O(log n).
+/// A view of chunks that later roots keep appending to, beyond this view's count. Reading it needs no copy and no lock. Looking up a revision is O(log n).
 /// </remarks>
 public readonly struct History
 {
@@ -49,8 +48,8 @@ public readonly struct History
 
     /// <summary>Reads changes from main revision <paramref name="from"/> on: whole revisions only, and at least one if there is any.</summary>
     /// <param name="from">First main revision wanted.</param>
-    /// <param name="maxRecords">No further revision is begun once this many changes are in.</param>
-    /// <param name="maxBytes">Nor once keys and values in it add up to this.</param>
+    /// <param name="maxRecords">No further revision is started once this many changes are included.</param>
+    /// <param name="maxBytes">No further revision is started once the included keys and values reach this size.</param>
     public HistorySlice Read(long from, int maxRecords, long maxBytes)
     {
         var start = IndexOf(from);

@@ -17,9 +17,9 @@ public interface IKvReader
     /// <summary>Reads a range. Errors: <see cref="KvError.FutureRev"/>, <see cref="KvError.Compacted"/>.</summary>
     Outcome<RangeResult> Range(in RangeQuery query);
 
-    /// <summary>The first live key of a range, in ascending order, that passes a test; null if none does. Looks at no key behind it.</summary>
+    /// <summary>The first live key of a range, in ascending order, that passes a test; null if none does. Does not read beyond that key.</summary>
     KeyVersion? Find(KeyRange range, Func<KeyVersion, bool> test);
 
-    /// <summary>Counts the keys that reading a range looks at, deleted ones among them, without reading it. Costs one step for each.</summary>
+    /// <summary>Counts the keys that a read of a range would visit, including deleted ones. Costs one step per key.</summary>
     long CountReads(in RangeQuery query);
 }

@@ -4,7 +4,7 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Mvcc;
 
 /// <summary>Iterates over the slots of a key range, deleted keys included. Starts before the first: <c>while (cursor.MoveNext()) … cursor.Slot</c>.</summary>
-/// <remarks>Good for as long as the root is not changed. Finding the start costs O(log n), each step O(1) amortised.</remarks>
+/// <remarks>Valid as long as the root is not changed. Finding the start costs O(log n), each step O(1) amortised.</remarks>
 internal struct KeyCursor
 {
     private readonly byte[]? _end;
@@ -61,7 +61,7 @@ internal struct KeyCursor
         return false;
     }
 
-    /// <summary>Creates a cursor behind the last slot of <paramref name="range"/>, for <see cref="MovePrevious"/>.</summary>
+    /// <summary>Creates a cursor after the last slot of <paramref name="range"/>, for <see cref="MovePrevious"/>.</summary>
     internal static KeyCursor AtEnd(KeyNode root, KeyRange range)
     {
         var cursor = default(KeyCursor);

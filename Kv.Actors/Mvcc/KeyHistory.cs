@@ -4,7 +4,7 @@ namespace Kv.Actors.Mvcc;
 
 /// <summary>All versions of one key that compaction has left, oldest first; at least two when created.</summary>
 /// <remarks>
-/// The array is shared by the histories of successive roots and only ever appended to; each sees as many as it counts:
+/// The array is shared by the histories of successive roots and only ever appended to; each sees only its own count:
 /// <code>
 ///  root at 5   count 2 ─┐
 ///  root at 8   count 3 ─┴► [ put 2 ][ put 5 ][ delete 8 ][   ]

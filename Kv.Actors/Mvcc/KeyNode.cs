@@ -8,19 +8,19 @@ namespace Kv.Actors.Mvcc;
 /// where possible.
 /// </summary>
 /// <remarks>
-/// A node may be changed in place only while its stamp is the tree's; otherwise it belongs to a published root and is copied. Most nodes of a large store
-/// live for long between two changes, so a copy has to be small: the collector would be left with the old one as a hole. A copy therefore shares the arrays
-/// of entries, which are only ever appended to, and has of its own just the order in which it sees them:
+/// A node may be changed in place only while its stamp equals the tree's; otherwise it belongs to a published root and is copied. In a large store most nodes
+/// live long between two changes, so the old node leaves a gap in the heap, and a copy has to be small. A copy therefore shares the append-only entry arrays,
+/// whose slots are called places. It owns only the order in which it sees them:
 /// <code>
 ///                 order        places  0  1  2  3  4
 ///  published      0 2 1                a  c  b
 ///  put bb         0 2 3 1              a  c  b  bb          the first node sees no place beyond its own
-///  put a again    4 2 3 1              a  c  b  bb a'       nor what has taken the place of an entry
+///  put a again    4 2 3 1              a  c  b  bb a'       nor the replacement of an entry
 /// </code>
-/// When the places are used up, or a compaction is to free what they hold, the entries move to new arrays.
+/// When the places are used up, or a compaction needs to free their content, the entries move to new arrays.
 /// <para/>
-/// Besides its entry each place has a search prefix: the eight bytes that follow what all keys of the node have in common, as a number
-/// (<see cref="KeyComparer.PrefixOf"/>). A search looks at keys only where prefixes are equal.
+/// Each place also has a search prefix: the eight bytes after the common prefix of the node's keys, as a number (<see cref="KeyComparer.PrefixOf"/>). A search
+/// compares keys only if their search prefixes are equal.
 /// <code>
 ///  keys     /pods/a/1   /pods/a/2   /pods/b
 ///  shared   /pods/                                  6 bytes
@@ -34,7 +34,7 @@ internal abstract class KeyNode
     /// <summary>Number of entries below which a node is merged with a neighbour, if both fit into three quarters of one.</summary>
     internal const int MergeBelow = Capacity / 4;
 
-    /// <summary>Places of new arrays beyond those of the entries: so many changes need no other arrays.</summary>
+    /// <summary>The number of spare places in new arrays, which allows that many changes without reallocation.</summary>
     protected const int SparePlaces = 16;
 
     internal long Stamp;
@@ -76,7 +76,7 @@ internal abstract class KeyNode
     /// <summary>Appends all of <paramref name="right"/>, whose keys are at or above <paramref name="separator"/>; it is not used afterwards.</summary>
     internal abstract void Absorb(KeyNode right, byte[] separator);
 
-    /// <summary>Lets go of entries that only published nodes see, so that nothing but these keeps them in memory.</summary>
+    /// <summary>Releases the entries that only published nodes see, so that only those nodes keep them in memory.</summary>
     internal void Unshare()
     {
         if (_published > 0)
@@ -134,7 +134,7 @@ internal abstract class KeyNode
     /// <summary>The place of an entry in the arrays.</summary>
     protected int PlaceOf(int index) => _order[index];
 
-    /// <summary>Finds a place for an entry that no published node sees, its old one if that is so, and moves the entry there.</summary>
+    /// <summary>Moves an entry to a place that no published node sees, unless it is already in one, and returns that place.</summary>
     protected int OwnPlace(int index)
     {
         if (_order[index] < _published && _used == _prefixes.Length)
@@ -181,7 +181,7 @@ internal abstract class KeyNode
         return place;
     }
 
-    /// <summary>Removes an entry, and whatever published nodes alone still see.</summary>
+    /// <summary>Removes an entry, and releases the entries that only published nodes still see.</summary>
     protected void RemovePlace(int index)
     {
         Unshare();
@@ -214,7 +214,7 @@ internal abstract class KeyNode
     /// <summary>Copies the entry at one place to another.</summary>
     protected abstract void MoveEntry(int from, int to);
 
-    /// <summary>Forgets the entry at a place.</summary>
+    /// <summary>Clears the entry at a place.</summary>
     protected abstract void ClearEntry(int place);
 
     private void Renew()
@@ -237,7 +237,10 @@ internal abstract class KeyNode
     }
 
     /// <summary>Searches the entries from <paramref name="low"/> on, whose prefix is that of the key.</summary>
-    /// <remarks>Keys that end with a number mostly come after all others with their beginning, so the last entry is looked at first. Each look at a key costs as much as the rest of the search.</remarks>
+    /// <remarks>
+    /// Keys that end in a number usually sort after all others with the same prefix, so the last entry is checked first. Each key comparison costs as much as
+    /// the rest of the search.
+    /// </remarks>
     private int SearchEqualPrefixes(int low, ulong prefix, ReadOnlySpan<byte> rest, out bool found)
     {
         var high = low + 1;
@@ -277,7 +280,7 @@ internal abstract class KeyNode
         return low;
     }
 
-    /// <summary>Index of the first entry behind <paramref name="low"/> with a higher prefix than this.</summary>
+    /// <summary>Index of the first entry after <paramref name="low"/> with a higher prefix than this.</summary>
     private int EndOf(ulong prefix, int low)
     {
         var high = Count;
@@ -301,7 +304,7 @@ internal abstract class KeyNode
     {
         if (_published > 0)
         {
-            _prefixes = new ulong[_prefixes.Length];           // published nodes search with the others
+            _prefixes = new ulong[_prefixes.Length];           // published nodes keep using the old array
         }
 
         for (var i = 0; i < Count; i++)

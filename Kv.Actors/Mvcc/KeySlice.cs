@@ -4,15 +4,15 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Mvcc;
 
-/// <summary>A range of keys and the hash of what lives there at a revision, which members compare.</summary>
+/// <summary>A range of keys and the hash of its live keys at a revision, which members compare.</summary>
 /// <remarks>
-/// It is equal wherever the revision can be read: how far a member has compacted does not show, nor whether a value lies in memory or in a file. Of a value in a file its checksum is taken,
-/// which each read of it verifies.
+/// The hash is the same on every member that can read the revision. It depends neither on a member's compaction progress nor on whether a value is in memory or
+/// in a file. For a value in a file, its stored checksum is used, which every read of the value verifies.
 /// </remarks>
 /// <param name="Range">The keys.</param>
 /// <param name="Revision">The revision.</param>
 /// <param name="Hash">CRC-32C over the live keys in order, each with its revisions, version and lease, and length and CRC-32C of its value.</param>
-/// <param name="Keys">Number of keys looked at, deleted ones included.</param>
+/// <param name="Keys">Number of keys visited, deleted ones included.</param>
 internal sealed record KeySlice(KeyRange Range, long Revision, uint Hash, int Keys)
 {
     private const int FieldBytes = 48;
@@ -21,8 +21,8 @@ internal sealed record KeySlice(KeyRange Range, long Revision, uint Hash, int Ke
     /// <param name="tree">The keys.</param>
     /// <param name="within">The range: not a single key.</param>
     /// <param name="revision">A revision that can be read.</param>
-    /// <param name="maxKeys">The slice ends before the next key once it has so many, at least 1,</param>
-    /// <param name="maxBytes">or so many bytes of keys and values.</param>
+    /// <param name="maxKeys">The slice ends once it has this many keys; at least 1.</param>
+    /// <param name="maxBytes">The slice also ends once it has this many bytes of keys and values.</param>
     internal static KeySlice Take(KeyNode tree, KeyRange within, long revision, int maxKeys, long maxBytes)
     {
         Span<byte> fields = stackalloc byte[FieldBytes];

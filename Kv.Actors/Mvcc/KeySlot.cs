@@ -13,7 +13,7 @@ internal static class KeySlot
     internal static KeyVersion Newest(object slot) =>
         slot.GetType() == typeof(KeyVersion) ? Unsafe.As<KeyVersion>(slot) : ((KeyHistory)slot).Newest;
 
-    /// <summary>The newest version at or before main revision <paramref name="revision"/>, a tombstone perhaps; null if there is none.</summary>
+    /// <summary>The newest version at or before main revision <paramref name="revision"/>, possibly a tombstone; null if there is none.</summary>
     internal static KeyVersion? At(object slot, long revision)
     {
         if (slot is KeyVersion only)

@@ -28,7 +28,7 @@ internal sealed class KeyTree
     private bool _found;
 
     /// <summary>Creates an empty tree.</summary>
-    /// <param name="leavesAtOnce">Most leaves to allocate at a time.</param>
+    /// <param name="leavesAtOnce">The maximum number of leaves to allocate at a time.</param>
     public KeyTree(int leavesAtOnce = BlankLeaves.MaxAtOnce)
     {
         _blanks = new BlankLeaves(leavesAtOnce);
@@ -90,7 +90,7 @@ internal sealed class KeyTree
         return _found ? _leaf.SlotAt(_index) : null;
     }
 
-    /// <summary>Lets go of versions on the path that <see cref="Open"/> found and only published roots see. For a compaction, which is to free them.</summary>
+    /// <summary>Releases the versions on the path that <see cref="Open"/> found that only published roots see, so that a compaction can free them.</summary>
     public void Unshare()
     {
         Require(_found);

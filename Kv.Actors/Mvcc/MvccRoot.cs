@@ -23,10 +23,10 @@ public sealed class MvccRoot : IKvReader
     /// <inheritdoc/>
     public long CompactRevision { get; }
 
-    /// <summary>Revision of the last compaction whose records are all removed; -1 if there is none. It is part of no answer.</summary>
+    /// <summary>Revision of the last compaction whose records are all removed; -1 if there is none. It does not appear in any response.</summary>
     public long FinishedCompactRevision { get; }
 
-    /// <summary>Whether a copy of another store is under way, so that this is no state that the other one ever had. Ranges and hashes of it fail.</summary>
+    /// <summary>Whether a copy of another store is in progress, so that this state never existed in that store. Ranges and hashes fail.</summary>
     public bool IsPartial { get; init; }
 
     /// <summary>Counts and sizes of the store.</summary>
@@ -64,7 +64,7 @@ public sealed class MvccRoot : IKvReader
 
         for (var version = KeySlot.Newest(slot); version is not null; version = KeySlot.At(slot, version.ModRevision - 1))
         {
-            var isOldest = version.ModRevision <= CompactRevision;             // how far a compaction has got does not show
+            var isOldest = version.ModRevision <= CompactRevision;             // hides the compaction's progress
             if (version.ModRevision < before && (!isOldest || MvccStore.IsKept(version, CompactRevision)))
             {
                 yield return version;
@@ -109,7 +109,7 @@ public sealed class MvccRoot : IKvReader
         return KeySlot.LiveAt(slot, before);
     }
 
-    /// <summary>Hashes what lives at the start of a range at a revision: see <see cref="KeySlice.Take"/>. The errors are those of a range.</summary>
+    /// <summary>Hashes the live keys at the start of a range at a revision: see <see cref="KeySlice.Take"/>. The errors are those of a range.</summary>
     internal Outcome<KeySlice> Slice(KeyRange within, long revision, int maxKeys = int.MaxValue, long maxBytes = long.MaxValue)
     {
         var error = IsPartial ? KvError.TakeoverCopying : revision < CompactRevision ? KvError.Compacted : revision > CurrentRevision ? KvError.FutureRev : KvError.None;
@@ -122,7 +122,7 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Enumerates every record that a finished compaction leaves, in revision order, as checkpoints store them.</summary>
     /// <remarks>
     /// Records at or below the compact revision are gathered from the tree and sorted, O(keys log keys) on the caller's
-    /// thread; later ones come from history as they are. How far a compaction has got does not show.
+    /// thread; later ones come from history as they are. The result does not depend on a compaction's progress.
     /// </remarks>
     public IEnumerable<KeyVersion> Records()
     {

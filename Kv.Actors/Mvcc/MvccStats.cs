@@ -12,14 +12,14 @@ public readonly record struct MvccStats(long Keys, long Records, long RecordByte
 
     /// <summary>Approximate size in bytes, in whole pages, of a bbolt file of this state.</summary>
     /// <remarks>
-    /// Each commit of bbolt writes the pages it changes anew, and those before it are free for the next one: a small file is half free pages.
+    /// Each bbolt commit writes the changed pages to new locations and frees the old ones for the next commit, so half of a small file is free pages.
     /// <code>
     ///  records    nothing  4 KiB  4 × 4 KiB  1 MiB
     ///  pages            5      7         13    297      etcd 3.5: 5, 7, 16
     /// </code></remarks>
     public long SizeBytes => SizeOf(RecordBytes);
 
-    /// <summary>The part of <see cref="RecordBytes"/> that persisted events and snapshots have, which have a quota of their own.</summary>
+    /// <summary>The part of <see cref="RecordBytes"/> taken by persisted events and snapshots, which have their own quota.</summary>
     public long EventBytes { get; init; }
 
     /// <summary>Approximate size without persisted events and snapshots, which counts against the store's quota.</summary>

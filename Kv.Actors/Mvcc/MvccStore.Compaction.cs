@@ -4,7 +4,7 @@ namespace Kv.Actors.Mvcc;
 
 public sealed partial class MvccStore
 {
-    /// <summary>Default number of records looked at in one step: about a millisecond.</summary>
+    /// <summary>Default number of records examined in one step: about a millisecond.</summary>
     public const int DefaultCompactBudget = 1000;
 
     private readonly Queue<CompactJob> _jobs = new();
@@ -17,8 +17,7 @@ public sealed partial class MvccStore
 
     /// <summary>Records a compaction: reads below <paramref name="revision"/> fail from here on. O(history chunks).</summary>
     /// <remarks>
-    /// What becomes superfluous is removed by <see cref="CompactStep"/>: only keys changed since the last compaction are
-    /// visited, as no other key can have become so.
+    /// <see cref="CompactStep"/> removes the superseded versions. It visits only the keys changed since the last compaction, because no other key can have any.
     /// <code>
     ///  compacted at 6       key   versions                    left
     ///                       a     put 2, put 5, put 9         put 5, put 9
@@ -38,7 +37,7 @@ public sealed partial class MvccStore
         {
             return KvError.FutureRev;
         }
-        // The last compaction's own revision comes again: tombstones exactly at it were spared.
+        // The previous compaction's own revision is visited again, because tombstones exactly at it were kept.
         var history = _history.View;
         _jobs.Enqueue(new CompactJob(history, history.IndexOf(_compact), history.IndexOf(revision + 1), revision));
         _compact = revision;
@@ -56,7 +55,7 @@ public sealed partial class MvccStore
     }
 
     /// <summary>Removes some of the records that compactions have made superfluous; called between batches.</summary>
-    /// <param name="records">Changes to look at and versions to remove in this step. A key's versions go together.</param>
+    /// <param name="records">The number of changes to examine and versions to remove in this step. A key's versions are removed together.</param>
     /// <returns>Whether more is left to do.</returns>
     public bool CompactStep(int records = DefaultCompactBudget)
     {
@@ -79,7 +78,7 @@ public sealed partial class MvccStore
     }
 
     /// <summary>Removes the versions of a key that a compaction at <paramref name="revision"/> does not keep.</summary>
-    /// <returns>How many they were.</returns>
+    /// <returns>The number of versions removed.</returns>
     private int Trim(byte[] key, long revision)
     {
         if (KeyTree.Find(_tree.Root, key) is not { } slot)
@@ -122,7 +121,7 @@ public sealed partial class MvccStore
     }
 
     /// <summary>Counts the oldest versions that a compaction at <paramref name="revision"/> removes.</summary>
-    /// <remarks>Kept are all above the revision, and the newest at or below it if it is a put or a tombstone exactly there.</remarks>
+    /// <remarks>It keeps all versions above the revision, and the newest at or below it if that is a put, or a tombstone exactly at the revision.</remarks>
     private static int Superseded(object slot, long revision)
     {
         if (slot is KeyVersion only)

@@ -47,7 +47,7 @@ public sealed partial class MvccStore
 
         /// <summary>Sets a key. O(log n).</summary>
         /// <param name="key">Kept if the key is new; not copied.</param>
-        /// <param name="value">Copied, unless it is large and fills its array: nobody may change it any more.</param>
+        /// <param name="value">Copied, unless it is large and fills its array. It must not be modified afterwards.</param>
         /// <param name="lease">Attached to this version; none for no lease.</param>
         /// <returns>The live version this one replaces, or null.</returns>
         public KeyVersion? Put(byte[] key, ReadOnlyMemory<byte> value, LeaseId lease)

@@ -54,7 +54,7 @@ public sealed partial class MvccStore
         return _txn;
     }
 
-    /// <summary>Opens the write transaction of a main revision that another store gave out. Revisions between that and the current one stay empty.</summary>
+    /// <summary>Opens the write transaction of a main revision that another store assigned. Revisions between that and the current one stay empty.</summary>
     public WriteTxn BeginTxnAt(long revision)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(revision, _current);
@@ -99,7 +99,7 @@ public sealed partial class MvccStore
     /// <summary>Replaces the content by a checkpoint's records and publishes it.</summary>
     /// <param name="records">In revision order. Those a compaction at <paramref name="compactRevision"/> would remove are dropped.</param>
     /// <param name="compactRevision">Compaction recorded last, finished or not; -1 if there was none.</param>
-    /// <returns>The root that shows it: its revision is the last record's or the compaction's, whichever is later.</returns>
+    /// <returns>The published root. Its revision is the last record's or the compaction's, whichever is later.</returns>
     /// <exception cref="InvalidDataException">Records out of order.</exception>
     public MvccRoot Restore(IEnumerable<KeyVersion> records, long compactRevision)
     {
@@ -136,7 +136,10 @@ public sealed partial class MvccStore
         Take(record);
     }
 
-    /// <summary>Drops the content for that of another store, whose records follow by <see cref="Copy"/>. Unlike a restore it is published as it grows, and can be saved in between.</summary>
+    /// <summary>
+    /// Drops the content in order to copy another store, whose records follow through <see cref="Copy"/>. Unlike a restore, a copy is published as it grows,
+    /// and can be saved in between.
+    /// </summary>
     public void BeginCopy()
     {
         BeginRestore();
@@ -145,10 +148,10 @@ public sealed partial class MvccStore
         ContinueCopy();
     }
 
-    /// <summary>Takes a restored checkpoint for a copy that is not complete.</summary>
+    /// <summary>Treats a restored checkpoint as an incomplete copy.</summary>
     public void ContinueCopy() => (_isPartial, _changed) = (true, true);
 
-    /// <summary>Adds the next record of a copy, as <see cref="Restore(KeyVersion)"/> does. It is no change that watchers are told of.</summary>
+    /// <summary>Adds the next record of a copy, as <see cref="Restore(KeyVersion)"/> does. Watchers are not notified.</summary>
     /// <exception cref="InvalidDataException">It does not come after the one before.</exception>
     public void Copy(KeyVersion record)
     {
@@ -183,7 +186,7 @@ public sealed partial class MvccStore
 
     /// <summary>Ends a restore: drops what the compaction has removed, and publishes.</summary>
     /// <param name="compactRevision">Compaction recorded last, finished or not; -1 if there was none.</param>
-    /// <returns>The root that shows it: its revision is the last record's or the compaction's, whichever is later.</returns>
+    /// <returns>The published root. Its revision is the last record's or the compaction's, whichever is later.</returns>
     public MvccRoot EndRestore(long compactRevision)
     {
         var all = _history.View;

@@ -39,9 +39,9 @@ public sealed class RangePager
     public bool IsDone { get; private set; }
 
     /// <summary>Starts reading at a root. Fails like a range, and also if the query has a sort order or revision bounds.</summary>
-    /// <param name="root">Read to the end, whatever is published meanwhile.</param>
+    /// <param name="root">The root, which is read to the end regardless of later changes.</param>
     /// <param name="query">A count-only query is answered by <see cref="MvccRoot.Range"/> instead.</param>
-    /// <param name="aimBytes">Size of keys and values aimed at in a chunk.</param>
+    /// <param name="aimBytes">The target size of a chunk's keys and values.</param>
     public static Outcome<RangePager> Begin(MvccRoot root, in RangeQuery query, long aimBytes)
     {
         if (!query.IsNaturalOrder)
@@ -82,7 +82,7 @@ public sealed class RangePager
             Revision = _revision,
             Limit = Math.Min(_chunkKeys, _left),
             Order = RangeOrder.None,
-            Target = RangeTarget.Key,       // without an order the target has no say in a stream: chunks follow the keys
+            Target = RangeTarget.Key,       // without an order, a stream ignores the target: chunks follow key order
         };
         var chunk = _root.Range(query).Value
             ?? throw new InvalidOperationException($"revision {_revision} left root {_root.CurrentRevision} while it was read");

@@ -17,15 +17,15 @@ public sealed class RangeResult
         Revision = revision;
     }
 
-    /// <summary>The live versions in the order asked for.</summary>
+    /// <summary>The live versions in the requested order.</summary>
     public ReadOnlySpan<KeyVersion> Kvs => _kvs.AsSpan(0, _length);
 
-    /// <summary>Number of keys in the range at the revision read, whatever the limit and the bounds.</summary>
+    /// <summary>Number of keys in the range at the revision read, regardless of the limit and the bounds.</summary>
     public long Count { get; }
 
     /// <summary>Whether the limit has truncated the result.</summary>
     public bool More { get; }
 
-    /// <summary>The store's newest revision when it was read, not the one asked for.</summary>
+    /// <summary>The store's newest revision when it was read, not the requested one.</summary>
     public long Revision { get; }
 }

@@ -4,16 +4,16 @@ namespace Kv.Actors.Mvcc;
 
 /// <summary>Sorts versions by value, then by key.</summary>
 /// <remarks>
-/// Values in files may exceed the memory, so only their first bytes are kept. Two values that begin alike are read whole to compare them.
+/// Values in files may exceed the memory, so only their first bytes are kept. Two values with the same first bytes are read in full to compare them.
 /// </remarks>
 internal static class ValueOrder
 {
-    /// <summary>Bytes that the beginnings of all values may take together.</summary>
+    /// <summary>The total size of the prefixes kept of all values.</summary>
     private const int MaxBytes = 64 * 1024 * 1024;
 
     /// <summary>Sorts.</summary>
     /// <param name="kvs">The versions.</param>
-    /// <param name="descend">Largest value first; keys ascend all the same.</param>
+    /// <param name="descend">Largest value first; keys still ascend.</param>
     /// <param name="maxBytes">Memory for these first bytes; at least one byte of each value is kept.</param>
     public static void Sort(Span<KeyVersion> kvs, bool descend, int maxBytes = MaxBytes)
     {

@@ -31,13 +31,13 @@ public enum ConfChangeTransition : byte
     JointExplicit = 2,
 }
 
-/// <summary>A change to one member. Node 0 means no change, by which an application voids one it refuses.</summary>
+/// <summary>A change to one member. Node 0 means no change; an application uses it to cancel a change that it refuses.</summary>
 public readonly record struct ConfChangeSingle(ConfChangeType Type, ulong NodeId);
 
 /// <summary>A direct change to one member.</summary>
 /// <param name="Type">The kind of the change.</param>
 /// <param name="NodeId">The member to change.</param>
-/// <param name="Context">The application's bytes, not looked at here.</param>
+/// <param name="Context">The application's bytes, opaque to Raft.</param>
 /// <param name="Id">The application's number for the request.</param>
 public sealed record ConfChange(ConfChangeType Type, ulong NodeId, ReadOnlyMemory<byte> Context = default, ulong Id = 0)
 {
@@ -46,9 +46,9 @@ public sealed record ConfChange(ConfChangeType Type, ulong NodeId, ReadOnlyMemor
 }
 
 /// <summary>A change of any number of members.</summary>
-/// <param name="Transition">Straight or joint.</param>
+/// <param name="Transition">Direct or joint.</param>
 /// <param name="Changes">The members; empty to leave a joint configuration.</param>
-/// <param name="Context">The application's bytes, not looked at here.</param>
+/// <param name="Context">The application's bytes, opaque to Raft.</param>
 public sealed record ConfChangeV2(
     ConfChangeTransition Transition,
     ImmutableArray<ConfChangeSingle> Changes,

@@ -15,7 +15,7 @@ namespace Kv.Actors.Raft;
 public static class ConfChanger
 {
     /// <summary>Applies a change of any kind.</summary>
-    /// <exception cref="RaftBugException">The change is not allowed from here: the proposer's checks have been passed by.</exception>
+    /// <exception cref="RaftBugException">The change is not allowed in this configuration, so the proposer's checks were bypassed.</exception>
     public static ConfState Apply(ConfState conf, ConfChangeV2 change)
     {
         if (change.IsLeave)
@@ -81,7 +81,7 @@ public static class ConfChanger
     }
 
     /// <summary>Checks the invariants of a configuration.</summary>
-    /// <exception cref="RaftBugException">It does not.</exception>
+    /// <exception cref="RaftBugException">An invariant is violated.</exception>
     internal static ConfState Check(ConfState conf)
     {
         if (conf.Voters.IsEmpty)

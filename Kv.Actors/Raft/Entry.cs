@@ -22,7 +22,7 @@ public enum EntryType : byte
 /// <summary>One log entry. Immutable, its bytes included, as log, messages and journal share them without a copy.</summary>
 public sealed class Entry(ulong term, ulong index, EntryType type, ReadOnlyMemory<byte> data)
 {
-    /// <summary>Bytes that an entry counts besides its payload wherever bytes are limited: its fields on the wire at their largest.</summary>
+    /// <summary>The bytes that an entry counts in size limits in addition to its payload: the maximum wire size of its fields.</summary>
     public const int OverheadBytes = 24;
 
     /// <summary>The term of the leader that made it; 0 in a proposal on its way to the leader.</summary>

@@ -4,8 +4,8 @@ namespace Kv.Actors.Raft;
 /// <param name="Term">Latest term seen.</param>
 /// <param name="Vote">The member voted for in that term; <see cref="RaftConfig.None"/> for none.</param>
 /// <param name="Commit">
-/// Highest index known committed. A hint that saves time after a restart: it may lag, it must not lead. Only a membership change is
-/// never applied, nor told to others as committed, before this holds it.
+/// The highest index known to be committed. It is a hint that saves time after a restart: it may lag, but must never be ahead. The exception is a membership
+/// change, which is neither applied nor reported as committed until this covers it.
 /// </param>
 public readonly record struct HardState(ulong Term, ulong Vote, ulong Commit);
 

@@ -13,7 +13,7 @@ namespace Kv.Actors.Raft;
 /// The ring starts small and doubles: most followers keep up.
 /// </remarks>
 /// <param name="maxCount">Messages; at least 1.</param>
-/// <param name="maxBytes">Bytes of entries; 0 is no limit. The message that crosses it is still let through.</param>
+/// <param name="maxBytes">Bytes of entries; 0 is no limit. The message that crosses it is still sent.</param>
 public sealed class Inflights(int maxCount, long maxBytes)
 {
     private (ulong Index, long Bytes)[] _ring = new (ulong, long)[Math.Min(maxCount, 8)];

@@ -4,15 +4,15 @@ namespace Kv.Actors.Raft;
 
 /// <summary>A range of consecutive log entries: each index is the one before plus one, and terms never fall.</summary>
 /// <remarks>
-/// A view of an array that nobody changes any more, so it may be kept, shared and sent as it is. The default value is the
-/// empty run. Two slices are equal when they are the same view.
+/// A view of an immutable array, so it may be kept, shared and sent without copying. The default value is the empty slice. Two slices are equal when they are
+/// the same view.
 /// </remarks>
 public readonly record struct LogSlice : IReadOnlyList<Entry>
 {
     private readonly Entry[]? _items;
     private readonly int _offset;
 
-    /// <summary>Creates a slice of a whole array, which nobody may change afterwards. The log checks that the entries are consecutive.</summary>
+    /// <summary>Creates a slice of a whole array, which must not be modified afterwards. The log checks that the entries are consecutive.</summary>
     public LogSlice(params Entry[] items)
         : this(items, 0, items.Length)
     {

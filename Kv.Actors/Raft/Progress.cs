@@ -15,7 +15,7 @@ public enum ProgressState : byte
 
 /// <summary>A leader's view of one member's log.</summary>
 /// <remarks>
-/// <c>Match &lt; Next</c>. Entries up to <see cref="Match"/> are there; <see cref="Next"/> is the next one to send.
+/// <c>Match &lt; Next</c>. Entries up to <see cref="Match"/> are in the member's log; <see cref="Next"/> is the next one to send.
 /// <code>
 ///            ack                       rejected, unreachable
 ///  Probe ───────────► Replicate ─────────────────────────────► Probe
@@ -56,16 +56,18 @@ public sealed class Progress
     /// <summary>Whether the member receives the log without a vote.</summary>
     public bool IsLearner { get; internal set; }
 
-    /// <summary>Whether appends are suspended until an answer, or a heartbeat's: one is out (Probe), or the window is full (Replicate).</summary>
+    /// <summary>
+    /// Whether appends are suspended until a response to an append or a heartbeat, because one is in flight (Probe) or the window is full (Replicate).
+    /// </summary>
     public bool FlowPaused { get; private set; }
 
     /// <summary>Highest commit index sent to the member.</summary>
     public ulong SentCommit { get; private set; }
 
-    /// <summary>Whether nobody at the member follows all changes, as it said last.</summary>
+    /// <summary>Whether the member last reported that it has no subscriber to changes.</summary>
     public bool CommitCanWait { get; internal set; }
 
-    /// <summary>Highest entry that somebody at the member waits for: one that it forwarded, or that a read of its must see.</summary>
+    /// <summary>The highest entry that the member waits for: one that it forwarded, or that one of its reads must see.</summary>
     public ulong AwaitedIndex { get; private set; }
 
     /// <summary>Latest batch of reads that the member has confirmed.</summary>
@@ -148,14 +150,14 @@ public sealed class Progress
     /// <summary>Records the commit index that a heartbeat carried.</summary>
     public void SentHeartbeat(ulong commit) => SentCommit = Math.Max(SentCommit, commit);
 
-    /// <summary>Records that somebody at the member waits for an entry.</summary>
+    /// <summary>Records that the member waits for an entry.</summary>
     public void Await(ulong index) => AwaitedIndex = Math.Max(AwaitedIndex, index);
 
     /// <summary>Resumes appends, as a heartbeat was answered: lost messages are not waited for.</summary>
     public void Resume() => FlowPaused = false;
 
     /// <summary>Handles the acknowledgement of everything up to <paramref name="index"/>.</summary>
-    /// <returns>Whether that was news.</returns>
+    /// <returns>Whether that advanced the match index.</returns>
     public bool Acknowledge(ulong index)
     {
         if (index <= Match)
@@ -196,7 +198,7 @@ public sealed class Progress
         return true;
     }
 
-    /// <summary>Whether the follower may not know of a commit that it could use: it has the entry, or will have.</summary>
+    /// <summary>Whether the follower may be unaware of a commit that it could use, because it has the entry or will have it.</summary>
     public bool MayMissCommit(ulong commit) => commit > SentCommit && SentCommit < Next - 1;
 
     /// <summary>Whether the follower may learn of commits with the next message that it gets anyway, or the next heartbeat.</summary>

@@ -25,7 +25,7 @@ internal sealed class ProgressTracker(RaftConfig config)
     /// <summary>Returns a member's progress; null if it is not a member.</summary>
     public Progress? Find(ulong id) => _byId.GetValueOrDefault(id);
 
-    /// <summary>Changes the configuration: keeps the progress of those who stay, and starts that of new members as active at the end of the log.</summary>
+    /// <summary>Changes the configuration. Remaining members keep their progress, and new members start as active at the end of the log.</summary>
     public void Switch(ConfState conf, ulong lastIndex)
     {
         var all = new Progress[conf.Members.Length];

@@ -9,7 +9,7 @@ public enum ProposeStatus : byte
     /// <summary>Sent to the leader; this node learns nothing more until it is applied.</summary>
     Forwarded,
 
-    /// <summary>There is no known leader, or an election is going on.</summary>
+    /// <summary>There is no known leader, or an election is in progress.</summary>
     NoLeader,
 
     /// <summary>This leader was removed from the membership.</summary>

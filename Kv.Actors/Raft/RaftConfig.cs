@@ -9,7 +9,9 @@ public sealed record RaftConfig
     /// <summary>This node's id; not <see cref="None"/>, and not one of the two highest numbers, which etcd reserves.</summary>
     public required ulong Id { get; init; }
 
-    /// <summary>Number of this incarnation of the node, different from any earlier one: elections are numbered by it, and each message carries it.</summary>
+    /// <summary>
+    /// The number of this incarnation of the node, different from any earlier one. Election numbers are derived from it, and each message carries it.
+    /// </summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>Ticks a follower waits for its leader before it campaigns; each wait is drawn from [n, 2n).</summary>
@@ -18,10 +20,10 @@ public sealed record RaftConfig
     /// <summary>Ticks between a leader's heartbeats; less than <see cref="ElectionTicks"/>.</summary>
     public int HeartbeatTicks { get; init; } = 1;
 
-    /// <summary>Bytes of entries in one append message; a single larger entry still travels alone.</summary>
+    /// <summary>Bytes of entries in one append message; a single larger entry is sent in a message of its own.</summary>
     public long MaxMessageBytes { get; init; } = 1 << 20;
 
-    /// <summary>Bytes of entries in one event for the journal; a single larger entry has one alone.</summary>
+    /// <summary>Bytes of entries in one event for the journal; a single larger entry gets an event of its own.</summary>
     public long MaxEventBytes { get; init; } = 16 << 20;
 
     /// <summary>Limit of the bytes of committed entries handed out and not yet reported applied; one entry is always handed out.</summary>
@@ -33,7 +35,7 @@ public sealed record RaftConfig
     /// <summary>Limit of the bytes of such messages; 0 is no limit, otherwise at least <see cref="MaxMessageBytes"/>.</summary>
     public long MaxInflightBytes { get; init; }
 
-    /// <summary>Whether a leader steps down after an election timeout without a quorum, and voters keep to a live leader.</summary>
+    /// <summary>Whether a leader steps down after an election timeout without a quorum, and voters ignore candidates while their leader is alive.</summary>
     public bool CheckQuorum { get; init; } = true;
 
     /// <summary>Whether a node asks if it could win an election before it raises the term (thesis §9.6).</summary>

@@ -14,7 +14,7 @@ public sealed partial class RaftCore
     /// </summary>
     public void Campaign() => Campaign(transfer: false);
 
-    /// <summary>Asks the leader to hand leadership over to a voter; on the leader, begins to.</summary>
+    /// <summary>Asks the leader to hand leadership over to a voter; on the leader, starts the transfer.</summary>
     /// <returns>False if no leader is known to ask; true promises nothing, since the target may be unfit or unreachable.</returns>
     public bool TransferLeader(ulong target)
     {
@@ -47,8 +47,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Handles the end of another node's process. If it led, its followers need not wait for its silence: they stand for election within a few
-    /// ticks, one after the other so that their votes are not split. Where only the connection has ended, the others still hear the leader and grant no pre-vote.
+    /// Handles the exit of another node's process. If that node was the leader, its followers need not wait for a timeout: they campaign within a few ticks,
+    /// staggered to avoid split votes. If only the connection was lost, the others still hear the leader and grant no pre-vote.
     /// </summary>
     public void ReportEnded(ulong id)
     {
@@ -167,7 +167,7 @@ public sealed partial class RaftCore
         SendVoteReply(request.From, request.Pre, granted, granted ? request.Term : Term);
     }
 
-    /// <summary>Whether this node heard a leader so lately that it answers no vote (thesis §4.2.3).</summary>
+    /// <summary>Whether this node heard from a leader so recently that it ignores vote requests (thesis §4.2.3).</summary>
     private bool IsWithinLeaderLease() => _config.CheckQuorum && Leader != RaftConfig.None && _electionElapsed < _config.ElectionTicks;
 
     private void SendVoteReply(ulong to, bool pre, bool granted, ulong term) =>
@@ -178,9 +178,9 @@ public sealed partial class RaftCore
     private ulong CommitElection => _log.Terms.ElectionAt(_log.Committed);
 
     /// <summary>
-    /// Learns a commit index from a vote message. A group may depend on it to elect anyone: when a leader fails right after leaving
-    /// the joint configuration that removed it, the others may not know that yet, and ask the old half for votes, which refuses as
-    /// its log is longer. TiKV's raft does the same for the same reason.
+    /// Learns a commit index from a vote message. An election may depend on it: if a leader fails right after leaving the joint configuration that removed it,
+    /// the others may not know that yet. They ask the old voters for votes, which refuse because their log is longer. TiKV's raft does the same for the same
+    /// reason.
     /// </summary>
     private void LearnCommit(ulong index, ulong term, ulong election)
     {

@@ -4,10 +4,12 @@ public sealed partial class RaftCore
 {
     private bool _toldCommitCanWait;
 
-    /// <summary>Whether nobody on this node waits for what is committed. While it follows, it tells the leader so with each acknowledgement.</summary>
+    /// <summary>Whether nothing on this node waits for commits. As a follower, it reports this to the leader with each acknowledgement.</summary>
     public bool CommitCanWait { get; set; }
 
-    /// <summary>Asks the leader to tell of commits at once from now on, as somebody on this node follows them. Has no effect where the leader does so already.</summary>
+    /// <summary>
+    /// Asks the leader to report commits immediately from now on, because this node has a subscriber to changes. Has no effect if the leader already does.
+    /// </summary>
     public void CallForCommits()
     {
         CommitCanWait = false;

@@ -12,7 +12,7 @@ public sealed partial class RaftCore
     /// </summary>
     public bool SnapshotWanted { get; private set; }
 
-    /// <summary>Proposes one normal entry. On the leader it is appended at once and leaves with the next batch.</summary>
+    /// <summary>Proposes one normal entry. On the leader it is appended at once and is sent with the next batch.</summary>
     public ProposeResult Propose(ReadOnlyMemory<byte> data)
     {
         if (MayAppend() is { } refusal)
@@ -76,8 +76,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Makes a leader step down that cannot do its work, as its own disk does not answer. Entries in flight stay so. Has no effect
-    /// on other roles.
+    /// Makes a leader step down because its own disk does not respond. Entries in flight stay in flight. Has no effect on other roles.
     /// </summary>
     public void StepDown()
     {
@@ -358,8 +357,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether a follower gets a message only to learn of a commit: somebody there waits for it, or it may be a membership change. Otherwise such messages
-    /// would be half of all that a single writer causes.
+    /// Whether to send a follower a message only to report a commit: the follower waits for it, or it may be a membership change. Otherwise such messages would
+    /// be half of all messages with a single writer.
     /// </summary>
     private bool NeedsCommit(Progress peer) =>
         peer.MayMissCommit(CommitToTell) && (!peer.CanWaitForCommit || _log.FirstCommittedConfChange(peer.SentCommit) > 0);

@@ -14,8 +14,8 @@ public sealed partial class RaftCore
         ProposeConfChange(EntryType.ConfChangeV2, RaftWire.Encode(change), change);
 
     /// <summary>Puts a committed membership change into effect. To refuse a change, do not call this.</summary>
-    /// <param name="index">The entry that holds it. One at or before what is in force already (a snapshot may have come in between)
-    /// changes nothing.</param>
+    /// <param name="index">The index of its entry. An index at or before the configuration in force changes nothing; a snapshot may have arrived in
+    /// between.</param>
     /// <param name="change">The change, as it was proposed.</param>
     /// <returns>The configuration in force from here on.</returns>
     /// <exception cref="RaftBugException">The change does not fit the configuration: the log or the caller is wrong.</exception>
@@ -39,7 +39,7 @@ public sealed partial class RaftCore
 
     /// <summary>Applies the change that a committed entry holds.</summary>
     /// <exception cref="RaftBugException">The change does not fit the configuration: the log or the caller is wrong.</exception>
-    /// <exception cref="RaftWireException">The entry's bytes are no such change.</exception>
+    /// <exception cref="RaftWireException">The entry's bytes are not such a change.</exception>
     public ConfState ApplyConfChange(Entry entry) => ApplyConfChange(entry.Index, RaftWire.DecodeConfChange(entry));
 
     /// <summary>Whether a leader may begin a change to one member now: earlier ones are applied, and there is no joint configuration.</summary>

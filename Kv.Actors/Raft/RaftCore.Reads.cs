@@ -7,7 +7,7 @@ public sealed partial class RaftCore
 
     /// <summary>Requests the index that a linearizable read must wait for (thesis §6.4).</summary>
     /// <param name="context">The caller's number for the read, found again in <see cref="ReadState.Context"/>.</param>
-    /// <returns>At once if this node decides alone; otherwise the answer comes with a batch, or never.</returns>
+    /// <returns>The index at once if this node decides alone; otherwise the answer comes with a later batch, or never.</returns>
     public ReadIndexResult ReadIndex(ulong context)
     {
         if (Role == Role.Leader)

@@ -34,7 +34,7 @@ public sealed partial class RaftCore
     /// Hands out entries that are committed by what was replayed so far, so that they are applied while the rest of the journal is
     /// read; only before <see cref="Start"/>, and not where <see cref="ForceAlone()"/> follows.
     /// </summary>
-    /// <param name="maxUnappliedBytes">No more while so much is handed out and not reported applied.</param>
+    /// <param name="maxUnappliedBytes">No entries are handed out while this many bytes are handed out and not yet reported applied.</param>
     public LogSlice TakeReplayed(long maxUnappliedBytes)
     {
         Assert(!_started, $"node {_id} was started already");
@@ -46,8 +46,8 @@ public sealed partial class RaftCore
     public void Restore(SnapshotMeta meta, HardState state, LogSlice entries) => Replay(new RaftEvent.Checkpoint(meta, state, entries));
 
     /// <summary>
-    /// Founds a cluster: one AddNode entry for each member, at 1..n in term 1, committed and in effect at once. Every founder must
-    /// get the same list in the same order; a member that joins later must not call this.
+    /// Bootstraps a cluster: one AddNode entry for each member, at 1..n in term 1, committed and in effect at once. Every initial member must get the same list
+    /// in the same order. A member that joins later must not call this.
     /// </summary>
     /// <param name="members">Node ids with the application's bytes for each.</param>
     public void Bootstrap(IReadOnlyList<(ulong Id, ReadOnlyMemory<byte> Context)> members)
@@ -66,7 +66,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Ends recovery: the node is a follower without a leader, and hands out committed entries to apply again.</summary>
-    /// <param name="applied">Index up to which the state machine has the entries; 0 for that of the last snapshot replayed.</param>
+    /// <param name="applied">Index up to which the state machine has the entries; 0 for the index of the last replayed snapshot.</param>
     /// <param name="conf">The membership as of <paramref name="applied"/>, when that lies beyond the snapshot.</param>
     /// <exception cref="RaftBugException">The commit index lies beyond the log: something durable was lost.</exception>
     public void Start(ulong applied = 0, ConfState? conf = null)
@@ -96,10 +96,10 @@ public sealed partial class RaftCore
     /// again.
     /// </summary>
     /// <remarks>
-    /// Who might be a member at the end of the log is removed, also where the application has refused the change that would have
-    /// made it one: it refuses the removal as well then. A node that might be a learner gives itself its vote first.
+    /// Every node that might be a member at the end of the log is removed. That includes nodes whose addition the application refused; it then refuses their
+    /// removal too. If this node might be a learner, it promotes itself first.
     /// </remarks>
-    /// <returns>Those that are removed.</returns>
+    /// <returns>The removed nodes.</returns>
     public IReadOnlyList<ulong> ForceAlone() => ForceAlone(null);
 
     /// <summary>As <see cref="ForceAlone()"/>, also for a node whose id is not in its log, such as a removed member with a new id.</summary>
@@ -152,7 +152,7 @@ public sealed partial class RaftCore
         return [.. others];
     }
 
-    /// <summary>Counts the whole log as committed. Between <see cref="Replay"/> and <see cref="Start"/>, on a node that never meets its cluster again.</summary>
+    /// <summary>Counts the whole log as committed. Between <see cref="Replay"/> and <see cref="Start"/>, on a node that will never rejoin its cluster.</summary>
     internal void CommitReplayed() => ReplayedCommit = _log.LastIndex;
 
     private void AppendForced(ConfChange change) =>

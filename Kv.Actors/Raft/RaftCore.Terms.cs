@@ -16,10 +16,10 @@ public sealed partial class RaftCore
             switch (message)
             {
                 case RaftMessage.VoteRequest { Transfer: false } when IsWithinLeaderLease():
-                    return false;                      // a leader was heard a moment ago: nobody may disturb it (thesis §4.2.3)
+                    return false;                      // a leader was heard from recently and must not be disturbed (thesis §4.2.3)
                 case RaftMessage.VoteRequest { Pre: true }:
                 case RaftMessage.VoteReply { Pre: true, Granted: true }:
-                    return true;                       // is about a term that no node has entered yet
+                    return true;                       // it is about a term that no node has entered yet
                 default:
                     BecomeFollower(message.Term, IsFromLeader(message) ? message.From : RaftConfig.None);
                     return true;

@@ -14,15 +14,17 @@ public sealed partial class RaftCore
     public long Contradictions { get; private set; }
 
     /// <summary>
-    /// Whether this node votes, and stands for election, only for logs at least as long as one it was told of, since its own has
-    /// lost entries that it acknowledged (see <see cref="ResumeInDoubt"/>). Ends when its own log is that long.
+    /// Whether this node's log has lost entries that it acknowledged (see <see cref="ResumeInDoubt"/>). It then votes and campaigns only for logs at least as
+    /// long as the one that it was told of, until its own log is that long.
     /// </summary>
     public bool IsCatchingUpForVote => LeastLogForVote != default;
 
     /// <summary>Term and index of the last entry of the shortest log that this node votes for; both 0 unless <see cref="IsCatchingUpForVote"/>.</summary>
     public (ulong Term, ulong Index) LeastLogForVote { get; private set; }
 
-    /// <summary>Whether term and vote are on disk with which the node went on after a doubt: from then on a restart need not ask the others again.</summary>
+    /// <summary>
+    /// Whether the term and vote with which the node resumed after a doubt are on disk. From then on, a restart need not ask the others again.
+    /// </summary>
     public bool IsResumptionDurable => _durable.Term > _resumed.Term || (_durable.Term == _resumed.Term && _durable.Vote == _resumed.Vote);
 
     /// <summary>Takes the messages that were dropped because they contradict this node's state.</summary>
@@ -39,12 +41,11 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Resumes a node whose disk may have forgotten votes and acknowledgements, once enough other nodes have said how far they are.
-    /// It gives no vote in a term that any of them has seen, and votes only for logs that contain everything it may have
-    /// acknowledged.
+    /// Resumes a node whose disk may have lost votes and acknowledgements, once enough other nodes have reported their state. It does not vote in a term that
+    /// any of them has seen, and votes only for logs that contain everything it may have acknowledged.
     /// </summary>
     /// <param name="term">The highest term that the others have seen.</param>
-    /// <param name="lastTerm">The term of the last entry of the furthest log among them.</param>
+    /// <param name="lastTerm">The term of the last entry of the most up-to-date log among them.</param>
     /// <param name="lastIndex">That entry's index.</param>
     public void ResumeInDoubt(ulong term, ulong lastTerm, ulong lastIndex)
     {
@@ -69,7 +70,7 @@ public sealed partial class RaftCore
     /// <summary>Handles the restart of a member. If it has lost entries that it had acknowledged, the leader sends them again.</summary>
     /// <param name="id">The member.</param>
     /// <param name="lastIndex">Index of its last entry.</param>
-    /// <param name="terms">The elections that its entries stem from.</param>
+    /// <param name="terms">The elections that its entries come from.</param>
     /// <returns>The last entry it had acknowledged to this leader; 0 on other roles and for nodes outside the configuration.</returns>
     public ulong PeerRestarted(ulong id, ulong lastIndex, TermHistory terms)
     {
@@ -90,14 +91,13 @@ public sealed partial class RaftCore
         return match;
     }
 
-    /// <summary>Whether a log that ends there may get this node's vote, whatever this node has forgotten.</summary>
+    /// <summary>Whether a log with this last entry may get this node's vote, given what this node may have lost.</summary>
     private bool MayWinVote(ulong lastIndex, ulong lastTerm) =>
         lastTerm > LeastLogForVote.Term || (lastTerm == LeastLogForVote.Term && lastIndex >= LeastLogForVote.Index);
 
     /// <summary>
-    /// Whether the candidate's last entry is from another election of the same term, which had two leaders because a disk lost a
-    /// vote. The length of its log proves nothing then. Every node with a committed entry of one election refuses the other, so
-    /// that it cannot win.
+    /// Whether the candidate's last entry is from another election of the same term, which had two leaders because a disk lost a vote. The length of its log
+    /// then proves nothing. Every node with a committed entry of one election refuses candidates of the other, so they cannot win.
     /// </summary>
     private bool IsOfAnotherElection(RaftMessage.VoteRequest request) =>
         request.LastTerm == _log.LastTerm && request.LastElection != 0 && _log.Terms.ElectionAt(_log.LastIndex) is var own && own != 0 && own != request.LastElection;

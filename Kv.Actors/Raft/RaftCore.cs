@@ -5,10 +5,9 @@ namespace Kv.Actors.Raft;
 
 /// <summary>Raft as a function of its inputs: no clock, no I/O, no threads.</summary>
 /// <remarks>
-/// Inputs are <see cref="Step"/>, <see cref="Tick"/>, <see cref="Propose(ReadOnlyMemory{byte})"/> and their like; the output is
-/// <see cref="Ready"/>, one batch at a time, acknowledged by <see cref="Advance"/>. Inputs may come while a batch is out: what they
-/// cause leaves with the next one. Life: construct, <see cref="Replay"/> what the journal holds or <see cref="Bootstrap"/> a new
-/// cluster, <see cref="Start"/>, then run. Not safe for use by two threads.
+/// Inputs are <see cref="Step"/>, <see cref="Tick"/>, <see cref="Propose(ReadOnlyMemory{byte})"/> and similar methods. The output is <see cref="Ready"/>, one
+/// batch at a time, acknowledged by <see cref="Advance"/>. Inputs may arrive while a batch is in flight; their output goes into the next batch. To use it:
+/// construct it, <see cref="Replay"/> the journal or <see cref="Bootstrap"/> a new cluster, and call <see cref="Start"/>. Not thread-safe.
 /// </remarks>
 public sealed partial class RaftCore
 {
@@ -77,13 +76,12 @@ public sealed partial class RaftCore
             || _log.CanApply(_config.MaxUnappliedBytes));
 
     /// <summary>
-    /// Whether the hard state must be written. The commit index is only a hint, except where it decides the membership: members
-    /// that are removed leave once they learn of the commit, and nodes that lost it in a power failure would count them as members
-    /// for ever.
+    /// Whether the hard state must be written. The commit index is only a hint, except where it decides the membership: removed members leave once they learn
+    /// of the commit, and nodes that lost that commit in a power failure would count them as members forever.
     /// </summary>
     private bool MustWriteHardState => Term != _written.Term || Vote != _written.Vote || _log.FirstCommittedConfChange(_written.Commit) > 0;
 
-    /// <summary>The commit index that other nodes may be told: no membership change before this node has made its commit durable.</summary>
+    /// <summary>The commit index that may be sent to other nodes. It excludes a membership change until this node has made its commit durable.</summary>
     private ulong CommitToTell => _log.FirstCommittedConfChange(_durable.Commit) is > 0 and var change ? change - 1 : _log.Committed;
 
     private bool SoftChanged => _toldSoft != new SoftState(Role, Leader);
@@ -143,7 +141,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Takes the next batch of work. One at a time: <see cref="Advance"/> must acknowledge it before the next.</summary>
-    /// <remarks>Cost: one array for each kind of output that there is, none for each entry beyond its place in a slice.</remarks>
+    /// <remarks>Allocates one array for each kind of output in the batch, and nothing per entry beyond its slot in a slice.</remarks>
     public Ready TakeReady()
     {
         Assert(_started && _inFlight is null, $"node {_id} was asked for a batch while one is in flight or before it was started");
@@ -195,7 +193,7 @@ public sealed partial class RaftCore
     /// Acknowledges a batch: it is durable, its messages are sent and its entries handed over. The node's own votes and appends
     /// count from now on.
     /// </summary>
-    /// <param name="done">The batch that is out.</param>
+    /// <param name="done">The batch in flight.</param>
     public void Advance(Ready done)
     {
         Assert(ReferenceEquals(done, _inFlight), $"node {_id}: the acknowledged batch is not the one in flight");
@@ -239,8 +237,8 @@ public sealed partial class RaftCore
     /// <summary>Creates a checkpoint of everything that a restart needs besides the state machine as of <paramref name="meta"/>.</summary>
     /// <param name="meta">The snapshot of the state machine; its index must be in the log, and applied.</param>
     /// <remarks>
-    /// Call it with no batch out, or store it behind the batch that is. Entries that no batch has had are left out: they may come to the journal as several events, and a
-    /// crash behind the first would leave a log that ends before a commit index that the checkpoint has.
+    /// Call it with no batch in flight, or store it after that batch. Entries that have not been in a batch yet are excluded: they may reach the journal as
+    /// several events, and a crash after the first would leave a log that ends before the checkpoint's commit index.
     /// </remarks>
     public RaftEvent.Checkpoint Checkpoint(SnapshotMeta meta)
     {
@@ -267,7 +265,7 @@ public sealed partial class RaftCore
             _log.LastIndex, _peers.Conf, progress);
     }
 
-    /// <summary>Returns a leader's view of a member; null on other nodes or for others.</summary>
+    /// <summary>Returns a leader's view of a member; null if this node is not the leader or the id is not a member.</summary>
     public Progress? ProgressOf(ulong id) => Role == Role.Leader ? _peers.Find(id) : null;
 
     private void BecomeFollower(ulong term, ulong leader)

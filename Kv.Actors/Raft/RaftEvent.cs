@@ -22,8 +22,8 @@ public abstract record RaftEvent
     public sealed record SnapshotInstalled(SnapshotMeta Meta, HardState State) : RaftEvent;
 
     /// <summary>
-    /// A checkpoint with everything, after which older events can be removed. Written by the actor from
-    /// <see cref="RaftCore.Checkpoint"/>, never part of a <see cref="Ready"/>.
+    /// A complete checkpoint, after which older events can be removed. The actor writes it from <see cref="RaftCore.Checkpoint"/>; it is never part of a
+    /// <see cref="Ready"/>.
     /// </summary>
     /// <param name="Meta">The snapshot of the state machine that belongs to it.</param>
     /// <param name="State">Term, vote and commit.</param>

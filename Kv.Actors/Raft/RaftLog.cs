@@ -39,7 +39,7 @@ public sealed class RaftLog
     /// <summary>The term of <see cref="LastIndex"/>.</summary>
     public ulong LastTerm => _count == 0 ? BaseTerm : EntryAt(_count - 1).Term;
 
-    /// <summary>The elections that the entries stem from, those before <see cref="BaseIndex"/> included.</summary>
+    /// <summary>The elections that the entries come from, those before <see cref="BaseIndex"/> included.</summary>
     public TermHistory Terms { get; private set; } = TermHistory.Empty;
 
     /// <summary>Highest index known to be on a quorum; never falls.</summary>
@@ -152,11 +152,11 @@ public sealed class RaftLog
     }
 
     /// <summary>Handles a leader's append: removes a conflicting suffix, adds new entries, and raises the commit index.</summary>
-    /// <param name="prevIndex">The entry before the first, at or above the commit mark.</param>
+    /// <param name="prevIndex">The entry before the first, at or above the commit index.</param>
     /// <param name="prevTerm">Term of that entry.</param>
-    /// <param name="prevElection">The election that it stems from.</param>
+    /// <param name="prevElection">The election that it comes from.</param>
     /// <param name="entries">The entries after it.</param>
-    /// <param name="commit">The leader's commit mark.</param>
+    /// <param name="commit">The leader's commit index.</param>
     /// <param name="lastNew">The last entry now known to match the leader's log.</param>
     /// <returns>False if the entry before is missing or different: nothing has changed.</returns>
     public bool TryAppend(ulong prevIndex, ulong prevTerm, ulong prevElection, LogSlice entries, ulong commit, out ulong lastNew)
@@ -272,7 +272,9 @@ public sealed class RaftLog
         return _cached = new LogSlice(items, 0, items.Length);
     }
 
-    /// <summary>As much from <paramref name="from"/> up to <paramref name="to"/> as fits into the bytes, at least one entry if there is one.</summary>
+    /// <summary>
+    /// Returns as many entries from <paramref name="from"/> up to <paramref name="to"/> as fit into the size limit, and at least one if there is any.
+    /// </summary>
     public LogSlice Slice(ulong from, ulong to, long maxBytes)
     {
         if (from > to)

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Kv.Actors.Raft;
 
 /// <summary>The messages between Raft nodes. Any of them may be lost, repeated, delayed or reordered.</summary>
-/// <remarks>Repeats are harmless to Raft, but a repeated <see cref="Propose"/> appends twice: the application tells requests apart.</remarks>
+/// <remarks>Repeats are harmless to Raft, but a repeated <see cref="Propose"/> appends twice: the application must deduplicate requests.</remarks>
 public abstract record RaftMessage
 {
     private RaftMessage()
@@ -29,18 +29,18 @@ public abstract record RaftMessage
     public ulong ToIncarnation { get; internal set; }
 
     /// <summary>The first message between two members, once for each pair of their incarnations (<see cref="RollbackDetector"/>).</summary>
-    /// <param name="AnswersIncarnation">The receiver's incarnation that this answers; 0 when nothing was heard of it yet.</param>
-    /// <param name="LastIndex">The sender's last entry on disk: one that is not may be gone with its power, and nobody could wait for it then.</param>
+    /// <param name="AnswersIncarnation">The receiver's incarnation that this answers; 0 if the sender has not heard from it yet.</param>
+    /// <param name="LastIndex">The sender's last entry on disk. A later entry could be lost in a power failure, so no member may wait for it.</param>
     /// <param name="LastTerm">That entry's term.</param>
     /// <param name="Commit">The sender's commit index.</param>
-    /// <param name="InDoubt">The sender's disk may have forgotten votes and acknowledgements, or has yet to get back what it acknowledged.</param>
+    /// <param name="InDoubt">Whether the sender's disk may have lost votes and acknowledgements, or has yet to regain the entries that it acknowledged.</param>
     /// <param name="KnownIncarnations">The latest incarnations of the receiver that the sender has heard of, ascending.</param>
     /// <param name="KnownMatch">The last committed entry that the receiver has acknowledged to the sender in an earlier incarnation; 0 for none.</param>
-    /// <param name="Terms">The elections that the sender's entries stem from.</param>
+    /// <param name="Terms">The elections that the sender's entries come from.</param>
     public sealed record Handshake(
         ulong AnswersIncarnation, ulong LastIndex, ulong LastTerm, ulong Commit, bool InDoubt, ImmutableArray<ulong> KnownIncarnations, ulong KnownMatch, TermHistory Terms) : RaftMessage
     {
-        /// <summary>The sender's latest incarnation or mark that is on its disk; 0 for none.</summary>
+        /// <summary>The sender's latest incarnation or rollback marker that is on its disk; 0 for none.</summary>
         public ulong Mark { get; init; }
 
         /// <summary>The voters, as far as the sender has applied its log.</summary>
@@ -59,14 +59,14 @@ public abstract record RaftMessage
     /// <summary>Appends entries after (<paramref name="PrevIndex"/>, <paramref name="PrevTerm"/>), or none.</summary>
     public sealed record Append(ulong PrevIndex, ulong PrevTerm, LogSlice Entries, ulong Commit) : RaftMessage
     {
-        /// <summary>The election that the entry at <see cref="PrevIndex"/> stems from.</summary>
+        /// <summary>The election that the entry at <see cref="PrevIndex"/> comes from.</summary>
         public ulong PrevElection { get; init; }
     }
 
     /// <summary>Accepts an append: the log matches the leader's up to <paramref name="Index"/>, durably.</summary>
     public sealed record AppendAccepted(ulong Index) : RaftMessage
     {
-        /// <summary>Nobody at the sender waits for what is committed: the next message may tell it.</summary>
+        /// <summary>Whether nothing on the sender waits for commits, so that the next regular message may report them.</summary>
         public bool CommitCanWait { get; init; }
     }
 
@@ -80,26 +80,26 @@ public abstract record RaftMessage
     /// <param name="Pre">A pre-vote.</param>
     /// <param name="LastIndex">The candidate's last entry.</param>
     /// <param name="LastTerm">That entry's term.</param>
-    /// <param name="Transfer">The leader asked for this election: its lease does not count.</param>
-    /// <param name="Commit">The sender's commit index: whoever has that entry may take it as committed.</param>
+    /// <param name="Transfer">Whether the leader asked for this election, so that its lease does not apply.</param>
+    /// <param name="Commit">The sender's commit index. A node that has that entry may treat it as committed.</param>
     /// <param name="CommitTerm">That entry's term.</param>
     public sealed record VoteRequest(bool Pre, ulong LastIndex, ulong LastTerm, bool Transfer, ulong Commit, ulong CommitTerm) : RaftMessage
     {
-        /// <summary>The election that the candidate's last entry stems from.</summary>
+        /// <summary>The election that the candidate's last entry comes from.</summary>
         public ulong LastElection { get; init; }
 
-        /// <summary>The election that the entry at <see cref="Commit"/> stems from.</summary>
+        /// <summary>The election that the entry at <see cref="Commit"/> comes from.</summary>
         public ulong CommitElection { get; init; }
     }
 
     /// <summary>Answers a vote request. A grant has the term of the request, a refusal the voter's own.</summary>
-    /// <param name="Pre">To a pre-vote.</param>
-    /// <param name="Granted">Yes or no.</param>
+    /// <param name="Pre">Whether this answers a pre-vote.</param>
+    /// <param name="Granted">Whether the vote is granted.</param>
     /// <param name="Commit">The sender's commit index, as in the request.</param>
     /// <param name="CommitTerm">That entry's term.</param>
     public sealed record VoteReply(bool Pre, bool Granted, ulong Commit, ulong CommitTerm) : RaftMessage
     {
-        /// <summary>The election that the entry at <see cref="Commit"/> stems from.</summary>
+        /// <summary>The election that the entry at <see cref="Commit"/> comes from.</summary>
         public ulong CommitElection { get; init; }
     }
 

@@ -72,7 +72,7 @@ public static partial class RaftWire
     }
 
     /// <summary>Decodes a message.</summary>
-    /// <exception cref="RaftWireException">These are not the bytes of one, or of a kind this version does not know.</exception>
+    /// <exception cref="RaftWireException">The bytes are not a valid message, or are of a kind that this version does not know.</exception>
     public static RaftMessage DecodeMessage(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtoReader(bytes);

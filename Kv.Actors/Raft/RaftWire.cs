@@ -58,7 +58,7 @@ public static partial class RaftWire
     };
 
     /// <summary>Decodes a journal event.</summary>
-    /// <exception cref="RaftWireException">These are not the bytes of one.</exception>
+    /// <exception cref="RaftWireException">The bytes are not a valid event.</exception>
     public static RaftEvent DecodeEvent(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtoReader(bytes);
@@ -140,7 +140,7 @@ public static partial class RaftWire
     };
 
     /// <summary>Decodes a change to one member.</summary>
-    /// <exception cref="RaftWireException">These are not the bytes of one.</exception>
+    /// <exception cref="RaftWireException">The bytes are not a valid change.</exception>
     public static ConfChange DecodeConfChange(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtoReader(bytes);
@@ -161,7 +161,7 @@ public static partial class RaftWire
     }
 
     /// <summary>Decodes a change to any number of members.</summary>
-    /// <exception cref="RaftWireException">These are not the bytes of one.</exception>
+    /// <exception cref="RaftWireException">The bytes are not a valid change.</exception>
     public static ConfChangeV2 DecodeConfChangeV2(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtoReader(bytes);
@@ -370,7 +370,7 @@ public static partial class RaftWire
     }
 
     /// <summary>Decodes a membership.</summary>
-    /// <exception cref="RaftWireException">These are not the bytes of one.</exception>
+    /// <exception cref="RaftWireException">The bytes are not a valid membership.</exception>
     public static ConfState DecodeConfState(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtoReader(bytes);

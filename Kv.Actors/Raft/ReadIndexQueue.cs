@@ -17,10 +17,10 @@ internal sealed class ReadIndexQueue
     private readonly Queue<Waiting> _waiting = [];
     private ulong _open = 1;
 
-    /// <summary>A read request and the node that it is answered to.</summary>
+    /// <summary>A read request and the node to answer.</summary>
     /// <param name="From">The node that asked.</param>
     /// <param name="Context">The node's number for the read.</param>
-    /// <param name="Index">The commit index when it came.</param>
+    /// <param name="Index">The commit index when it arrived.</param>
     /// <param name="Position">The read's batch.</param>
     public readonly record struct Waiting(ulong From, ulong Context, ulong Index, ulong Position);
 

@@ -5,8 +5,8 @@ namespace Kv.Actors.Raft;
 /// <see cref="Snapshot"/> if there is one; apply <see cref="Committed"/>; call <see cref="RaftCore.Advance"/>.
 /// </summary>
 /// <remarks>
-/// Everything in it is handed over for good. <see cref="Reads"/> may be served as soon as their index is applied. Applying may
-/// go on after Advance; <see cref="RaftCore.Applied"/> reports how far it has come.
+/// The caller owns everything in it. <see cref="Reads"/> may be served as soon as their index is applied. Applying may continue after Advance;
+/// <see cref="RaftCore.Applied"/> reports its progress.
 /// </remarks>
 public sealed class Ready
 {
@@ -14,7 +14,7 @@ public sealed class Ready
     {
     }
 
-    /// <summary>Events for the journal, in order: one as a rule, more where the entries exceed <see cref="RaftConfig.MaxEventBytes"/>.</summary>
+    /// <summary>Events for the journal, in order: usually one, more where the entries exceed <see cref="RaftConfig.MaxEventBytes"/>.</summary>
     public required IReadOnlyList<RaftEvent> Events { get; init; }
 
     /// <summary>Messages to send at once: a leader's appends and heartbeats, forwarded proposals, and answers that promise nothing durable.</summary>
@@ -38,7 +38,7 @@ public sealed class Ready
     /// <summary>Role and leader, if they changed since the last batch.</summary>
     public required SoftState? Soft { get; init; }
 
-    /// <summary>Whether the write must be synced before <see cref="Late"/> leaves: whenever there is anything to write.</summary>
+    /// <summary>Whether the write must be synced before <see cref="Late"/> is sent: whenever there is anything to write.</summary>
     public bool MustSync => Events.Count > 0;
 
     /// <summary>The term in which this node votes for itself in this batch, 0 for none; the vote counts once durable.</summary>

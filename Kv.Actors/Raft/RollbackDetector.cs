@@ -15,14 +15,16 @@ namespace Kv.Actors.Raft;
 ///                       ◄────────────  Handshake(answers 7, known incarnations 5 6, known match 331)
 ///  Handshake(answers 3) ─────────────►   both may send now
 /// </code>
-/// A handshake shows three things. Where the committed entries of two members stem from different elections, each leaves the other out. Where the
-/// other knows of a later incarnation, or of an entry acknowledged that is not here, this member's disk has gone back in time: it is in doubt. And where
-/// this member is in doubt, the others' terms and last entries tell it which promises it may have forgotten. Once a majority's number of others have answered that
-/// remember all that they promised, or all others have, it goes on with <see cref="RaftCore.ResumeInDoubt"/>. Where a majority has forgotten, what only they knew is lost:
-/// after a grace time they go on with what those within reach have. The founders of a new cluster are such a majority, unless <see cref="NeedsAllFounders"/>.
+/// A handshake reveals three things. If the committed entries of two members come from different elections, each drops the other's messages. If the other
+/// member knows a later incarnation of this one, or an acknowledged entry that is missing here, this member's disk was rolled back, and it is in doubt. And if
+/// this member is in doubt, the others' terms and last entries show which promises (votes and acknowledgements) it may have lost. It resumes with
+/// <see cref="RaftCore.ResumeInDoubt"/> once all others have answered, or once enough to form a majority have answered and remember all their promises. If a
+/// majority has lost its promises, the data that only they had is lost: after a grace period they continue with the data of the reachable members. The initial
+/// members of a new cluster count as such a majority, unless <see cref="NeedsAllFounders"/> is set.
 /// <para>
-/// They need not come back together, so who has gone on like that vouches for nobody until a leader has committed something with it: otherwise the next of them would take it for one that
-/// remembers, and wait for the members that are missing.
+/// The members of such a majority may not come back at the same time. So a member that resumed in this way does not vouch for others until a leader has
+/// committed an entry with it. Otherwise the next member to return would mistake it for one that remembers its promises, and would wait for the missing
+/// members.
 /// </para>
 /// </remarks>
 /// <param name="id">This member.</param>
@@ -40,19 +42,20 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     private ulong _mark = record.Current.Value;
 
     /// <summary>
-    /// Whether a founder waits for all other founders, instead of going on with a majority after the grace time. A majority that has lost its volumes cannot tell that from a first start, and
-    /// only the missing member knows better.
+    /// Whether an initial member waits for all other initial members, instead of continuing with a majority after the grace period. A majority that has lost
+    /// its volumes cannot distinguish that from a first start; only the missing member knows the difference.
     /// </summary>
     public bool NeedsAllFounders { get; init; }
 
-    /// <summary>Whether only handshakes are exchanged, until it is known which votes and acknowledgements may be forgotten.</summary>
+    /// <summary>Whether only handshakes are exchanged, until it is known which votes and acknowledgements may have been lost.</summary>
     public bool IsInDoubt => Doubt is not null;
 
     /// <summary>The reason why this member's disk may have forgotten votes or acknowledgements; null when there is none.</summary>
     public string? Doubt { get; private set; } = record.Doubt;
 
     /// <summary>
-    /// Whether another member knows an earlier run of this founder, which has no data: it has lost them. It exchanges nothing but handshakes then, as it must not take part under this id.
+    /// Whether another member knows an earlier run of this initial member, which has no data and so has lost it. It then exchanges only handshakes, because it
+    /// must not take part under this id.
     /// </summary>
     public bool HasLostData { get; private set; }
 
@@ -78,7 +81,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     public ulong IncarnationOf(ulong member) => _peers.GetValueOrDefault(member)?.Incarnation ?? 0;
 
     /// <summary>Drops a member's messages until it is restarted, as it sent one that contradicts this member's state.</summary>
-    /// <returns>False when it is left out already.</returns>
+    /// <returns>False if its messages are already dropped.</returns>
     public bool LeaveOut(ulong member, string reason)
     {
         var peer = Of(member);
@@ -92,8 +95,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>
-    /// The handshakes that are due: to each of these members that does not know this incarnation yet, has not said its own, or has yet to hear that this one has forgotten something, or has it
-    /// back. A member in doubt asks again from time to time, as such a message may be lost.
+    /// Returns the handshakes that are due. A member gets one if it does not know this incarnation yet, has not reported its own, or has yet to hear that this
+    /// member has lost or regained something. A member in doubt repeats its handshakes periodically, because they may be lost.
     /// </summary>
     public IReadOnlyList<RaftMessage> Due(RaftCore core, IEnumerable<ulong> members)
     {
@@ -134,7 +137,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             (peer.Incarnation, peer.KnowsUs, peer.Conflict) = (message.Incarnation, false, null);
         }
 
-        // A member that did not restart asks for no answer. It first has to be told of the other processes that spoke as this member, and may have made promises.
+        // A member that did not restart asks for no answer. It must first be told of the other processes that used its id and may have made promises.
         (peer.Latest, peer.IsAnother, peer.IsRemembered, peer.IsUntold) = (message, false, false, isAnother && !message.WantsAnswer);
         if (!message.InDoubt)
         {
@@ -151,8 +154,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>
-    /// Notes a message before it is processed or dropped. One of another incarnation than the last handshake's has the member asked which one it is: that handshake may have come from a copy of its data
-    /// directory that somebody started elsewhere.
+    /// Inspects a message before it is processed or dropped. If its incarnation differs from that of the last handshake, the member is asked for its
+    /// incarnation again: that handshake may have come from a copy of its data directory that was started elsewhere.
     /// </summary>
     public void Note(RaftMessage message)
     {
@@ -173,8 +176,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>
-    /// Remembers the incarnation and mark of a member's last handshake, to tell the member of them. One in doubt has promised nothing yet, and may be a copy that promises nothing ever: the member's own
-    /// disk need not know it.
+    /// Remembers the incarnation and rollback marker of a member's last handshake, in order to report them back to it. An incarnation in doubt is skipped: it
+    /// has made no promise yet and may be a copy that never will, so the member's own disk need not know it.
     /// </summary>
     private static void Remember(Peer peer)
     {
@@ -206,7 +209,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var forgotten = message.KnownIncarnations.Where(IsForgotten).ToList();
         if (Doubt == IncarnationRecord.FirstStart && forgotten.Count > 0 && core.Log.LastTerm <= 1)
         {
-            HasLostData = true;                                // not noted in the record: if this start gets no further, the next one is to find it too
+            HasLostData = true;                                // not stored in the record, so that the next start detects it again if this one gets no further
             return null;
         }
 
@@ -230,11 +233,11 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>
-    /// Adds a mark to this incarnation, unless it has promised nothing since the last one. An older copy of the disk does not know it, and so do the others tell one from the other; they
-    /// hear of it once it is on disk (<see cref="Saved"/>).
+    /// Adds a rollback marker to this incarnation, unless it has made no promise since the last marker. An older copy of the disk lacks the marker, which is
+    /// how the others detect the copy. They are told of the marker once it is on disk (<see cref="Saved"/>).
     /// </summary>
-    /// <param name="core">The core, whose promises are compared with those at the last mark.</param>
-    /// <param name="now">The mark's number by the clock; where that was set back, it is counted on from the last one.</param>
+    /// <param name="core">The core, whose promises are compared with those at the last marker.</param>
+    /// <param name="now">The marker's number according to the clock. If the clock was set back, the number continues from the last marker.</param>
     public void Mark(RaftCore core, Incarnation now)
     {
         ArgumentNullException.ThrowIfNull(core);
@@ -246,7 +249,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         }
     }
 
-    /// <summary>Records that an incarnation record, and with it its last mark, is on disk.</summary>
+    /// <summary>Records that an incarnation record, and with it its last rollback marker, is on disk.</summary>
     public void Saved(IncarnationRecord saved)
     {
         ArgumentNullException.ThrowIfNull(saved);
@@ -260,9 +263,9 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     public void Tick() => _ticksInDoubt = IsInDoubt ? _ticksInDoubt + 1 : 0;
 
     /// <summary>Ends the doubt if enough is known.</summary>
-    /// <param name="core">Goes on from here.</param>
-    /// <param name="isLossy">A majority has forgotten what it promised: what only they acknowledged may be gone.</param>
-    /// <returns>Whether it is over.</returns>
+    /// <param name="core">The core, which is resumed if the doubt ends.</param>
+    /// <param name="isLossy">Whether a majority has lost its promises, so that writes that only they acknowledged may be gone.</param>
+    /// <returns>Whether the doubt has ended.</returns>
     public bool TryEndDoubt(RaftCore core, out bool isLossy)
     {
         ArgumentNullException.ThrowIfNull(core);
@@ -313,9 +316,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     private RaftMessage.Handshake? AnswerOf(ulong member) => _peers.GetValueOrDefault(member) is { KnowsUs: true, Conflict: null, Latest: var latest } ? latest : null;
 
     /// <summary>
-    /// Determines the current voters as far as this member can know them. An old copy of the data may predate the joining of others
-    /// that it has acknowledged entries with; the member that has committed most knows them. If the copy predates every entry, the
-    /// members count that it was told of when it joined.
+    /// Determines the current voters as far as this member can know them. An old copy of the data may predate members that it later acknowledged entries with;
+    /// the member with the highest commit index knows them. If the copy predates every entry, the members that this member was told of when it joined are used.
     /// </summary>
     private ImmutableArray<ulong> VotersOf(RaftCore core)
     {
@@ -335,7 +337,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>
-    /// The record of incarnations for the next start to begin with. A doubt stays in it until term and vote that came of it are on disk, and how far the log once was until it is so again.
+    /// Returns the incarnation record for the next start. It keeps a doubt until the resulting term and vote are on disk, and keeps the log's former length
+    /// until the log has reached it again.
     /// </summary>
     public IncarnationRecord Record(RaftCore core)
     {
@@ -350,11 +353,11 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         };
     }
 
-    /// <summary>Whether no leader has committed an entry here since this member resumed together with a majority that had forgotten what it promised.</summary>
+    /// <summary>Whether no leader has committed an entry here since this member resumed together with a majority that had lost its promises.</summary>
     private bool IsLossy(RaftCore core) =>
         _lossyEnd.Term > 0 && core.Log.Terms.At(core.Log.Committed) is { } last && (last.Term, core.Log.Committed).CompareTo(_lossyEnd) <= 0;
 
-    /// <summary>Whether this member remembers all that it promised, so that it can end another's doubt.</summary>
+    /// <summary>Whether this member remembers all its promises, so that it can end another's doubt.</summary>
     private bool Vouches(RaftCore core) => !IsInDoubt && !core.IsCatchingUpForVote && !IsLossy(core);
 
     private RaftMessage.Handshake CreateHandshake(RaftCore core, ulong member, Peer peer, bool wantsAnswer)
@@ -387,7 +390,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
 
     private sealed class Peer
     {
-        /// <summary>The latest incarnations heard of, ascending, some of them perhaps by earlier incarnations of this member.</summary>
+        /// <summary>The latest known incarnations, ascending. Earlier incarnations of this member may have recorded some of them.</summary>
         public ImmutableArray<ulong> Incarnations { get; set; } = [];
 
         /// <summary>The incarnation of the latest handshake; 0 for none.</summary>
@@ -397,10 +400,10 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
 
         public bool KnowsUs { get; set; }
 
-        /// <summary>The last mark of this member that the other was told.</summary>
+        /// <summary>The last rollback marker of this member that was sent to the other.</summary>
         public ulong ToldMark { get; set; }
 
-        /// <summary>Whether the other was told last that this member remembers all that it promised.</summary>
+        /// <summary>Whether the other was last told that this member remembers all its promises.</summary>
         public bool ToldVouches { get; set; }
 
         public string? Conflict { get; set; }
@@ -413,7 +416,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         /// <summary>Whether it has yet to be told of the other incarnations that are known here.</summary>
         public bool IsUntold { get; set; }
 
-        /// <summary>Whether <see cref="Incarnations"/> has that of the last handshake, and its mark.</summary>
+        /// <summary>Whether <see cref="Incarnations"/> contains the incarnation and rollback marker of the last handshake.</summary>
         public bool IsRemembered { get; set; }
 
         public bool IsComplete => KnowsUs && Latest is not null;

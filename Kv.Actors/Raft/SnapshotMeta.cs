@@ -6,7 +6,7 @@ namespace Kv.Actors.Raft;
 /// <param name="ConfState">Membership as of that entry.</param>
 public sealed record SnapshotMeta(ulong Index, ulong Term, ConfState ConfState)
 {
-    /// <summary>The elections that the entries up to this snapshot stem from.</summary>
+    /// <summary>The elections that the entries up to this snapshot come from.</summary>
     public TermHistory Terms { get; init; } = TermHistory.Empty;
 
     /// <summary>The state before the first entry.</summary>

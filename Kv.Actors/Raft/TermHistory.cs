@@ -10,12 +10,12 @@ namespace Kv.Actors.Raft;
 /// </remarks>
 /// <param name="Term">The term.</param>
 /// <param name="FirstIndex">The term's first entry.</param>
-/// <param name="Election">The leader's number; 0 for the entries that found a cluster.</param>
+/// <param name="Election">The leader's number; 0 for the entries that bootstrap a cluster.</param>
 public readonly record struct TermStart(ulong Term, ulong FirstIndex, ulong Election);
 
-/// <summary>The election that each entry of a log stems from: one <see cref="TermStart"/> for each term, in order. Immutable.</summary>
+/// <summary>The election that each entry of a log comes from: one <see cref="TermStart"/> for each term, in order. Immutable.</summary>
 /// <remarks>
-/// Two logs whose entries at one index stem from the same election are the same up to there. Immutable.
+/// Two logs whose entries at one index come from the same election are identical up to that index.
 /// <code>
 ///  entries    1 2 3 | 4 5 6 7 | 8 9          terms 1, 2 and 5
 ///  history    (1, 1, 0) (2, 4, a7…) (5, 8, 3c…)
@@ -44,7 +44,7 @@ public sealed class TermHistory : IEquatable<TermHistory>
         _starts = starts.Length > MaxTerms ? starts[^MaxTerms..] : starts;
     }
 
-    /// <summary>The history without terms, as of a new cluster's founding entries.</summary>
+    /// <summary>The history without terms, which is that of a new cluster's bootstrap entries.</summary>
     public static TermHistory Empty { get; } = new([]);
 
     /// <summary>The terms, ascending.</summary>
@@ -69,7 +69,7 @@ public sealed class TermHistory : IEquatable<TermHistory>
     }
 
     /// <summary>Returns the start of a term from its first entry.</summary>
-    /// <param name="entry">An entry of type <see cref="EntryType.TermStart"/>; data that is no number counts as 0.</param>
+    /// <param name="entry">An entry of type <see cref="EntryType.TermStart"/>; data that is not a number counts as 0.</param>
     public static TermStart From(Entry entry) => new(
         entry.Term, entry.Index, BinaryPrimitives.TryReadUInt64LittleEndian(entry.Data.Span, out var election) ? election : 0);
 
@@ -103,7 +103,7 @@ public sealed class TermHistory : IEquatable<TermHistory>
         return _starts.Length < MaxTerms / 2 ? default(TermStart) : null;
     }
 
-    /// <summary>Returns the number of the election that an entry stems from; 0 for founding entries and those too old to be remembered.</summary>
+    /// <summary>Returns the number of the election that an entry comes from; 0 for bootstrap entries and those too old to be remembered.</summary>
     public ulong ElectionAt(ulong index) => At(index)?.Election ?? 0;
 
     /// <summary>
@@ -116,7 +116,7 @@ public sealed class TermHistory : IEquatable<TermHistory>
         return At(index) is not { } own || other.At(index) is not { } theirs || (own.Term, own.Election) == (theirs.Term, theirs.Election);
     }
 
-    /// <summary>Finds the first entry that two logs have from different elections; <paramref name="last"/> is one that they have.</summary>
+    /// <summary>Finds the first index at which two logs have entries from different elections. <paramref name="last"/> is an index at which they do.</summary>
     public ulong FirstDifference(TermHistory other, ulong last)
     {
         ArgumentNullException.ThrowIfNull(other);

@@ -8,8 +8,8 @@ namespace Kv.Actors.Replication;
 
 /// <summary>Counts applied operations as etcd does: those in a transaction one by one, a range delete once.</summary>
 /// <remarks>
-/// What etcd reads on the way counts as a range too: a compare, the version before a put or a delete, the value that a put keeps.
-/// <c>txn_total</c> counts store transactions that did more than one thing. What failed is not counted.
+/// etcd's internal reads also count as ranges: a compare, the previous version of a put or a delete, and the value that a put keeps. <c>txn_total</c> counts
+/// store transactions with more than one operation. Failed requests are not counted.
 /// </remarks>
 public static class AppliedOperationMetrics
 {
@@ -17,7 +17,7 @@ public static class AppliedOperationMetrics
     /// <param name="metrics">The metrics to update.</param>
     /// <param name="request">The request.</param>
     /// <param name="applied">The result of applying the request.</param>
-    /// <param name="revokedKeys">Keys that a revoked lease took with it.</param>
+    /// <param name="revokedKeys">The number of keys that were deleted with a revoked lease.</param>
     public static void Add(NodeMetrics metrics, InternalRaftRequest request, ApplyResult applied, long revokedKeys)
     {
         ArgumentNullException.ThrowIfNull(metrics);
@@ -71,7 +71,7 @@ public static class AppliedOperationMetrics
         metrics.ServedRequests.Add();
     }
 
-    /// <summary>Whether a request writes events, snapshots or nodes of the Akka cluster, going by its first operation.</summary>
+    /// <summary>Whether a request writes events, snapshots or nodes of the Akka cluster, judging by its first operation.</summary>
     private static bool IsFromAkkaCluster(InternalRaftRequest request) => request.Txn is { } txn && IsFromAkkaCluster(txn);
 
     private static bool IsFromAkkaCluster(TxnRequest txn) => txn.Success is [var first, ..]

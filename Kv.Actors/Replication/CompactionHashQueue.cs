@@ -2,17 +2,17 @@ using Kv.Actors.Mvcc;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>The compactions whose hash is to be taken: one at a time, and of those that come meanwhile the newest.</summary>
+/// <summary>The compactions whose hash must be computed. One is hashed at a time; of those that arrive meanwhile, only the newest is kept.</summary>
 /// <remarks>
-/// A hash reads every record and holds the state from before its compaction, while a client may ask for a thousand compactions in a second. Members
-/// compare the hashes that all of them have: those of compactions with time between them, and the last of many.
+/// A hash reads every record and retains the state from before its compaction, while a client may request a thousand compactions per second. Members compare
+/// the hashes that all of them have: those of compactions that are spaced apart, and the last of a burst.
 /// </remarks>
 internal sealed class CompactionHashQueue
 {
     private PendingHash? _next;
     private bool _isBusy;
 
-    /// <summary>Adds a compaction, in place of one that waits.</summary>
+    /// <summary>Adds a compaction, replacing any that is waiting.</summary>
     /// <param name="before">The state just before the compaction was recorded.</param>
     /// <param name="revision">The compaction's revision.</param>
     public void Add(MvccRoot before, long revision) => _next = new PendingHash(before, revision);
@@ -30,11 +30,11 @@ internal sealed class CompactionHashQueue
         return next;
     }
 
-    /// <summary>Records that the hash taken is computed, or has failed.</summary>
+    /// <summary>Records that the current hash has been computed or has failed.</summary>
     public void End() => _isBusy = false;
 }
 
-/// <summary>A hash that is to be taken.</summary>
+/// <summary>A hash that has yet to be computed.</summary>
 /// <param name="Before">The state just before the compaction was recorded.</param>
 /// <param name="Revision">The compaction's revision.</param>
 internal sealed record PendingHash(MvccRoot Before, long Revision);

@@ -9,9 +9,9 @@ namespace Kv.Actors.Replication;
 /// <code>
 ///  TryBegin ──► running ──Step: more──► running ──Step: none──► TakeWaiting
 /// </code>
-/// A compaction that is asked for while one runs is done by the same steps.
+/// A compaction that is requested while one is running is merged into it.
 /// </remarks>
-/// <param name="stepRecords">History records that one step may look at.</param>
+/// <param name="stepRecords">History records that one step may examine.</param>
 /// <param name="clock">Measures its duration.</param>
 /// <param name="metrics">Counts what it removes.</param>
 internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMetrics metrics)
@@ -19,7 +19,7 @@ internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMet
     private readonly List<Proposal> _waiting = [];
     private long _started;
 
-    /// <summary>Whether steps are to come.</summary>
+    /// <summary>Whether more steps remain.</summary>
     public bool IsRunning { get; private set; }
 
     /// <summary>Duration of the last compaction.</summary>

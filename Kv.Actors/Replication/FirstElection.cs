@@ -14,7 +14,7 @@ internal sealed class FirstElection(bool isShortened, int electionTicks, TimeSpa
     /// <summary>Counts a tick and returns the number of ticks that may be skipped.</summary>
     /// <param name="isDecided">Whether this member knows a leader or is a candidate.</param>
     /// <param name="connected">Number of other members connected.</param>
-    /// <returns>Ticks that the election may come sooner; 0 most of the time, and always after the first seconds.</returns>
+    /// <returns>The number of ticks by which the election may be brought forward; usually 0, and always 0 after the first seconds.</returns>
     public int Tick(bool isDecided, int connected)
     {
         if (_isOver)
@@ -31,7 +31,9 @@ internal sealed class FirstElection(bool isShortened, int electionTicks, TimeSpa
         return Skip(_ticks);
     }
 
-    /// <summary>Returns the number of ticks that a founder may skip that has waited for the others, and would have heard of a leader.</summary>
+    /// <summary>
+    /// Returns the number of ticks that an initial member may skip after waiting for the others, since it would have heard of any leader by then.
+    /// </summary>
     public int Founded() => _isOver ? 0 : Skip(0);
 
     private int Skip(int waited)

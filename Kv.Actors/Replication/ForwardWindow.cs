@@ -2,15 +2,15 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>A follower's proposals on their way to the leader: so many bytes at a time, while the others wait their turn.</summary>
+/// <summary>A window over the proposals that a follower forwards to the leader: a limited number of bytes is in flight, and the rest is queued.</summary>
 /// <remarks>
-/// The connection drops what it has no room for, and whoever proposed that would wait in vain.
+/// The connection drops messages when its queue is full, and their callers would then wait in vain.
 /// <code>
-///  4 bytes   Add(a: 3) Add(b: 3)   Take -> a     under way: a   waiting: b
-///            a is answered         Take -> b     under way: b
+///  4 bytes   Add(a: 3) Add(b: 3)   Take -> a     in flight: a   waiting: b
+///            a is answered         Take -> b     in flight: b
 /// </code>
 /// </remarks>
-/// <param name="maxBytes">Bytes of requests under way; a single larger one may be, too. 0 is no limit.</param>
+/// <param name="maxBytes">The maximum bytes of requests in flight; a single larger request is also allowed. 0 means no limit.</param>
 /// <param name="isUnanswered">Whether the caller of a request still waits.</param>
 internal sealed class ForwardWindow(long maxBytes, Func<RequestId, bool> isUnanswered)
 {
@@ -48,7 +48,7 @@ internal sealed class ForwardWindow(long maxBytes, Func<RequestId, bool> isUnans
         return overdue is not null;
     }
 
-    /// <summary>Counts nothing as under way any more, as what was may be lost: the leader or the connection is another one.</summary>
+    /// <summary>Resets the in-flight count after the leader or the connection has changed, because the proposals in flight may be lost.</summary>
     public void Restart()
     {
         _underWay.Clear();

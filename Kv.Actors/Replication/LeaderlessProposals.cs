@@ -2,8 +2,8 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Proposals that wait for a leader, in order, until one is known or their time is up, as in etcd.</summary>
-/// <param name="capacity">More are refused.</param>
+/// <summary>Proposals that wait for a leader, in order, until one is known or they time out, as in etcd.</summary>
+/// <param name="capacity">The maximum number of waiting proposals; more are refused.</param>
 internal sealed class LeaderlessProposals(int capacity)
 {
     private readonly Queue<Proposal> _waiting = new();
@@ -44,8 +44,8 @@ internal sealed class LeaderlessProposals(int capacity)
     }
 
     /// <summary>Divides proposals into messages below a size limit; one that exceeds it is sent alone.</summary>
-    /// <param name="proposals">In order; at least as many messages as it takes.</param>
-    /// <param name="maxBytes">Size of a message's requests together.</param>
+    /// <param name="proposals">The proposals, in order.</param>
+    /// <param name="maxBytes">The maximum total size of a message's requests.</param>
     public static IEnumerable<IReadOnlyList<Proposal>> Batches(IReadOnlyList<Proposal> proposals, long maxBytes)
     {
         var (batch, bytes) = (new List<Proposal>(), 0L);

@@ -12,7 +12,7 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
     private static readonly KeyRange _nodes = KeyRange.Prefix(AkkaKeys.Nodes);
 
     private Leadership _leadership = Leadership.Elsewhere;
-    private ulong _term;                                       // in which this member leads
+    private ulong _term;                                       // the term in which this member leads
     private long _changes;
 
     private enum Leadership
@@ -28,10 +28,10 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
     }
 
     /// <summary>Counts changes that are about to be published.</summary>
-    /// <returns>How many there have been since the start.</returns>
+    /// <returns>The total number of changes since the start.</returns>
     public long Count(IReadOnlyList<LeaseChange> changes) => _changes += changes.Count;
 
-    /// <summary>This member has begun to lead, or another one has.</summary>
+    /// <summary>Handles a change of leader, to this member or another.</summary>
     public void LeaderChanged(bool isLeader, ulong term)
     {
         if (isLeader)
@@ -47,7 +47,7 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
         }
     }
 
-    /// <summary>A leader's snapshot has replaced the state: a promotion that was due is no longer.</summary>
+    /// <summary>Handles a leader's snapshot that has replaced the state: a pending promotion is cancelled.</summary>
     public void Installed()
     {
         if (_leadership == Leadership.PromotionDue)
@@ -58,7 +58,7 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
 
     /// <summary>A batch was applied.</summary>
     /// <param name="root">The state after it.</param>
-    /// <param name="changes">What it changed of leases, counted already.</param>
+    /// <param name="changes">The batch's lease changes, which have already been counted.</param>
     public void Published(StoreRoot root, IReadOnlyList<LeaseChange> changes)
     {
         if (changes.Count > 0)
@@ -70,7 +70,7 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
         {
             if (_leadership == Leadership.Settled)
             {
-                // While another etcd is followed, its leader expires the leases; the lessor here starts when the take-over ends.
+                // While this cluster follows an etcd, that etcd's leader expires the leases. The lessor here starts when the takeover ends.
                 _leadership = Leadership.PromotionDue;
                 tell(new LessorCommand.Demote((long)_term - 1));
             }
@@ -83,7 +83,7 @@ internal sealed class LessorFeed(Action<LessorCommand> tell)
         }
     }
 
-    /// <summary>Finds the leases of the Akka cluster's nodes: others wait for their end to do the work of a node that is gone.</summary>
+    /// <summary>Finds the leases of the Akka cluster's nodes. Other nodes wait for such a lease to expire before they take over a failed node's work.</summary>
     private static HashSet<LeaseId> NodesOf(StoreRoot root) =>
         [.. root.Kv.Range(new RangeQuery(_nodes)).Value!.Kvs.ToArray().Select(static node => node.Lease)];
 }

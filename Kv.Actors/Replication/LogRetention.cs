@@ -4,11 +4,12 @@ namespace Kv.Actors.Replication;
 
 /// <summary>Decides how much of the log stays in memory: the latest applied entries, for followers that lag, and more while a member is being sent a snapshot.</summary>
 /// <remarks>
-/// What stays for long becomes old for the collector, and leaves holes between the keys when it goes: a million puts of 1 KiB left 600 MB of them
-/// with 15,000 entries, none with a few. So no more stay than are of use.
+/// Entries that stay for long are promoted to the old generation, and leave gaps between the keys when they are freed. A million puts of 1 KiB left 600 MB of
+/// gaps with 15,000 retained entries, and none with a few. So no more entries are retained than are useful.
 /// </remarks>
-/// <param name="catchUpEntries">Applied entries that always stay.</param>
-/// <param name="snapshotBytes">Size of the entries that stay for a member that is being sent a snapshot; past it that member needs another one.</param>
+/// <param name="catchUpEntries">The number of applied entries that are always retained.</param>
+/// <param name="snapshotBytes">The maximum size of the entries retained for a member that is being sent a snapshot; beyond it, that member needs another
+/// snapshot.</param>
 internal sealed class LogRetention(ulong catchUpEntries, long snapshotBytes)
 {
     private const ulong StayWithoutFollowers = 64, MaxAtOnce = 1000;
@@ -16,7 +17,7 @@ internal sealed class LogRetention(ulong catchUpEntries, long snapshotBytes)
     private long _bytesSince;
 
     /// <summary>Keeps the log after a snapshot that is being sent to a member, which continues from there.</summary>
-    /// <param name="index">The last entry in it; 0 when none is on its way any more.</param>
+    /// <param name="index">The snapshot's last entry; 0 when no snapshot is being sent any more.</param>
     public void Hold(ulong index) => (_snapshotIndex, _bytesSince) = (index, 0);
 
     /// <summary>Counts committed entries while a snapshot is being sent. O(entries) then.</summary>
@@ -33,7 +34,7 @@ internal sealed class LogRetention(ulong catchUpEntries, long snapshotBytes)
         }
     }
 
-    /// <summary>Returns the last entry that may be dropped now; 0 while that is not worth it, as each cut is to take many.</summary>
+    /// <summary>Returns the last entry that may be dropped now; 0 until enough entries can be dropped at once.</summary>
     /// <param name="firstIndex">The first entry in the log.</param>
     /// <param name="applied">The last one that is applied.</param>
     /// <param name="isAlone">Whether the cluster has no other member.</param>

@@ -10,8 +10,8 @@ namespace Kv.Actors.Replication;
 /// <param name="Status">Id, cluster, term, leader and indexes.</param>
 /// <param name="PublishedState">The applied state, as it was last published.</param>
 /// <param name="Waiting">Proposals of this member that wait for their answers.</param>
-/// <param name="Connected">Which other members are heard, and since when.</param>
-/// <param name="Snapshots">Snapshots on disk, those that come and those that go.</param>
+/// <param name="Connected">Which other members are connected, and since when.</param>
+/// <param name="Snapshots">The incoming and outgoing snapshots on disk.</param>
 internal sealed record MemberState(NodeStatus Status, PublishedState PublishedState, ProposalTable Waiting, PeerConnectivity Connected, ReceivedSnapshots Snapshots)
 {
     private volatile bool _hasGivenUp, _hasPeerWithoutLineage;
@@ -22,7 +22,10 @@ internal sealed record MemberState(NodeStatus Status, PublishedState PublishedSt
     /// <summary>Whether a member of a release without lineages takes part in this member's bootstrap.</summary>
     public bool HasPeerWithoutLineage { get => _hasPeerWithoutLineage; set => _hasPeerWithoutLineage = value; }
 
-    /// <summary>Whether this member ends because its data differ from the others': they are compared no more, as that would raise the alarm once more.</summary>
+    /// <summary>
+    /// Whether this member is stopping because its data has diverged from the others'. Its data is no longer compared, because that would raise the alarm
+    /// again.
+    /// </summary>
     public bool HasGivenUp { get => _hasGivenUp; set => _hasGivenUp = value; }
 
     /// <summary>Watchers and extensions that follow the changes on this member.</summary>
@@ -32,5 +35,5 @@ internal sealed record MemberState(NodeStatus Status, PublishedState PublishedSt
 /// <summary>The clock, the executor and the metrics that all parts of a member use.</summary>
 /// <param name="Clock">Wall and monotonic time.</param>
 /// <param name="Executor">Runs work outside actors.</param>
-/// <param name="Metrics">Counts what was done.</param>
+/// <param name="Metrics">The member's metrics.</param>
 internal sealed record SharedServices(TimeProvider Clock, BackgroundExecutor Executor, NodeMetrics Metrics);

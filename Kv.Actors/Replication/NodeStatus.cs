@@ -68,7 +68,7 @@ public sealed class NodeStatus
     /// <summary>Number of lease changes applied on this member.</summary>
     public long LeaseChanges => Interlocked.Read(ref _leaseChanges);
 
-    /// <summary>The last tick of Raft's clock: long ago if the process was paused or its thread is busy.</summary>
+    /// <summary>The time of Raft's last tick. It is old if the process was paused or Raft's thread is busy.</summary>
     public MonotonicTime Ticked => new(Interlocked.Read(ref _ticked));
 
     /// <summary>Time at which this member learned of the present leader, or of the last one.</summary>
@@ -97,7 +97,10 @@ public sealed class NodeStatus
     /// <summary>Publishes the time at which a leader was found; called by the Raft actor.</summary>
     public void PublishLeaderSince(MonotonicTime now) => Interlocked.Exchange(ref _leaderSince, now.Nanoseconds);
 
-    /// <summary>Publishes the commit index, unless it is lower than before: a start knows how far it was, and hands over the entries piece by piece. Called by the Raft actor.</summary>
+    /// <summary>
+    /// Publishes the commit index unless it is lower than before: a start knows the final commit index, but passes on the entries in parts. Called by the Raft
+    /// actor.
+    /// </summary>
     public void PublishCommit(ulong index) => Interlocked.Exchange(ref _commit, Math.Max(Interlocked.Read(ref _commit), (long)index));
 
     /// <summary>Publishes the applied index; called by the store actor after publishing the root that contains it.</summary>

@@ -16,21 +16,21 @@ internal abstract record NodeSupervisorCommand
         public static readonly SelfRemoved Instance = new();
     }
 
-    /// <summary>This member founded the cluster as if for the first time, but others know it: it has lost its data.</summary>
+    /// <summary>This member bootstrapped the cluster as if for the first time, but other members know it, so it has lost its data.</summary>
     public sealed record LostData : NodeSupervisorCommand
     {
         /// <summary>The only instance.</summary>
         public static readonly LostData Instance = new();
     }
 
-    /// <summary>A majority of the members has committed other entries than this one under the same indexes: it cannot take part.</summary>
-    /// <param name="Reason">Which members, and where the histories part.</param>
+    /// <summary>A majority of the members has committed different entries than this member at the same indexes, so it cannot take part.</summary>
+    /// <param name="Reason">Names those members, and where the histories diverge.</param>
     public sealed record OtherHistory(string Reason) : NodeSupervisorCommand;
 
     /// <summary>This member has met one of another lineage, and is the one that must stop.</summary>
     public sealed record OtherLineage(LineageSide Other) : NodeSupervisorCommand;
 
-    /// <summary>The others hear another process of this member, and not this one.</summary>
-    /// <param name="At">Where that one is.</param>
+    /// <summary>The other members accept another process of this member instead of this one.</summary>
+    /// <param name="At">The address of that process.</param>
     public sealed record RunsElsewhere(string At) : NodeSupervisorCommand;
 }

@@ -4,7 +4,7 @@ namespace Kv.Actors.Replication;
 
 /// <summary>Connectivity of each peer: connected since, last heard, round-trip time.</summary>
 /// <remarks>
-/// One writer, who says what time it is; any thread reads.
+/// There is one writer, which passes in the time; any thread may read.
 /// <code>
 ///  Follow([2, 3])                 2, 3: not connected
 ///  t=1  Heard(2)                  2 connected since 1
@@ -16,14 +16,14 @@ public sealed class PeerConnectivity
 {
     private static readonly TimeSpan _late = TimeSpan.FromMilliseconds(20);
 
-    private volatile Peer[] _peers = [];                       // few: searched one by one
+    private volatile Peer[] _peers = [];                       // few enough for a linear search
     private long _appendsReceived;
     private long _appendsSent;
 
-    /// <summary>Messages with entries, or none, that leaders have sent to this member.</summary>
+    /// <summary>The number of appends, including empty ones, that leaders have sent to this member.</summary>
     public long AppendsReceived => Volatile.Read(ref _appendsReceived);
 
-    /// <summary>Messages with entries, or none, that this member has sent as a leader.</summary>
+    /// <summary>The number of appends, including empty ones, that this member has sent as leader.</summary>
     public long AppendsSent => Volatile.Read(ref _appendsSent);
 
     /// <summary>The other members, by ascending id.</summary>
@@ -32,14 +32,14 @@ public sealed class PeerConnectivity
     /// <summary>Number of members connected now.</summary>
     public int ConnectedCount => _peers.Count(static peer => peer.ConnectedSince != MonotonicTime.Never);
 
-    /// <summary>Time since which a member has been heard without a break; null when it is not connected or not known.</summary>
+    /// <summary>The time since when a member has been continuously connected; null if it is not connected or unknown.</summary>
     public MonotonicTime? ConnectedSince(NodeId member) =>
         Find(_peers, member) is { } peer && peer.ConnectedSince is var since && since != MonotonicTime.Never ? since : null;
 
-    /// <summary>Whether a member has been heard without a break since <paramref name="moment"/>.</summary>
+    /// <summary>Whether a member has been continuously connected since <paramref name="moment"/>.</summary>
     public bool IsConnectedSince(NodeId member, MonotonicTime moment) => ConnectedSince(member) is { } since && since <= moment;
 
-    /// <summary>The one of these that is heard for longest without a break; null when none is.</summary>
+    /// <summary>Returns the candidate that has been continuously connected the longest; null if none is connected.</summary>
     public NodeId? LongestConnected(IEnumerable<NodeId> members)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -55,7 +55,7 @@ public sealed class PeerConnectivity
         return longest;
     }
 
-    /// <summary>Time at which a member was last heard; null if never.</summary>
+    /// <summary>Time at which a member was last heard from; null if never.</summary>
     public MonotonicTime? LastHeard(NodeId member) =>
         Find(_peers, member) is { } peer && peer.LastHeard is var last && last != MonotonicTime.Never ? last : null;
 
@@ -69,7 +69,7 @@ public sealed class PeerConnectivity
     /// Longest round trip of a member's pings in the last minute, and the number of seconds in which one was late; null when the member is not
     /// connected or has answered none.
     /// </summary>
-    /// <remarks>Late is what takes 20 ms more than twice the shortest: a member far away is not late for that.</remarks>
+    /// <remarks>A ping is late if it takes 20 ms more than twice the shortest round trip, so distance alone does not make a member late.</remarks>
     public (TimeSpan Longest, int LateSeconds)? LastMinute(NodeId member, MonotonicTime now) =>
         Find(_peers, member) is { } peer && peer.ConnectedSince != MonotonicTime.Never ? peer.Recent.Read(now, (2 * peer.Latency.Least) + _late) : null;
 
@@ -87,8 +87,8 @@ public sealed class PeerConnectivity
         _peers = [.. peers];
     }
 
-    /// <summary>Records that a member was heard.</summary>
-    /// <returns>Whether that connected it.</returns>
+    /// <summary>Records that a member was heard from.</summary>
+    /// <returns>Whether the member was not connected before.</returns>
     public bool Heard(NodeId member, MonotonicTime now)
     {
         if (Find(_peers, member) is not { } peer)
@@ -115,7 +115,7 @@ public sealed class PeerConnectivity
         }
 
         peer.Latency = peer.Latency.With(roundTrip);
-        if (now.Since(peer.ConnectedSince) >= roundTrip)       // or else the ping waited for the connection
+        if (now.Since(peer.ConnectedSince) >= roundTrip)       // otherwise the ping had to wait for the connection
         {
             peer.Recent.Add(roundTrip, now);
         }
@@ -128,7 +128,7 @@ public sealed class PeerConnectivity
     public void CountAppendSent() => Interlocked.Increment(ref _appendsSent);
 
     /// <summary>Marks connected members as lost that were silent for <paramref name="limit"/>, and returns them.</summary>
-    /// <returns>Them.</returns>
+    /// <returns>The members that were marked as lost.</returns>
     public IReadOnlyList<NodeId> Silent(MonotonicTime now, TimeSpan limit)
     {
         List<NodeId>? lost = null;

@@ -9,10 +9,10 @@ namespace Kv.Actors.Replication;
 /// <param name="Squares">Sum of their squared distances from the mean, in square milliseconds (Welford's method).</param>
 public sealed record PeerLatency(long Count, TimeSpan Last, TimeSpan Least, TimeSpan Most, TimeSpan Average, double Squares)
 {
-    /// <summary>Nothing was answered yet.</summary>
+    /// <summary>The value before any ping was answered.</summary>
     public static readonly PeerLatency None = new(0, TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero, 0);
 
-    /// <summary>The mean distance from the mean.</summary>
+    /// <summary>The standard deviation of the round trips.</summary>
     public TimeSpan StandardDeviation => TimeSpan.FromMilliseconds(Count == 0 ? 0 : Math.Sqrt(Squares / Count));
 
     /// <summary>Adds a round trip.</summary>

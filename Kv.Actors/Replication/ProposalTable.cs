@@ -16,7 +16,7 @@ internal sealed class ProposalTable
 
     /// <summary>Creates an empty table.</summary>
     /// <param name="self">The member whose requests these are; its low 16 bits begin every id.</param>
-    /// <param name="startMilliseconds">Wall-clock milliseconds at start, so that ids of an earlier run are not met again.</param>
+    /// <param name="startMilliseconds">Wall-clock milliseconds at start, so that ids of an earlier run are not reused.</param>
     /// <param name="limit">Callers that may wait at once.</param>
     public ProposalTable(NodeId self, long startMilliseconds, int limit)
     {
@@ -47,7 +47,7 @@ internal sealed class ProposalTable
         return true;
     }
 
-    /// <summary>Removes and returns the caller of a request; null when it waits no longer.</summary>
+    /// <summary>Removes and returns the caller of a request; null if it is no longer waiting.</summary>
     public Proposal? Take(RequestId id)
     {
         if (!_waiting.TryRemove(id.Value, out var proposal))
@@ -59,8 +59,8 @@ internal sealed class ProposalTable
         return proposal;
     }
 
-    /// <summary>Removes and returns the caller of a log entry; null when nobody here waits for it.</summary>
-    /// <remarks>The id alone does not say so: it has 16 bits of the member's, which two members may share.</remarks>
+    /// <summary>Removes and returns the caller of a log entry; null if no caller on this member waits for it.</summary>
+    /// <remarks>The request id alone is not enough: it contains only 16 bits of the member id, which two members may share.</remarks>
     /// <param name="id">Id of the entry's request.</param>
     /// <param name="entry">The entry's bytes.</param>
     public Proposal? Take(RequestId id, ReadOnlySpan<byte> entry) =>
@@ -91,7 +91,7 @@ internal sealed class ProposalTable
     /// <summary>Fails every caller that has waited since before <paramref name="deadline"/>. O(waiting).</summary>
     public void Sweep(MonotonicTime deadline, KvError error) => Sweep(deadline, _ => error);
 
-    /// <summary>Fails every caller that has waited since before <paramref name="deadline"/>, with an error by its waiting time. O(waiting).</summary>
+    /// <summary>Fails every caller that has waited since before <paramref name="deadline"/>, with an error that depends on when it began to wait. O(waiting).</summary>
     public void Sweep(MonotonicTime deadline, Func<MonotonicTime, KvError> error)
     {
         ArgumentNullException.ThrowIfNull(error);

@@ -7,7 +7,7 @@ namespace Kv.Actors.Replication;
 /// <param name="Leader">The leader it knows, or 0.</param>
 /// <param name="ElectedAt">When it learned of that leader.</param>
 /// <param name="ElectionTimeout">Shortest time after which the loss of a leader is noticed.</param>
-/// <param name="Voters">Those whose majority decides, by id.</param>
+/// <param name="Voters">The ids of the voters.</param>
 /// <param name="Peers">Connectivity of the other members.</param>
 internal readonly record struct ProposalTimeoutReason(
     ulong Self, ulong Leader, MonotonicTime ElectedAt, TimeSpan ElectionTimeout, IReadOnlyList<ulong> Voters, PeerConnectivity Peers)

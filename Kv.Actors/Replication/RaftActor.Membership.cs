@@ -31,7 +31,7 @@ internal sealed partial class RaftActor
             ? new MemberProgress(member.Match, _core.ProgressOf(_core.Id)?.Match ?? _core.Log.Stable, member.IsLearner, member.State)
             : null);
 
-    /// <summary>Removes a member and adds a learner at the same URLs, in one entry: there is no moment in which a crash would leave the cluster without either.</summary>
+    /// <summary>Removes a member and adds a learner at the same URLs in one entry, so that a crash cannot leave the cluster with neither.</summary>
     private void Replace(RaftCommand.Replace replace)
     {
         if (!_core.MayChangeMembership)

@@ -11,7 +11,7 @@ internal sealed partial class RaftActor
     private readonly ForwardWindow _forwards;
     private bool _flushing;
 
-    /// <summary>Proposes again what an earlier term's leader has lost: see <see cref="Proposal.ProposedTerm"/>.</summary>
+    /// <summary>Re-proposes the proposals that an earlier term's leader has lost: see <see cref="Proposal.ProposedTerm"/>.</summary>
     private void ProposeLostAgain()
     {
         foreach (var proposal in _setup.Member.Waiting.Waiting())
@@ -34,7 +34,7 @@ internal sealed partial class RaftActor
         Drain();
     }
 
-    /// <summary>Proposes to the leader, or fails what only the leader of an earlier term could have proposed.</summary>
+    /// <summary>Proposes to the leader, or fails a proposal that only the leader of an earlier term could have made.</summary>
     /// <returns>False when it has to wait for a leader.</returns>
     private bool TryPropose(Proposal proposal)
     {
@@ -70,8 +70,7 @@ internal sealed partial class RaftActor
     }
 
     /// <summary>
-    /// Proposes a membership change. One that the leader cannot begin yet, as another is under way, waits: an empty entry would
-    /// replace it otherwise.
+    /// Proposes a membership change. If another change is in progress, this one waits, because the leader would otherwise replace it with an empty entry.
     /// </summary>
     private bool TryPropose(MembershipProposal proposal)
     {
@@ -104,8 +103,8 @@ internal sealed partial class RaftActor
     }
 
     /// <summary>
-    /// Forwards the collected proposals to the leader, as many as may be under way. They may have arrived, so each is proposed again only if that leader's term
-    /// has ended without it.
+    /// Forwards as many collected proposals to the leader as the window allows. A forwarded proposal may have arrived, so it is proposed again only if that
+    /// leader's term ends without it.
     /// </summary>
     private void Forward()
     {
@@ -130,7 +129,7 @@ internal sealed partial class RaftActor
         }
     }
 
-    /// <summary>Keeps a write until a leader is known or its time is up, as etcd does.</summary>
+    /// <summary>Keeps a write until a leader is known or it times out, as etcd does.</summary>
     private void KeepForLeader(Proposal proposal)
     {
         if (!_leaderless.TryAdd(proposal))
@@ -148,7 +147,7 @@ internal sealed partial class RaftActor
         }
     }
 
-    /// <summary>Retries what waits for a change: leadership may have been handed over, or a transfer given up.</summary>
+    /// <summary>Retries the waiting proposals after leadership may have been transferred, or a transfer abandoned.</summary>
     private void Retry()
     {
         ForwardMore();

@@ -22,7 +22,7 @@ internal sealed partial class RaftActor
     /// <inheritdoc/>
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
-        // Lost or damaged data need no stack trace; a bug does.
+        // Lost or damaged data needs no stack trace; a bug does.
         _log.Error(reason is IOException or InvalidDataException ? null : reason, "recovery failed, this node cannot start: {0}", reason.Message);
         _setup.RecoveryFailed(reason.Message);
     }
@@ -60,7 +60,7 @@ internal sealed partial class RaftActor
         _replayThrottle?.Received(LastSequenceNr, _core.Log.LastIndex);
     }
 
-    /// <summary>Has the store apply what is known to be committed while the rest of the log is read, and drops what is applied.</summary>
+    /// <summary>Passes the entries known to be committed to the store while the rest of the log is read, and drops the applied ones.</summary>
     private void ApplyReplayed()
     {
         var applied = _setup.Member.PublishedState.Current.Meta;

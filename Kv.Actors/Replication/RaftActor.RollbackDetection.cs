@@ -8,7 +8,7 @@ internal sealed partial class RaftActor
 {
     private static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Shortest time between two records that are written only because somebody opened the one before: a scanner may open each new file.</summary>
+    /// <summary>The minimum time between two rewrites of the record that happen only because the file was opened. A scanner may open each new file.</summary>
     private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(10);
 
     private readonly RollbackDetector _rollbackDetector;
@@ -21,7 +21,7 @@ internal sealed partial class RaftActor
     private MonotonicTime _renewedAt = MonotonicTime.Never;
     private bool _wasRecordOpened;
 
-    /// <summary>Sends a handshake to members that do not know this incarnation yet, or have not said theirs.</summary>
+    /// <summary>Sends a handshake to members that do not know this incarnation yet, or have not reported theirs.</summary>
     private void SendHandshakes()
     {
         foreach (var handshake in _rollbackDetector.Due(_core, _peers.Keys))
@@ -104,7 +104,7 @@ internal sealed partial class RaftActor
             return;
         }
 
-        if (_markedAt != MonotonicTime.Never)                  // an incarnation's own number is its first mark
+        if (_markedAt != MonotonicTime.Never)                  // an incarnation's own number is its first rollback marker
         {
             _rollbackDetector.Mark(_core, Incarnation.From(_setup.Shared.Clock));
         }
@@ -113,8 +113,8 @@ internal sealed partial class RaftActor
     }
 
     /// <summary>
-    /// Has the record written again once somebody has opened it, who may be copying the directory. A copy does not have the new file, and so is told from the directory even if it is
-    /// written over the old files before the next mark.
+    /// Rewrites the record after another process has opened it, because that process may be copying the directory. The copy then lacks the new file, so it is
+    /// detected even if it is restored over the old files before the next rollback marker.
     /// </summary>
     private void RenewCopiedRecord()
     {
@@ -163,7 +163,7 @@ internal sealed partial class RaftActor
                 : "it lacks nothing that the other members have");
     }
 
-    /// <summary>Drops messages of members that contradict the state of this one; no such message ends the process.</summary>
+    /// <summary>Drops the messages of members that contradict this member's state. Such a message never stops the process.</summary>
     private void LeaveOutContradictingMembers()
     {
         foreach (var contradiction in _core.TakeContradictions())
@@ -189,7 +189,9 @@ internal sealed partial class RaftActor
         }
     }
 
-    /// <summary>Repeats the warning that this member is in doubt, or waits for what it has forgotten, as an operator may look at the log long after the first one.</summary>
+    /// <summary>
+    /// Repeats the warning that this member is in doubt or is waiting for lost entries, because an operator may read the log long after the first warning.
+    /// </summary>
     private void RepeatWarning()
     {
         var now = MonotonicTime.Now(_setup.Shared.Clock);

@@ -54,7 +54,7 @@ internal sealed partial class RaftActor
         _setup.Store.Tell(new StoreCommand.Install(meta, stage));
     }
 
-    /// <summary>Offers the published state as a snapshot to a member that needs a newer one than the last; it is written when it is sent.</summary>
+    /// <summary>Offers the published state as a snapshot to a member that needs a newer one than the last one. The file is written while it is sent.</summary>
     private void TakeWantedSnapshot()
     {
         if (_core.SnapshotWanted && _applied.Index > _core.Log.Snapshot.Index)

@@ -13,8 +13,8 @@ namespace Kv.Actors.Replication;
 /// committed entries.
 /// </summary>
 /// <remarks>
-/// One write is in flight at a time; whatever arrives meanwhile is stepped and leaves with the next, which is group commit.
-/// A failed write stops this actor, and with it the node: it is never retried.
+/// One write is in flight at a time. Inputs that arrive meanwhile are stepped and go into the next write (group commit). A failed write is never retried: it
+/// stops this actor, and with it the node.
 /// </remarks>
 internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 {
@@ -70,7 +70,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         });
         Command<RaftCommand.Ended>(gone =>
         {
-            RestartForwards(gone.Member);                      // before the core forgets who led
+            RestartForwards(gone.Member);                      // before the core forgets the leader
             _core.ReportEnded(gone.Member);
             Drain(urgent: true);
         });
@@ -219,7 +219,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Drain(urgent: _writeTicks > 0 || message is not (RaftMessage.Propose or RaftMessage.Append or RaftMessage.AppendAccepted));
     }
 
-    /// <summary>Sends on what waits behind forwarded proposals if they went to this member: they may be lost.</summary>
+    /// <summary>Resets the forward window if its proposals went to this member, because they may be lost, and sends the queued ones.</summary>
     private void RestartForwards(ulong member)
     {
         if (member == _core.Leader)
@@ -253,7 +253,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Drain();
     }
 
-    /// <param name="urgent">What may leave at once does so even while a write is under way: heartbeats must not wait for the disk.</param>
+    /// <param name="urgent">Whether messages that need no write are sent even while a write is in flight. Heartbeats must not wait for the disk.</param>
     private void Drain(bool urgent = false)
     {
         if (_writing)
@@ -290,14 +290,14 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Write(ready, 0);
     }
 
-    /// <summary>Writes the events one after the other: where there are several, they are too much for one write.</summary>
+    /// <summary>Writes the events one after another. There are several only if they are too large for one write.</summary>
     private void Write(Ready ready, int at)
     {
         if (at + 1 < ready.Events.Count)
         {
             PersistAsync(ready.Events[at], _ =>
             {
-                _writeTicks = 0;                               // the disk answers
+                _writeTicks = 0;                               // the disk is responding
                 Write(ready, at + 1);
             });
             return;
@@ -350,7 +350,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         _setup.Store.Tell(new StoreCommand.Apply(committed, _core.Term) { IsRecovery = _isReplaying });
     }
 
-    /// <summary>Sends messages; those to members without a connection are dropped, as Raft repeats everything.</summary>
+    /// <summary>Sends messages; those to members without a connection are dropped, because Raft retries everything.</summary>
     private void Send(IReadOnlyList<RaftMessage> messages)
     {
         for (var i = 0; i < messages.Count; i++)

@@ -15,7 +15,7 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>Configuration of the core.</summary>
     public required RaftConfig Config { get; init; }
 
-    /// <summary>Draws election timeouts.</summary>
+    /// <summary>Generates the randomized election timeouts.</summary>
     public required Prng Random { get; init; }
 
     /// <summary>Gets committed entries, in order.</summary>
@@ -27,10 +27,10 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>The members a new log begins with, with their records; empty for a member that joins.</summary>
     public IReadOnlyList<(ulong Id, ReadOnlyMemory<byte> Context)> Bootstrap { get; init; } = [];
 
-    /// <summary>The members in the identity, to name them before the log does.</summary>
+    /// <summary>The members in the identity file, used for their names until the log provides them.</summary>
     public IReadOnlyList<ClusterMember> Known { get; init; } = [];
 
-    /// <summary>The incarnations of this member and those it heard of from others, and whether it may have forgotten something.</summary>
+    /// <summary>The incarnations of this member and those it has heard of from others, and whether it may have lost promises.</summary>
     public required IncarnationRecord Incarnations { get; init; }
 
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// </summary>
     public Func<IncarnationRecord, Task> SaveIncarnations { get; init; } = static _ => Task.CompletedTask;
 
-    /// <summary>Whether somebody has opened the saved record since the last call, as a copy of the data directory does.</summary>
+    /// <summary>Whether the saved record has been opened since the last call, as happens when the data directory is copied.</summary>
     public Func<bool> WasRecordOpened { get; init; } = static () => false;
 
     /// <summary>Journal plugin; empty is the actor system's.</summary>
@@ -66,14 +66,14 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     /// <summary>Whether the node only reads a copy of a stopped member's data: it applies the whole log and changes nothing.</summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>Whether a new cluster begins only when all its founders have met.</summary>
+    /// <summary>Whether a new cluster starts only when all its initial members have met.</summary>
     public bool NeedsAllFounders { get; init; }
 
-    /// <summary>Whether the wait for the first election is shortened once others are heard.</summary>
+    /// <summary>Whether the wait for the first election is shortened once other members are heard from.</summary>
     public bool InitialElectionTickAdvance { get; init; }
 }
 
-/// <summary>Times and sizes that a <see cref="RaftActor"/> keeps to; <c>hocon/reference.conf</c> explains each.</summary>
+/// <summary>The time and size limits of a <see cref="RaftActor"/>; <c>hocon/reference.conf</c> explains each.</summary>
 internal sealed record RaftLimits
 {
     /// <summary>Time between two ticks.</summary>
@@ -85,18 +85,18 @@ internal sealed record RaftLimits
     /// <summary>Applied entries kept in memory for followers that lag.</summary>
     public required ulong CatchUpEntries { get; init; }
 
-    /// <summary>Proposals held back while no leader is known; more are refused.</summary>
+    /// <summary>The maximum number of proposals that wait while no leader is known; more are refused.</summary>
     public required int MaxWaitingForLeader { get; init; }
 
     /// <summary>Bytes of log kept for a member that is being sent a snapshot.</summary>
     public required long SnapshotLogRetentionBytes { get; init; }
 
-    /// <summary>Interval between two marks of an incarnation that keeps voting and acknowledging.</summary>
+    /// <summary>Interval between two rollback markers of an incarnation that keeps voting and acknowledging.</summary>
     public TimeSpan MarkInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The conditions for a checkpoint.</summary>
     public CheckpointPolicy Checkpoints { get; init; } = new();
 }
 
-/// <summary>The actors that send messages to the other members: tell one a <see cref="RaftMessage"/>.</summary>
+/// <summary>The actors that send messages to the other members. Each accepts <see cref="RaftMessage"/>s.</summary>
 internal sealed record PeerRefs(IReadOnlyDictionary<ulong, IActorRef> ByMember);

@@ -33,52 +33,52 @@ internal abstract record RaftCommand
     /// <summary>Contact with a member was lost: messages without an answer are probably lost.</summary>
     public sealed record Unreachable(ulong Member) : RaftCommand;
 
-    /// <summary>A member's process has ended: it closed its connections and takes no new ones.</summary>
+    /// <summary>A member's process has ended: it closed its connections and accepts no new ones.</summary>
     public sealed record Ended(ulong Member) : RaftCommand;
 
     /// <summary>The transport delivered a snapshot, or gave up.</summary>
     public sealed record SnapshotReported(ulong Member, bool Delivered) : RaftCommand;
 
-    /// <summary>Keep the log from this index on, as a snapshot that ends there is being sent; 0 ends that.</summary>
+    /// <summary>Keep the log from this index on, because a snapshot that ends there is being sent; 0 releases the hold.</summary>
     public sealed record HoldLog(ulong From) : RaftCommand;
 
     /// <summary>A leader's snapshot is received, verified and durable.</summary>
     /// <param name="Message">The leader's message.</param>
     /// <param name="Members">The members that the snapshot lists.</param>
-    /// <param name="Loader">What was loaded of it while it came; null for nothing.</param>
+    /// <param name="Loader">The state that was loaded during the transfer; null if none was.</param>
     public sealed record SnapshotArrived(RaftMessage.InstallSnapshot Message, MemberSet Members, IncrementalSnapshotLoader? Loader = null) : RaftCommand;
 
-    /// <summary>The store has applied everything up to there.</summary>
+    /// <summary>The store has applied all entries up to this root.</summary>
     /// <param name="Root">The state as of the last entry, published: snapshots and checkpoints are written from it.</param>
-    /// <param name="Bytes">Size of the entries that were applied since it said so last.</param>
+    /// <param name="Bytes">The size of the entries applied since the last report.</param>
     public sealed record Applied(StoreRoot Root, long Bytes = 0) : RaftCommand;
 
     /// <summary>Confirm leadership for a linearizable read; the promise gets the index to wait for, or an error.</summary>
     public sealed record ReadIndex(TaskCompletionSource<ReadIndexAnswer> Waiter) : RaftCommand;
 
-    /// <summary>Hand leadership over to a voter; answered once this member follows it, or with the error if that cannot begin.</summary>
+    /// <summary>Transfer leadership to a voter. Answered once this member follows that voter, or with an error if the transfer cannot start.</summary>
     public sealed record TransferLeader(ulong Target, TaskCompletionSource<KvError> Done) : RaftCommand;
 
-    /// <summary>Put a learner in the place of a member that has lost its data. Nothing happens where this cannot begin now: who wants it asks again.</summary>
-    /// <param name="Lost">The member that goes.</param>
+    /// <summary>Replace a member that has lost its data with a learner. Nothing happens if this cannot start now; the sender retries.</summary>
+    /// <param name="Lost">The member to remove.</param>
     /// <param name="Learner">The learner, which has the same peer URLs.</param>
     /// <param name="MaxLearners">Limit of learners.</param>
     public sealed record Replace(NodeId Lost, ClusterMember Learner, int MaxLearners) : RaftCommand;
 
-    /// <summary>Asks for the state of a member's log; the promise gets null on a member that does not lead, and for an unknown one.</summary>
+    /// <summary>Asks for the state of a member's log; the promise gets null if this member is not the leader, or the member is unknown.</summary>
     public sealed record AskProgress(ulong Member, TaskCompletionSource<MemberProgress?> Answer) : RaftCommand;
 
-    /// <summary>Write a checkpoint now, whatever the policy says; the promise completes when it is on disk.</summary>
+    /// <summary>Write a checkpoint now, regardless of the policy; the promise completes when it is on disk.</summary>
     public sealed record Checkpoint(TaskCompletionSource Done) : RaftCommand;
 
-    /// <summary>Somebody on this member follows the changes from now on; before, nobody did.</summary>
+    /// <summary>This member now has its first subscriber to changes.</summary>
     public sealed record Followed : RaftCommand
     {
         /// <summary>The only instance.</summary>
         public static readonly Followed Instance = new();
     }
 
-    /// <summary>Fail proposals whose time is up; sent by a timer.</summary>
+    /// <summary>Fail proposals that have timed out; sent by a timer.</summary>
     public sealed record Sweep : RaftCommand
     {
         /// <summary>The only instance.</summary>
@@ -92,8 +92,8 @@ internal abstract record RaftCommand
 internal readonly record struct ReadIndexAnswer(ulong Index, KvError Error);
 
 /// <summary>A leader's view of a member's log.</summary>
-/// <param name="Match">Highest entry known to be there.</param>
-/// <param name="LeaderMatch">The same of the leader's own log.</param>
+/// <param name="Match">The highest entry known to be in the member's log.</param>
+/// <param name="LeaderMatch">The highest such entry of the leader's own log.</param>
 /// <param name="IsLearner">It has no vote.</param>
 /// <param name="State">How entries are sent to it.</param>
 public sealed record MemberProgress(ulong Match, ulong LeaderMatch, bool IsLearner, ProgressState State);

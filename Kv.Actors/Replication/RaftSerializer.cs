@@ -16,7 +16,7 @@ internal sealed class RaftSerializer : SerializerWithStringManifest, IFrameSeria
     {
     }
 
-    /// <summary>The serializer's number; Akka reserves 0 to 40.</summary>
+    /// <summary>The serializer's id; Akka reserves 0 to 40.</summary>
     public override int Identifier => 2379;
 
     /// <inheritdoc/>

@@ -2,7 +2,7 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Completes the readers of a round on the thread pool, many in one work item: their answers to one connection then leave in one write.</summary>
+/// <summary>Completes the readers of a round on the thread pool, many per work item, so that responses on one connection are sent in one write.</summary>
 internal sealed class ReadAnswerBatch(TaskCompletionSource<ReadIndexAnswer>[] waiters, ReadIndexAnswer answer) : IThreadPoolWorkItem
 {
     private const int RunLength = 64;

@@ -2,17 +2,17 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Batches this member's linearizable reads: one read-index round at a time, and reads that come meanwhile wait for the next.</summary>
+/// <summary>Batches this member's linearizable reads: one read-index round at a time, and reads that arrive meanwhile wait for the next.</summary>
 /// <remarks>
-/// So a thousand readers ask the leader no more often than one after the other would. A round is asked again when its message may be
-/// lost; an answer to any asking of it will do, for the index was taken after all of its readers came.
+/// A thousand concurrent readers therefore cause no more requests to the leader than one sequential reader. A round is resent if its message may be lost. The
+/// response to any of its attempts is valid, because the index was taken after all of the round's readers arrived.
 /// <code>
 ///  Add(a)  TryBegin -> 1     out: a
 ///  Add(b)  Add(c)            out: a       next: b c
 ///  Answer(1, index 7)        a gets 7     TryBegin -> 2, out: b c
 /// </code>
-/// No other incarnation of the member has rounds of the same numbers: a leader's answer to the incarnation before may come late, in the same term, and
-/// its index is older than what was acknowledged since.
+/// Round numbers are unique across the member's incarnations. A leader's response to the previous incarnation may arrive late, in the same term, with an index
+/// that is older than writes acknowledged since.
 /// </remarks>
 /// <param name="incarnation">This incarnation of the member.</param>
 /// <param name="complete">Gives readers their answer. It must not keep the list.</param>

@@ -4,7 +4,7 @@ namespace Kv.Actors.Replication;
 
 /// <summary>Longest round trip of a member's pings in each second of the last minute.</summary>
 /// <remarks>
-/// One writer; any thread reads. A slot has the second and the round trip in one number, so that nobody reads one without the other.
+/// One writer; any thread may read. A slot packs the second and the round trip into one number, so that both are read atomically.
 /// <code>
 ///  Add(200 µs, at 61.2 s)    slot 1: second 61, 200
 ///  Add(60 ms, at 61.9 s)     slot 1: second 61, 60000

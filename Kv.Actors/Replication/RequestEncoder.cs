@@ -6,12 +6,14 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Encodes requests as the log has them, and lets their values share the encoded bytes.</summary>
+/// <summary>Encodes requests in the log's format, and lets their values share the encoded bytes.</summary>
 internal static class RequestEncoder
 {
-    /// <summary>Encodes a request. If it is mostly values, it goes to <paramref name="memory"/>, and the request refers to them there from then on.</summary>
-    /// <param name="request">Its header is complete.</param>
-    /// <param name="memory">Where values stay that are put into the store.</param>
+    /// <summary>
+    /// Encodes a request. If it consists mostly of values, it is written to <paramref name="memory"/>, and the request's values then refer to those bytes.
+    /// </summary>
+    /// <param name="request">The request, with its header complete.</param>
+    /// <param name="memory">The memory that holds the store's values.</param>
     internal static ReadOnlyMemory<byte> Encode(InternalRaftRequest request, RequestMemory memory)
     {
         var size = request.CalculateSize();
@@ -26,7 +28,7 @@ internal static class RequestEncoder
         return bytes;
     }
 
-    /// <summary>Makes the values of a request views of its encoded bytes, if those lie in <see cref="RequestMemory"/>.</summary>
+    /// <summary>Makes the values of a request slices of its encoded bytes, if those are in <see cref="RequestMemory"/>.</summary>
     internal static void Share(InternalRaftRequest request, ReadOnlyMemory<byte> encoded)
     {
         if (request.BodyCase is not (InternalRaftRequest.BodyOneofCase.Put or InternalRaftRequest.BodyOneofCase.Txn) || !RequestMemory.TryFind(encoded, out _))
@@ -91,7 +93,7 @@ internal static class RequestEncoder
                 continue;
             }
 
-            // Compared, so that whatever was encoded, and by whom, the value stays what it is.
+            // Compare the bytes, so that the value cannot change, however the request was encoded.
             if (reader.Bytes() is var value && value.Span.SequenceEqual(put.Value.Span))
             {
                 put.Value = UnsafeByteOperations.UnsafeWrap(value);
@@ -99,7 +101,7 @@ internal static class RequestEncoder
         }
     }
 
-    /// <summary>Counts the bytes of the values that are large enough to stay where they are.</summary>
+    /// <summary>Counts the bytes of the values that are large enough to be shared instead of copied.</summary>
     private static long ValueBytes(InternalRaftRequest request) => request.BodyCase switch
     {
         InternalRaftRequest.BodyOneofCase.Put => ValueBytes(request.Put),

@@ -8,14 +8,14 @@ namespace Kv.Actors.Replication;
 /// <code>
 ///  InternalRaftRequest   field 100 header, a message   ->   field 1 id, varint
 /// </code>
-/// Our own writer puts the header last, as its number is the highest; any order is read.
+/// This service writes the header last, because its field number is the highest. Any field order is accepted.
 /// </remarks>
 internal static class RequestIds
 {
     private const int HeaderField = 100, IdField = 1;
 
-    /// <summary>Returns the id; 0 when there is none, in which case nobody waits for the request.</summary>
-    /// <exception cref="RaftWireException">The bytes are no request.</exception>
+    /// <summary>Returns the id; 0 when there is none, in which case no caller waits for the request.</summary>
+    /// <exception cref="RaftWireException">The bytes are not a valid request.</exception>
     public static RequestId Read(ReadOnlyMemory<byte> request)
     {
         var fields = new ProtoReader(request);

@@ -7,11 +7,12 @@ namespace Kv.Actors.Replication;
 internal static class RequestReader
 {
     /// <summary>
-    /// Messages within messages. Protobuf's own bound is a hundred, which gRPC's clients may use up before the log adds a level of its own, and the JSON gateway's exceed.
+    /// The maximum nesting depth. Protobuf's default of 100 is too low: gRPC clients may reach it before the log adds another level, and requests through the
+    /// JSON gateway may exceed it.
     /// </summary>
     private const int MaxLevels = 1000;
 
-    /// <exception cref="InvalidProtocolBufferException">The bytes are no request.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The bytes are not a valid request.</exception>
     public static InternalRaftRequest Read(ReadOnlyMemory<byte> data)
     {
         var request = Parse(data);

@@ -3,7 +3,7 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Compacting in steps, and hashing what each compaction is to leave.</summary>
+/// <summary>Runs compactions in steps, and hashes the records that each compaction keeps.</summary>
 internal sealed partial class StoreActor
 {
     private void StartCompaction()

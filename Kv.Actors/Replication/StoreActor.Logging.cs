@@ -19,7 +19,7 @@ internal sealed partial class StoreActor
         }
     }
 
-    /// <summary>Logs a batch that took too long in etcd's words: one line, with the request that took longest if that did by itself.</summary>
+    /// <summary>Logs a slow batch in one line with etcd's text. It includes the slowest request if that request alone was too slow.</summary>
     private void LogSlowApply(ulong index, int entries, TimeSpan took) => _log.Warning(
         "apply request took too long",
         [
@@ -29,7 +29,7 @@ internal sealed partial class StoreActor
             ("index", index), ("entries", entries),
         ]);
 
-    /// <summary>Logs requests that an operator wants to know of, and counts alarms for data that differ.</summary>
+    /// <summary>Logs requests that matter to operators, and counts alarms for diverged data.</summary>
     private void LogApplied(InternalRaftRequest request, ApplyResult applied, string? versionBefore)
     {
         if (request.Alarm is { Action: not AlarmRequest.Types.AlarmAction.Get } alarm && applied.Response is AlarmResponse { Alarms.Count: > 0 })

@@ -7,7 +7,7 @@ using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Beginning with a checkpoint's state, and replacing the state by a leader's snapshot.</summary>
+/// <summary>Starts from a checkpoint's state, and replaces the state with a leader's snapshot.</summary>
 internal sealed partial class StoreActor
 {
     private void Restore(StoreCommand.Restore restore)
@@ -38,7 +38,7 @@ internal sealed partial class StoreActor
         }
     }
 
-    /// <summary>A snapshot is being loaded. Raft hands over no more meanwhile than it may have unapplied.</summary>
+    /// <summary>The behavior while a snapshot is loaded. Meanwhile Raft sends no more entries than its limit of unapplied bytes.</summary>
     private void Installing()
     {
         Receive<Installed>(FinishInstall);

@@ -3,7 +3,9 @@ using Kv.Actors.Messaging;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Applying in turns: requests of a few bytes can cost milliseconds each, and Raft's heartbeats leave from the same thread.</summary>
+/// <summary>
+/// Applies batches in time slices (turns), because a request of a few bytes can take milliseconds, and Raft sends its heartbeats from the same thread.
+/// </summary>
 /// <remarks>
 /// Telling <c>Self</c> would not yield: Akka handles up to 30 messages of one mailbox in a row. So the rest of the batch goes through a second actor on this
 /// dispatcher.
@@ -22,7 +24,7 @@ internal sealed partial class StoreActor
         }
     }
 
-    /// <summary>Applies the rest of a batch. Other commands come after it, as they came after the whole: they wait in the stash.</summary>
+    /// <summary>Applies the rest of a batch. Other commands are stashed until the whole batch is applied, which preserves their order.</summary>
     private void BetweenTurns()
     {
         Receive<RemainingBatch>(rest =>

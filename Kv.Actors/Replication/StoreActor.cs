@@ -17,7 +17,7 @@ namespace Kv.Actors.Replication;
 /// The only writer of the state: applies committed entries in order, publishes a root for each batch, then notifies lessor,
 /// watchers and callers.
 /// </summary>
-/// <remarks>While a leader's snapshot is installed it applies nothing: what comes meanwhile waits in the stash, in order.</remarks>
+/// <remarks>While a leader's snapshot is installed it applies nothing: messages that arrive meanwhile are stashed in order.</remarks>
 internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
 {
     private readonly StoreActorSetup _setup;
@@ -201,8 +201,8 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     }
 
     /// <param name="entry">A request.</param>
-    /// <param name="started">When the one before it was done.</param>
-    /// <returns>When this one was done: one look at the clock for each.</returns>
+    /// <param name="started">The time at which the previous request finished.</param>
+    /// <returns>The time at which this request finished, so that the clock is read once per request.</returns>
     private long ApplyRequest(Entry entry, long started)
     {
         // A request proposed on this member is still available in decoded form. All other members decode its bytes.

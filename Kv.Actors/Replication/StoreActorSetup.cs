@@ -14,7 +14,7 @@ internal sealed record StoreActorSetup(MemberState Member, SharedServices Shared
     /// <summary>The state, empty; a checkpoint may fill it.</summary>
     public required StateMachine Machine { get; init; }
 
-    /// <summary>Keeps the leader's deadlines; told of grants before anyone is answered.</summary>
+    /// <summary>Keeps the leader's deadlines; it is told of grants before their callers are answered.</summary>
     public required IActorRef Lessor { get; init; }
 
     /// <summary>Gets every applied batch.</summary>
@@ -23,7 +23,7 @@ internal sealed record StoreActorSetup(MemberState Member, SharedServices Shared
     /// <summary>Raises the alarm that this member's quota is used up.</summary>
     public required Action RaiseNoSpace { get; init; }
 
-    /// <summary>The keys of the checkpoint that recovery begins with, perhaps.</summary>
+    /// <summary>The preloaded keys of the checkpoint that recovery will probably start from, if any.</summary>
     public CheckpointPreload? Preload { get; init; }
 
     /// <summary>Receives the tokens of applied logins; null where logins are not used.</summary>

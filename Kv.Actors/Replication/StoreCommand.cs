@@ -15,8 +15,8 @@ internal abstract record StoreCommand
     public sealed record Restore(OpenCheckpoint Checkpoint, SnapshotMeta Meta) : StoreCommand;
 
     /// <summary>Replace the state by a received snapshot.</summary>
-    /// <param name="Meta">Which one.</param>
-    /// <param name="Loader">What was loaded of it while it came; null when it lay there before.</param>
+    /// <param name="Meta">The snapshot's metadata.</param>
+    /// <param name="Loader">The state that was loaded during the transfer; null if the file was already on disk.</param>
     public sealed record Install(SnapshotMeta Meta, IncrementalSnapshotLoader? Loader = null) : StoreCommand;
 
     /// <summary>Apply committed entries, in order, each exactly once.</summary>
@@ -24,7 +24,7 @@ internal abstract record StoreCommand
     /// <param name="Term">This member's term, for the answers' headers.</param>
     public sealed record Apply(LogSlice Entries, ulong Term) : StoreCommand
     {
-        /// <summary>Whether the node is still reading its log: the Raft actor sees in the published state how far these are, and takes no report.</summary>
+        /// <summary>Whether the node is still reading its log. The Raft actor then reads the progress from the published state and needs no report.</summary>
         public bool IsRecovery { get; init; }
     }
 

@@ -1,8 +1,8 @@
 namespace Kv.Actors.Replication;
 
-/// <summary>Times and sizes that a <see cref="StoreActor"/> keeps to.</summary>
-/// <param name="CompactStepRecords">History records one compaction step may look at.</param>
+/// <summary>The time and size limits of a <see cref="StoreActor"/>.</summary>
+/// <param name="CompactStepRecords">History records one compaction step may examine.</param>
 /// <param name="CompactPause">Wait between two such steps; zero is none.</param>
-/// <param name="SlowApply">A turn of applying that takes longer is logged.</param>
-/// <param name="ApplyTurn">Applying goes on in another turn after so long.</param>
+/// <param name="SlowApply">A turn that takes longer than this is logged.</param>
+/// <param name="ApplyTurn">The length of a turn; applying then continues in another turn.</param>
 internal sealed record StoreLimits(int CompactStepRecords, TimeSpan CompactPause, TimeSpan SlowApply, TimeSpan ApplyTurn);

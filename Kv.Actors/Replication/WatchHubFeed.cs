@@ -6,14 +6,14 @@ using Kv.Actors.Watch;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Decides what the watch hub is told: each batch, another history, or to wait for one while a copy is not complete.</summary>
+/// <summary>Decides what to send the watch hub: each batch, a replacement history, or a command to wait while a takeover copy is incomplete.</summary>
 /// <param name="tell">Sends a command to the hub.</param>
 internal sealed class WatchHubFeed(Action<WatchHubCommand> tell)
 {
     private HubState _hub = HubState.Open;
-    private MvccRoot? _root;                                   // what an open hub was told last
+    private MvccRoot? _root;                                   // the last root sent to the open hub
     private AuthState _auth = AuthState.Empty;
-    private ulong _copy;                                       // number of the take-over's copy; another copy has another history
+    private ulong _copy;                                       // the number of the takeover's copy; each copy has its own history
 
     private enum HubState
     {

@@ -16,7 +16,7 @@ public sealed class BoltBucketSink(BoltWriter writer) : IBucketSink
     public void EndBucket() => writer.EndBucket();
 }
 
-/// <summary>Reads buckets from a bbolt file, this service's or etcd's. Damage is thrown as the reader throws it.</summary>
+/// <summary>Reads buckets from a bbolt file, this service's or etcd's. The reader's exceptions for damaged files are passed on.</summary>
 /// <param name="reader">Not closed here.</param>
 public sealed class BoltBucketSource(BoltReader reader) : IBucketSource
 {

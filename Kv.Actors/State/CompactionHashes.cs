@@ -1,7 +1,7 @@
 namespace Kv.Actors.State;
 
 /// <summary>The hashes of the last ten compactions, which HashKV returns for exactly their revisions. Immutable.</summary>
-/// <remarks>Members compare them: each was taken over the same records on every member, whenever that member came to compact.</remarks>
+/// <remarks>Members compare them. Each hash covers the same records on every member, regardless of when that member ran the compaction.</remarks>
 public sealed class CompactionHashes
 {
     /// <summary>Number of hashes kept.</summary>

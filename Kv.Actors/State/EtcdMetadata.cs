@@ -29,16 +29,16 @@ public sealed record EtcdMetadata
     /// <summary>Version the members agreed on; empty when they have not.</summary>
     public string ClusterVersion { get; init; } = Version;
 
-    /// <summary>A downgrade under way, in JSON; empty for none.</summary>
+    /// <summary>A downgrade in progress, in JSON; empty for none.</summary>
     public string DowngradeJson { get; init; } = "";
 
-    /// <summary>The version of data that all members know. etcd passes over it.</summary>
+    /// <summary>The data version that all members support. etcd ignores it.</summary>
     public int DataVersion { get; init; } = 1;
 
     /// <summary>The history that the data belongs to. etcd ignores it.</summary>
     internal Lineage Lineage { get; init; } = Lineage.None;
 
-    /// <summary>Stage of taking over from another cluster, in JSON; empty when there is nothing of the kind. etcd passes over it.</summary>
+    /// <summary>The takeover state, in JSON; empty if there is no takeover. etcd ignores it.</summary>
     public string TakeoverJson { get; init; } = "";
 
     /// <summary>Granted leases; their keys follow from the keys' records.</summary>

@@ -55,7 +55,7 @@ public static class EtcdMetadataMapper
         return metadata.RemovedMembers.Aggregate(members, static (set, removed) => set.WithRemoved(new NodeId(removed.Id), [.. removed.LeftOutUrls.Split(' ', StringSplitOptions.RemoveEmptyEntries)]));
     }
 
-    /// <summary>The version that the cluster is prepared to go back to; null without.</summary>
+    /// <summary>Returns the target version of an enabled downgrade; null if there is none.</summary>
     /// <exception cref="JsonException">The record is not what etcd writes.</exception>
     public static string? DowngradeTargetOf(EtcdMetadata metadata)
     {

@@ -27,7 +27,7 @@ namespace Kv.Actors.State;
 ///  key              main 8 _ sub 8 [t]         →  KeyValue message; for a delete (t) its key alone
 ///  lease            id, 8 bytes big-endian     →  message { 1 id  2 ttl  3 remaining ttl }
 ///  members          id in hex                  →  JSON
-///  members_removed  id in hex                  →  removed, and the peer URLs at which none joins by itself
+///  members_removed  id in hex                  →  removed, and the peer URLs at which automatic joins are blocked
 ///  meta             confState                  →  JSON
 ///                   consistent_index, term     →  8 bytes big-endian
 ///                   scheduledCompactRev, finishedCompactRev  →  revision, 17 bytes
@@ -39,7 +39,7 @@ public static class EtcdSchema
 {
     private const int RevisionBytes = KvWire.RecordKeyBytes;
 
-    /// <summary>etcd's value for a removed member, which nobody reads.</summary>
+    /// <summary>etcd's value for a removed member, which is never read.</summary>
     private const string RemovedMark = "removed";
 
     /// <summary>Name of the bucket with the keys' records.</summary>
@@ -73,12 +73,12 @@ public static class EtcdSchema
     }
 
     /// <summary>Loads a database: its keys replace the content of <paramref name="store"/> and are published; the rest is returned.</summary>
-    /// <remarks>A compaction that etcd had begun is finished on the way. Buckets and marks of later versions may be missing.</remarks>
+    /// <remarks>A compaction that etcd had started is finished during the load. Buckets and fields that later etcd versions added may be missing.</remarks>
     /// <param name="source">The buckets.</param>
     /// <param name="store">The store to load. One that is restoring has all keys already (<c>IncrementalSnapshotLoader</c>) and is only completed.</param>
-    /// <param name="executor">Reads keys ahead while the store takes in earlier ones; null to do one after the other.</param>
+    /// <param name="executor">Reads keys ahead while the store inserts earlier ones; null to do both sequentially.</param>
     /// <param name="file">The source's file if the values stay in it; null to copy them into memory.</param>
-    /// <exception cref="InvalidDataException">A record is not what its bucket holds; the message names it.</exception>
+    /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
     internal static EtcdMetadata Read(IBucketSource source, MvccStore store, BackgroundExecutor? executor = null, ValuesInFile? file = null)
     {
         ArgumentNullException.ThrowIfNull(source);
@@ -98,7 +98,7 @@ public static class EtcdSchema
     }
 
     /// <summary>Reads everything but the keys.</summary>
-    /// <exception cref="InvalidDataException">A record is not what its bucket holds; the message names it.</exception>
+    /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
     public static EtcdMetadata ReadMetadata(IBucketSource source)
     {
         ArgumentNullException.ThrowIfNull(source);
@@ -129,7 +129,7 @@ public static class EtcdSchema
     }
 
     /// <summary>Reads only the members.</summary>
-    /// <exception cref="InvalidDataException">A record is not what its bucket holds; the message names it.</exception>
+    /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
     public static EtcdMetadata ReadMembers(IBucketSource source)
     {
         ArgumentNullException.ThrowIfNull(source);
@@ -208,7 +208,7 @@ public static class EtcdSchema
         return records;
     }
 
-    /// <summary>Creates records of the texts that are not empty.</summary>
+    /// <summary>Creates records for the non-empty strings.</summary>
     private static List<(byte[] Key, byte[] Value)> Texts(params ReadOnlySpan<(string Key, string Text)> texts)
     {
         var records = new List<(byte[], byte[])>();
@@ -297,8 +297,8 @@ public static class EtcdSchema
         (key.Length == RevisionBytes || (key.Length == RevisionBytes + 1 && key[RevisionBytes] == (byte)'t')) && key[8] == (byte)'_';
 
     /// <summary>Reads a record of bucket <c>key</c>. One without a value only marks a revision: a tombstone without a key.</summary>
-    /// <remarks><c>snapshot restore --bump-revision</c> writes such a record, so that no client meets a revision again that it has seen.</remarks>
-    /// <returns>False when it is none.</returns>
+    /// <remarks><c>snapshot restore --bump-revision</c> writes such a record, so that no revision that a client has seen is reused.</remarks>
+    /// <returns>False if the record is malformed.</returns>
     internal static bool TryReadRecord(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, IValueKeeper values, [NotNullWhen(true)] out KeyVersion? version)
     {
         version = null;
@@ -338,7 +338,7 @@ public static class EtcdSchema
         return records;
     }
 
-    /// <summary>A record of a small bucket. A named type, as precompiled code exists for lists of it and not for lists of tuples.</summary>
+    /// <summary>A record of a small bucket. It is a named type because precompiled code exists for lists of it, but not for lists of tuples.</summary>
     private readonly record struct Record(byte[] Key, byte[] Value);
 
     private static long CompactMark(Dictionary<string, byte[]> meta, string name)
@@ -390,7 +390,7 @@ public static class EtcdSchema
         }
     }
 
-    /// <summary>The record of a user or role. etcd lets names be any bytes; two that are not UTF-8 could become one user here.</summary>
+    /// <summary>Returns the record of a user or role. etcd allows any bytes in a name, and two names that are not UTF-8 could become one user here.</summary>
     private static byte[] NamedIn(string bucket, Record record) => System.Text.Unicode.Utf8.IsValid(record.Key)
         ? record.Value
         : throw new InvalidDataException($"bucket {bucket} has a name that is not UTF-8, remove it there: {Convert.ToHexString(record.Key)}");

@@ -3,9 +3,10 @@ using Kv.Actors.Mvcc;
 
 namespace Kv.Actors.State;
 
-/// <summary>Walks through all keys, slice by slice, and begins anew at the end.</summary>
+/// <summary>Walks through all keys, slice by slice, and starts over at the end.</summary>
 /// <remarks>
-/// A slice is of the revision that was the newest when the one before was taken: by now the other members have it too, and nobody has to wait.
+/// Each slice is read at the revision that was current when the previous slice was taken. The other members have reached that revision by now, so none has to
+/// wait.
 /// <code>
 ///  call      newest revision   slice
 ///  Take      40                none yet
@@ -16,14 +17,14 @@ namespace Kv.Actors.State;
 /// <param name="keysPerSlice">Keys in a slice, at least 1. Long values make it shorter.</param>
 internal sealed class KeyWalk(int keysPerSlice)
 {
-    private const long SliceBytes = 4 << 20;                   // half a millisecond's work, as a thousand short keys are
+    private const long SliceBytes = 4 << 20;                   // half a millisecond of work, like a thousand short keys
 
     private KeyRange _rest = KeyRange.All;
     private long _revision;
 
-    /// <summary>Takes the next slice, which stays the next one until <see cref="Advance"/>. O(keys in it).</summary>
+    /// <summary>Takes the next slice. The position does not move until <see cref="Advance"/>. O(keys in it).</summary>
     /// <param name="root">The newest state.</param>
-    /// <returns>The slice; null while no revision is known that others can have, or while the keys are copied from another cluster.</returns>
+    /// <returns>The slice; null while there is no revision yet that the others can have reached, or while the keys are copied from another cluster.</returns>
     public KeySlice? Take(StoreRoot root)
     {
         var revision = Math.Max(_revision, root.Kv.CompactRevision);
@@ -31,7 +32,7 @@ internal sealed class KeyWalk(int keysPerSlice)
         return revision > 0 && !root.Takeover.IsActive ? root.Kv.Slice(_rest, revision, keysPerSlice, SliceBytes).Value : null;
     }
 
-    /// <summary>Goes on behind a slice.</summary>
+    /// <summary>Moves past a slice.</summary>
     /// <returns>Whether it was the last one: all keys have been walked through.</returns>
     public bool Advance(KeySlice slice)
     {

@@ -15,9 +15,9 @@ public static class KvHasher
 {
     /// <summary>Hashes the records up to a revision, on the caller's thread. O(records), and a sort of those below the compact revision.</summary>
     /// <remarks>
-    /// CRC-32C over the bucket's name <c>key</c>, then key and value of each record in revision order. Left out are: what a
-    /// compaction removes or will remove; of what it keeps, puts that are not their key's state at the revision hashed, unless
-    /// no key is live there at all; and tombstones exactly at the compact revision. How far a compaction has got does not show.
+    /// CRC-32C over the bucket name <c>key</c>, then over the key and value of each record in revision order. Three kinds of record are excluded: those that a
+    /// compaction removes or will remove; puts that it keeps but that are not their key's state at the hashed revision, unless no key is live at that revision;
+    /// and tombstones exactly at the compact revision. The hash does not depend on a compaction's progress.
     /// </remarks>
     /// <param name="root">The state.</param>
     /// <param name="revision">0 for the newest.</param>

@@ -25,7 +25,10 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
         set => _compactionHashes = value;
     }
 
-    /// <summary>The hash of the keys at a revision, 0 for the newest: the one that a compaction took there, or else a new one on the caller's thread.</summary>
+    /// <summary>
+    /// Returns the hash of the keys at a revision, 0 for the newest. It uses the hash of a compaction at that revision, or else computes one on the caller's
+    /// thread.
+    /// </summary>
     /// <param name="revision">Between the compact revision and the current one.</param>
     /// <param name="hash">Set when there is no error.</param>
     /// <param name="currentRevision">The newest revision at the time.</param>
@@ -37,7 +40,7 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
         return CompactionHashes.TryGet(revision, out hash) ? KvError.None : KvHasher.HashKv(root, revision, out hash);
     }
 
-    /// <summary>Publishes <paramref name="root"/> and completes those who wait for its index. O(1) when nobody waits.</summary>
+    /// <summary>Publishes <paramref name="root"/> and completes the waiters for its index. O(1) without waiters.</summary>
     public void Publish(StoreRoot root)
     {
         _current = root;

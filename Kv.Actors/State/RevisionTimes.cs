@@ -5,17 +5,21 @@ namespace Kv.Actors.State;
 /// <param name="At">The member's clock, in milliseconds since 1970.</param>
 public readonly record struct RevisionNote(long Revision, long At);
 
-/// <summary>Notes of revision and clock time, taken at regular times: they tell when a revision was made, and which one there was at a time. Thread-safe.</summary>
+/// <summary>
+/// Periodic samples (notes) of the revision and the wall clock. They show when a revision was created, and which revision was current at a given time.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
 /// <code>
 ///  notes   100 at 12:00:00   108 at 12:00:10   108 at 12:00:20       revisions 101 to 108 were made after 12:00:00
 /// </code>
-/// A clock may be set. Of notes whose order in time is not that of their revisions, those count that most others agree with, and always the newest:
+/// The clock may be changed. If the notes' times are not in revision order, the longest ascending sequence that includes the newest note is used:
 /// <code>
 ///  12:00  12:10  15:20  15:30  12:40  12:50      without 15:20 and 15:30, when the clock was wrong
 /// </code></remarks>
-/// <param name="most">Notes that are kept.</param>
-/// <param name="longestGap">Milliseconds between two notes from which on nothing is said of what lies between: the member did not run.</param>
+/// <param name="most">The maximum number of notes.</param>
+/// <param name="longestGap">The gap between two notes, in milliseconds, at which the time between them counts as unknown because the member was not
+/// running.</param>
 public sealed class RevisionTimes(int most, long longestGap)
 {
     private readonly Lock _gate = new();
@@ -58,7 +62,7 @@ public sealed class RevisionTimes(int most, long longestGap)
         }
     }
 
-    /// <summary>Adds a note. If its revision is lower than earlier ones, those above it belong to a history that was given up, and are forgotten.</summary>
+    /// <summary>Adds a note. If its revision is lower than earlier ones, those above it belong to a history that was abandoned, and are dropped.</summary>
     public void Add(RevisionNote note)
     {
         lock (_gate)
@@ -108,7 +112,7 @@ public sealed class RevisionTimes(int most, long longestGap)
         return low;
     }
 
-    /// <summary>Returns the notes that count.</summary>
+    /// <summary>Returns the notes that are used.</summary>
     internal RevisionNote[] Agreed()
     {
         lock (_gate)
@@ -117,10 +121,10 @@ public sealed class RevisionTimes(int most, long longestGap)
         }
     }
 
-    /// <summary>Selects the most notes whose times ascend, among them the last. O(n log n), by patience sorting.</summary>
+    /// <summary>Selects the longest sequence of notes with ascending times that includes the last note. O(n log n), by patience sorting.</summary>
     private static RevisionNote[] LongestInOrder(List<RevisionNote> notes)
     {
-        var ends = new List<int>();                            // of the sequences found so far that have 1, 2, 3 … notes, the one that ends earliest
+        var ends = new List<int>();                            // for each length found so far, the sequence that ends earliest
         var before = new int[notes.Count];
         for (var i = 0; i < notes.Count; i++)
         {

@@ -26,16 +26,16 @@ public sealed record StoreRoot(
     ulong AppliedTerm,
     ConfState ConfState)
 {
-    /// <summary>The keys of leases as of the newest applied entry: unlike the rest it may be further on than this root.</summary>
+    /// <summary>The keys of leases as of the newest applied entry. Unlike the rest, this may be ahead of this root.</summary>
     public required LeaseTable LeaseKeys { get; init; }
 
     /// <summary>Users, roles, and whether auth is enabled; readers of this root are authorized by it.</summary>
     public AuthState Auth { get; init; } = AuthState.Empty;
 
-    /// <summary>The version that the cluster is prepared to go back to, as <c>major.minor.0</c>; null without.</summary>
+    /// <summary>The target version of an enabled downgrade, as <c>major.minor.0</c>; null if there is none.</summary>
     public string? DowngradeTarget { get; init; }
 
-    /// <summary>The version of data that all members know: <see cref="Apply.DataVersion"/>.</summary>
+    /// <summary>The data version that all members support: <see cref="Apply.DataVersion"/>.</summary>
     public int DataVersion { get; init; } = 1;
 
     /// <summary>The history that this state belongs to; <see cref="Lineage.None"/> until its members have agreed on one.</summary>
@@ -44,13 +44,16 @@ public sealed record StoreRoot(
     /// <summary>The stage of taking over from another cluster.</summary>
     public TakeoverState Takeover { get; init; } = TakeoverState.None;
 
-    /// <summary>The elections that the applied entries stem from.</summary>
+    /// <summary>The elections that the applied entries come from.</summary>
     public TermHistory Terms { get; init; } = TermHistory.Empty;
 
     /// <summary>Index, term, membership and elections of the last entry applied, as Raft names a snapshot of this state.</summary>
     public SnapshotMeta Meta => new(AppliedIndex, AppliedTerm, ConfState) { Terms = Terms };
 
-    /// <summary>Checks that a caller may do what only administrators may. Without auth that is everybody, but nobody while another cluster's data are copied: its users come last.</summary>
+    /// <summary>
+    /// Checks that a caller may perform administrative operations. Without auth every caller may, except while another cluster's data is being copied, because
+    /// its users are copied last.
+    /// </summary>
     /// <returns>As <see cref="AuthState.CheckAdmin"/>, or <see cref="KvError.TakeoverCopying"/>.</returns>
     public KvError CheckAdmin(AuthCaller caller) =>
         Takeover.Phase == TakeoverPhase.Copying && !Auth.IsEnabled ? KvError.TakeoverCopying : Auth.CheckAdmin(caller);

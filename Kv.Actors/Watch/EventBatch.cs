@@ -3,14 +3,18 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Watch;
 
 /// <summary>
-/// The events of one revision, as far as history still holds them. Shared by every watcher of any of them, and encoded at most once
-/// for each form, unless they are long.
+/// The events of one revision, as far as the history still holds them. All watchers of any of the events share the batch, and it is encoded at most once for
+/// each form, unless it is large.
 /// </summary>
-/// <remarks>Immutable to its readers. It never holds on to a root: previous versions are looked up by whoever builds it, before it is
-/// handed over, so that a stalled stream does not keep old state alive.</remarks>
+/// <remarks>
+/// Immutable to its readers. It never references a root, so that a stalled stream does not keep old state alive: its builder looks up previous versions before
+/// handing it over.
+/// </remarks>
 public sealed class EventBatch
 {
-    /// <summary>Longest form that is kept for all watchers. What one request puts is shorter; the values that it deletes may be more than memory.</summary>
+    /// <summary>
+    /// The largest encoding that is cached for all watchers. One request's puts are smaller, but the values that it deletes may exceed memory.
+    /// </summary>
     private const long MaxEncodedBytes = 4 * 1024 * 1024;
 
     private static readonly int[] _first = [0];
@@ -51,11 +55,11 @@ public sealed class EventBatch
     public KeyVersion this[int index] => _events[index];
 
     /// <summary>Whether a watcher gets any of the events. O(log n). Only for the builder, before the batch is handed over.</summary>
-    /// <param name="spec">The watcher's; its range has the key of one of them.</param>
+    /// <param name="spec">The watcher's specification. Its range contains the key of at least one event.</param>
     internal bool Has(WatchSpec spec) => spec.Filters == WatchFilters.None || (_all is null ? spec.Wants(_events[0]) : Find(spec).Length > 0);
 
-    /// <summary>Numbers of the events that a watcher gets, in their order; nothing is copied if that is the order of their keys.</summary>
-    /// <param name="spec">The watcher's, for which <see cref="Has"/> was true.</param>
+    /// <summary>Returns the indexes of the events that a watcher gets, in event order. Nothing is copied if that is also their key order.</summary>
+    /// <param name="spec">The watcher's specification, for which <see cref="Has"/> was true.</param>
     internal ReadOnlySpan<int> Select(WatchSpec spec)
     {
         if (_all is null)
@@ -188,7 +192,7 @@ public sealed class EventBatch
 
 /// <summary>One event of a batch.</summary>
 /// <param name="Batch">The batch.</param>
-/// <param name="Index">Which of its events.</param>
+/// <param name="Index">The event's index in the batch.</param>
 public readonly record struct EventRef(EventBatch Batch, int Index);
 
 /// <summary>Events for one watcher that are not exactly one batch: a part of a revision, or several revisions.</summary>

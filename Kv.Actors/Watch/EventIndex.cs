@@ -41,7 +41,7 @@ internal sealed class EventIndex
         return new EventIndex([.. places.Select(place => _keys[place])], [.. places.Select(place => _events[place])], IsInOrder);
     }
 
-    /// <summary>Numbers of the events in a range, in the order of their keys. O(log n).</summary>
+    /// <summary>Indexes of the events in a range, in the order of their keys. O(log n).</summary>
     public ReadOnlySpan<int> In(KeyRange range)
     {
         var from = KeyComparer.LowerBound(_keys, range.Key);

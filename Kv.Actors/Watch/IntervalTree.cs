@@ -14,7 +14,7 @@ namespace Kv.Actors.Watch;
 ///  Add [b,h) y     [a,c) furthest h  -> right [b,h) furthest h
 ///  Add b z         and in the table: b -> z
 ///  Stab b          z, x, y
-///  Stab g          y: at [a,c) the end is passed but the furthest is not, so the right side is looked at
+///  Stab g          y: at [a,c) the end is passed but the furthest is not, so the right side is searched
 /// </code>
 /// <para>An AVL tree. Ends compare with "no end" last; an empty range must not be added. Not thread-safe.</para>
 /// </remarks>
@@ -43,7 +43,7 @@ internal sealed class IntervalTree<T>
         {
             if (_keys.TryGetValue(range.Key, out var head))
             {
-                entry.Range = head.Range;                  // one array for all who watch the key
+                entry.Range = head.Range;                  // one array for all watchers of the key
                 entry.InsertAfter(head);
             }
             else
@@ -112,7 +112,7 @@ internal sealed class IntervalTree<T>
         }
     }
 
-    /// <summary>Appends every value whose range contains any of <paramref name="keys"/> to <paramref name="found"/>, once. Looks at each distinct range at most once.</summary>
+    /// <summary>Appends every value whose range contains any of <paramref name="keys"/> to <paramref name="found"/>, once. Visits each distinct range at most once.</summary>
     /// <param name="keys">Ascending.</param>
     /// <param name="found">Gets the values.</param>
     public void Stab(ReadOnlySpan<byte[]> keys, List<T> found)

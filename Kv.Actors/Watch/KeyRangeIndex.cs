@@ -2,9 +2,9 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Watch;
 
-/// <summary>Finds what is registered under key ranges by a key that has changed. Thread-safe.</summary>
-/// <remarks>For APIs in which a read waits for a change: whoever waits registers first and reads then, so that no change is missed in between.</remarks>
-/// <typeparam name="T">What is registered.</typeparam>
+/// <summary>Finds the values that are registered under the key ranges that contain a changed key. Thread-safe.</summary>
+/// <remarks>For APIs with blocking queries. A waiter registers first and then reads, so that no change is missed in between.</remarks>
+/// <typeparam name="T">The type of the registered values.</typeparam>
 public sealed class KeyRangeIndex<T>
 {
     private readonly Lock _gate = new();

@@ -8,7 +8,7 @@ internal sealed class UnsyncedGroups
     /// <summary>Groups that may read at a time before they are merged.</summary>
     private const int MaxSeparate = 8;
 
-    /// <summary>Changes looked at for each watcher before groups are merged again, so that merging takes less time than reading.</summary>
+    /// <summary>The number of changes scanned per watcher before groups are merged again, so that merging takes less time than reading.</summary>
     private const int LooksPerMergedWatcher = 8;
 
     private readonly Queue<UnsyncedWatchers> _groups = new();
@@ -17,13 +17,13 @@ internal sealed class UnsyncedGroups
     /// <summary>Number of groups.</summary>
     public int Count => _groups.Count;
 
-    /// <summary>Adds a group behind the others.</summary>
+    /// <summary>Adds a group at the end of the queue.</summary>
     public void Add(UnsyncedWatchers group) => _groups.Enqueue(group);
 
     /// <summary>Takes the group whose turn it is.</summary>
     public UnsyncedWatchers Take() => _groups.Dequeue();
 
-    /// <summary>Counts changes that the groups have looked at.</summary>
+    /// <summary>Counts changes that the groups have scanned.</summary>
     public void CountLooks(long looks) => _looksUntilMerge -= looks;
 
     /// <summary>Removes cancelled watchers.</summary>
@@ -42,9 +42,9 @@ internal sealed class UnsyncedGroups
 
     /// <summary>Merges groups that are about equally far behind, if there are many.</summary>
     /// <remarks>
-    /// A client whose member restarts creates its watchers again, one by one and at old revisions, and each would look at all changes since. Merged ones start at
-    /// the lowest of their revisions. They are at most twice as far behind as any of them was, so that none waits long for history that it does not need, and
-    /// the groups that remain look at each change a few times, however many watchers there are.
+    /// A client whose member restarts recreates its watchers one by one at old revisions, and each would scan all changes since. Merged groups start at the
+    /// lowest of their revisions. A merged group is at most twice as far behind as any of its parts was, so no watcher waits long for history that it does not
+    /// need. The remaining groups scan each change only a few times, however many watchers there are.
     /// </remarks>
     public void Merge(long current)
     {

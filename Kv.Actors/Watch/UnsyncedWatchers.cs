@@ -6,19 +6,19 @@ namespace Kv.Actors.Watch;
 internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
 {
     private const int TreeFrom = 8;
-    private readonly List<WatchCursor> _found = [];            // who watches a key of the revision that is being read
+    private readonly List<WatchCursor> _found = [];            // the watchers of a key of the revision that is being read
     private IntervalTree<WatchCursor>? _tree;
     private long _foundFor;
-    private int _served;                                       // of those found
+    private int _served;                                       // how many of those have been served
 
-    /// <summary>The watchers. Those no longer <see cref="WatchState.Unsynced"/> or <see cref="WatchState.Joining"/> are passed over.</summary>
+    /// <summary>The watchers. Those no longer <see cref="WatchState.Unsynced"/> or <see cref="WatchState.Joining"/> are skipped.</summary>
     public WatchCursor[] Cursors { get; } = cursors;
 
     /// <summary>The next revision to read; events below a watcher's own next revision are not sent to it.</summary>
     public long Next { get; private set; } = next;
 
     /// <summary>Creates one group of several, which reads from the lowest of their next revisions on. Watchers that have ended are left out.</summary>
-    /// <param name="groups">At least one; not to be used any more.</param>
+    /// <param name="groups">At least one. They must not be used afterwards.</param>
     public static UnsyncedWatchers Merge(UnsyncedWatchers[] groups)
     {
         if (groups is [var only])
@@ -33,7 +33,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
             {
                 if (cursor.State == WatchState.Unsynced)
                 {
-                    cursor.AdvanceTo(group.Next);              // its own group has read so far, and it must not get that again
+                    cursor.AdvanceTo(group.Next);              // its own group has read this far, and it must not get those events again
                     cursors.Add(cursor);
                 }
             }
@@ -45,11 +45,15 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
     /// <summary>Continues from <paramref name="revision"/>: everything below it is compacted and not needed by these watchers.</summary>
     public void SkipTo(long revision) => Next = Math.Max(Next, revision);
 
-    /// <summary>Reads on, and stores the events for each watcher in its <see cref="WatchCursor.Found"/>: whole revisions only, but the last one perhaps for some of them.</summary>
-    /// <param name="history">What to read.</param>
+    /// <summary>
+    /// Reads further, and stores each watcher's events in its <see cref="WatchCursor.Found"/>. It reads whole revisions, but the last one may be served to only
+    /// some of the watchers.
+    /// </summary>
+    /// <param name="history">The history to read.</param>
     /// <param name="upTo">The last revision to read.</param>
     /// <param name="limits">Bounds of revisions.</param>
-    /// <param name="looks">Changes that may still be looked at in this turn; at least one revision is read whole. Lowered by what was, or by one.</param>
+    /// <param name="looks">The number of changes that may still be scanned in this turn; at least one whole revision is read. It is reduced by the number
+    /// scanned, or by one.</param>
     /// <param name="budgetBytes">No further watcher is served once this much was found. The others get that revision in the next turn.</param>
     /// <param name="touched">Gets the watchers with such events, in the order of their first revision.</param>
     public void Read(IWatchHistory history, long upTo, WatchLimits limits, ref int looks, long budgetBytes, List<WatchCursor> touched)

@@ -14,7 +14,7 @@ public abstract record WatchHubCommand
     /// an answer and then asks for progress gets no older revision.
     /// </summary>
     /// <param name="Root">The root after the batch.</param>
-    /// <param name="Changes">Every change of the batch, whole revisions in order, also those a compaction in the same batch removed.</param>
+    /// <param name="Changes">Every change of the batch, whole revisions in order, including those that a compaction in the same batch removed.</param>
     public sealed record Applied(IWatchHistory Root, IReadOnlyList<KeyVersion> Changes) : WatchHubCommand;
 
     /// <summary>From the store: its state was replaced by a leader's snapshot, and the changes in between are unknown.</summary>
@@ -35,10 +35,10 @@ public abstract record WatchHubCommand
 
     /// <summary>
     /// From a stream: asks for the revision up to which everything was pushed. Answered by <see
-    /// cref="WatchStreamCommand.ProgressAt"/> behind those pushes, once it is at least <paramref name="AtLeast"/>.
+    /// cref="WatchStreamCommand.ProgressAt"/> after those pushes, once it is at least <paramref name="AtLeast"/>.
     /// </summary>
     /// <param name="AtLeast">A published revision.</param>
-    /// <param name="Periodic">Passed back.</param>
+    /// <param name="Periodic">Returned unchanged in the answer.</param>
     public sealed record AskProgress(long AtLeast, bool Periodic) : WatchHubCommand;
 }
 
@@ -53,7 +53,7 @@ internal abstract record WatchStreamCommand
     /// A request of the client. The promise completes when the stream can take the next one; the gateway reads no request before,
     /// so a client that never reads cannot accumulate answers.
     /// </summary>
-    /// <param name="Accepted">Ends with success only; also when the stream ends.</param>
+    /// <param name="Accepted">Always completes successfully, even when the stream ends.</param>
     public abstract record Request(TaskCompletionSource Accepted) : WatchStreamCommand;
 
     /// <summary>Create a watcher.</summary>
@@ -70,10 +70,10 @@ internal abstract record WatchStreamCommand
     /// <summary>Report progress of the whole stream.</summary>
     public sealed record RequestProgress(TaskCompletionSource Accepted) : Request(Accepted);
 
-    /// <summary>Tell how far the stream is behind.</summary>
+    /// <summary>Report how far the stream is behind.</summary>
     public sealed record Describe(TaskCompletionSource<WatchBacklog> Answer) : WatchStreamCommand;
 
-    /// <summary>From the flow: the client can take what waited for that; see <see cref="WatchDemand"/>.</summary>
+    /// <summary>From the flow: the client can now take the responses that are waiting; see <see cref="WatchDemand"/>.</summary>
     public sealed record Pull : WatchStreamCommand
     {
         /// <summary>The only instance.</summary>
@@ -86,7 +86,7 @@ internal abstract record WatchStreamCommand
 
     /// <summary>From the hub: events are pushed to these watchers from the revision after <paramref name="Root"/>'s on.</summary>
     /// <param name="Cursors">As in <see cref="WatchHubCommand.Join"/>.</param>
-    /// <param name="Root">What the hub had pushed up to.</param>
+    /// <param name="Root">The root up to which the hub had pushed.</param>
     public sealed record Joined(IReadOnlyList<WatchCursor> Cursors, IWatchHistory Root) : WatchStreamCommand;
 
     /// <summary>From the hub: everything up to this revision was pushed before this message.</summary>
@@ -120,6 +120,6 @@ internal abstract record WatchStreamCommand
     }
 
     /// <summary>From the flow: the client is gone, or its connection broke.</summary>
-    /// <param name="Error">Null when it ended well.</param>
+    /// <param name="Error">Null if it ended normally.</param>
     public sealed record FlowEnded(Exception? Error) : WatchStreamCommand;
 }

@@ -21,8 +21,8 @@ public enum WatchState : byte
 
 /// <summary>One watcher of one stream: its specification, and the next revision it needs.</summary>
 /// <remarks>
-/// Its stream owns it. The hub, on another thread, holds it as a name: there it reads <see cref="Spec"/>, which never changes, and
-/// keeps its own mark in <see cref="HubMark"/>, which the stream never touches.
+/// Its stream owns it. The hub, on another thread, uses it as an identifier: it reads only <see cref="Spec"/>, which never changes, and keeps its own data in
+/// <see cref="HubMark"/>, which the stream never touches.
 /// <code>
 ///  create, start in the past           caught up
 ///  ─────────────────────────► Unsynced ───────────────► Joining
@@ -51,7 +51,7 @@ public sealed class WatchCursor
     /// <summary>The watcher's state.</summary>
     public WatchState State { get; internal set; }
 
-    /// <summary>The first revision whose events are not sent yet. May lag for a synced watcher that nothing happened to.</summary>
+    /// <summary>The first revision whose events are not sent yet. May lag for a synced watcher without recent events.</summary>
     public long Next { get; private set; }
 
     /// <summary>Whether an event was sent since the last progress tick.</summary>

@@ -15,7 +15,7 @@ internal static class WatchCursors
         return lowest;
     }
 
-    /// <summary>Those in a state: the list itself if it is an array of just them.</summary>
+    /// <summary>Returns the watchers in a state. If the list is an array and all are in that state, it is returned without a copy.</summary>
     public static WatchCursor[] InState(IReadOnlyList<WatchCursor> cursors, WatchState state)
     {
         var count = 0;

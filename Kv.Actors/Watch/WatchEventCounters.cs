@@ -1,7 +1,7 @@
 namespace Kv.Actors.Watch;
 
 /// <summary>Counts events sent and events queued, over all streams of a hub; summed up when they are read.</summary>
-/// <remarks>Each stream writes numbers of its own, so that counting costs the streams nothing that they share. Thread-safe.</remarks>
+/// <remarks>Each stream writes its own counters, so that streams do not contend. Thread-safe.</remarks>
 internal sealed class WatchEventCounters
 {
     private readonly Lock _gate = new();
@@ -70,10 +70,10 @@ internal sealed class WatchEventCounters
         /// <summary>Number of events written.</summary>
         public long Sent => Volatile.Read(ref _sent);
 
-        /// <summary>From the actor: so many are queued.</summary>
+        /// <summary>From the actor: sets the number of queued events.</summary>
         public void Queued(long events) => Volatile.Write(ref _queued, events);
 
-        /// <summary>From the actor: so many are being written.</summary>
+        /// <summary>From the actor: sets the number of events being written.</summary>
         public void Taken(long events) => Volatile.Write(ref _taken, _taken + events);
 
         /// <summary>From the flow: those that were taken are written.</summary>

@@ -10,16 +10,16 @@ namespace Kv.Actors.Watch;
 /// <code>
 ///  HTTP/2 window ◄── write(batch) ◄── Output ◄── Input ◄── WatchDemand ◄── WatchStreamActor
 /// </code>
-/// No stage buffers: while a write waits for the client, nothing is asked for, and the stream's own bounds do the rest. Akka's ready-made stages would take
-/// three messages a batch instead of one (<c>watch-1x1000</c>).
+/// No stage buffers. While a write waits for the client, nothing is requested, and the stream's own limits apply. Akka's built-in stages would need three
+/// messages per batch instead of one (<c>watch-1x1000</c>).
 /// </remarks>
 internal static class WatchFlow
 {
     /// <summary>Runs until <paramref name="demand"/> is stopped, or a write fails.</summary>
-    /// <param name="demand">Of a <see cref="WatchStreamActor"/>.</param>
-    /// <param name="write">Writes a batch and flushes; ends when the client can take more.</param>
-    /// <param name="ended">Called when nothing is being written any more, with why a write failed or null; in the flow's turn, so that
-    /// no thread has to be woken for it. Not called when the actor system ends under the flow.</param>
+    /// <param name="demand">The demand object shared with a <see cref="WatchStreamActor"/>.</param>
+    /// <param name="write">Writes a batch and flushes; completes when the client can take more.</param>
+    /// <param name="ended">Called after the last write, with the write's failure or null. It runs in the flow's turn, so no thread has to be woken. It is not
+    /// called if the actor system terminates while the flow runs.</param>
     /// <param name="materializer">Runs the stream.</param>
     /// <param name="dispatcher">Id of the dispatcher that it runs on.</param>
     public static void Run(WatchDemand demand, Func<WatchResponseBatch, Task> write, Action<Exception?> ended, IMaterializer materializer, string dispatcher) =>
@@ -155,8 +155,8 @@ internal static class WatchFlow
 
 /// <summary>Connects a watch stream's actor with its flow: the flow says that the client can take more, the actor gives it a batch.</summary>
 /// <remarks>
-/// The actor needs no message to learn that the client can take more, unless something waits for that. Either the actor sees the request when it has something,
-/// or the flow sees that something waits and wakes the actor.
+/// The actor needs no message to learn that the client can take more, unless responses are waiting. Either the actor sees the demand when it has a response, or
+/// the flow sees that responses are waiting and wakes the actor.
 /// </remarks>
 /// <param name="stream">A <see cref="WatchStreamActor"/>.</param>
 /// <param name="counts">The stream's events.</param>
@@ -170,7 +170,7 @@ internal sealed class WatchDemand(IActorRef stream, WatchEventCounters.Entry cou
     /// <summary>Whether the actor has stopped.</summary>
     public bool IsStopped => Volatile.Read(ref _isStopped) != 0;
 
-    /// <summary>From the flow, once: sets how it is given a batch, or null when the stream has ended.</summary>
+    /// <summary>From the flow, once: sets the callback that receives each batch, or null when the stream has ended.</summary>
     public void Begin(Action<WatchResponseBatch?> give) => _give = give;
 
     /// <summary>From the flow: the last batch is written, and the client can take another.</summary>
@@ -188,7 +188,9 @@ internal sealed class WatchDemand(IActorRef stream, WatchEventCounters.Entry cou
         }
     }
 
-    /// <summary>From the actor: whether the client can take a batch. If it cannot while something waits for it, <see cref="WatchStreamCommand.Pull"/> comes once it can.</summary>
+    /// <summary>
+    /// From the actor: whether the client can take a batch. If it cannot and responses are waiting, <see cref="WatchStreamCommand.Pull"/> is sent once it can.
+    /// </summary>
     public bool IsAsked(bool hasMore)
     {
         if (hasMore && Volatile.Read(ref _isAsked) == 0)
@@ -202,7 +204,7 @@ internal sealed class WatchDemand(IActorRef stream, WatchEventCounters.Entry cou
     /// <summary>From the actor, after <see cref="IsAsked"/>: a batch for the client.</summary>
     /// <param name="batch">One or more responses.</param>
     /// <param name="events">Number of events in it.</param>
-    /// <param name="hasMore">Whether something else waits already.</param>
+    /// <param name="hasMore">Whether more responses are already waiting.</param>
     public void Give(WatchResponseBatch batch, long events, bool hasMore)
     {
         counts.Taken(events);

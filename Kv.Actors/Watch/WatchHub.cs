@@ -7,7 +7,7 @@ namespace Kv.Actors.Watch;
 /// wait for progress.
 /// </summary>
 /// <remarks>Not thread-safe. Everything told to one stream must reach it in the order of the calls to <c>tell</c>.</remarks>
-/// <typeparam name="TStream">What names a stream, by reference.</typeparam>
+/// <typeparam name="TStream">The type that identifies a stream, by reference.</typeparam>
 internal sealed class WatchHub<TStream>
     where TStream : class
 {
@@ -56,7 +56,7 @@ internal sealed class WatchHub<TStream>
         AnswerProgress();
     }
 
-    /// <summary>Makes every stream read on from its own revision, as the history was replaced.</summary>
+    /// <summary>Makes every stream continue reading from its own revision, as the history was replaced.</summary>
     public void Replaced(IWatchHistory root)
     {
         ArgumentNullException.ThrowIfNull(root);

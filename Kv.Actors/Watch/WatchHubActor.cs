@@ -10,7 +10,7 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Watch;
 
 /// <summary>Matches each batch of changes to the watchers of all streams and sends the events to the streams, which are its children.</summary>
-/// <remarks>Accepts <see cref="WatchHubCommand"/> and <see cref="Open"/>. A stream that fails is stopped, and nothing else with it.</remarks>
+/// <remarks>Accepts <see cref="WatchHubCommand"/> and <see cref="Open"/>. A stream that fails is stopped, without affecting others.</remarks>
 internal sealed class WatchHubActor : HandlerActor
 {
     private readonly WatchHub<IActorRef> _hub;
@@ -30,12 +30,12 @@ internal sealed class WatchHubActor : HandlerActor
 
     /// <summary>Creates the hub at a root.</summary>
     /// <param name="limits">Bounds of every stream; validated.</param>
-    /// <param name="first">The root up to which nobody is told of anything.</param>
+    /// <param name="first">The initial root; changes up to it are not pushed.</param>
     /// <param name="published">The root last published, from any thread.</param>
     /// <param name="metrics">Gets the numbers of watchers and events; null for none.</param>
     /// <param name="executor">Creates the promises that clients wait for.</param>
     /// <param name="dispatcher">Runs the streams.</param>
-    /// <param name="audience">Counts the streams; null for nobody.</param>
+    /// <param name="audience">Counts the streams; may be null.</param>
     public WatchHubActor(
         WatchLimits limits, IWatchHistory first, Func<IWatchHistory> published, NodeMetrics? metrics, BackgroundExecutor executor, string dispatcher, ChangeAudience? audience)
     {
@@ -50,7 +50,7 @@ internal sealed class WatchHubActor : HandlerActor
         _dispatcher = dispatcher;
         _audience = audience;
 
-        // The flows' supervisor stays off their dispatcher: the first flow may have to wait there until it has started.
+        // The flows' supervisor does not run on their dispatcher, because the first flow may block that dispatcher until the supervisor has started.
         _flows = Context.System.Materializer(ActorMaterializerSettings.Create(Context.System));
         _metrics?.Events.From(() => _counters.Sent);
         _metrics?.PendingEvents.From(() => _counters.Pending);
@@ -91,19 +91,19 @@ internal sealed class WatchHubActor : HandlerActor
 
     /// <summary>Creates the actor's <c>Props</c>.</summary>
     /// <param name="limits">Bounds of every stream; validated.</param>
-    /// <param name="published">The root last published, from any thread. The store must not have published a later one than it has told
-    /// the hub of when the hub starts.</param>
+    /// <param name="published">Returns the root last published; callable from any thread. When the hub starts, the store must have told it of every root that
+    /// it has published.</param>
     /// <param name="metrics">Gets the numbers of watchers and events; null for none.</param>
     /// <param name="executor">Creates the promises that clients wait for; null is <see cref="BackgroundExecutor.Threads"/>.</param>
     /// <param name="dispatcher">Id of the dispatcher that runs the streams and writes to their clients.</param>
-    /// <param name="audience">Counts the streams; null for nobody.</param>
+    /// <param name="audience">Counts the streams; may be null.</param>
     public static Props Props(
         WatchLimits limits, Func<IWatchHistory> published, NodeMetrics? metrics = null, BackgroundExecutor? executor = null, string dispatcher = Dispatchers.DefaultDispatcherId,
         ChangeAudience? audience = null)
     {
         ArgumentNullException.ThrowIfNull(published);
         var promises = executor ?? BackgroundExecutor.Threads;
-        var first = published();                           // now: by the time the actor runs, the store may have published more
+        var first = published();                           // read it now: by the time the actor runs, the store may have published more
         return ActorProps.Of(() => new WatchHubActor(limits, first, published, metrics, promises, dispatcher, audience));
     }
 
@@ -167,7 +167,7 @@ internal sealed class WatchHubActor : HandlerActor
 
     /// <summary>From the gateway: open a stream.</summary>
     /// <param name="Write">See <see cref="WatchStreamSetup.Write"/>.</param>
-    /// <param name="Opened">Ends with the stream.</param>
+    /// <param name="Opened">Completes with the opened stream.</param>
     public sealed record Open(Func<WatchResponseBatch, Task> Write, TaskCompletionSource<WatchStream> Opened);
 
     private sealed class ActorMailbox(IActorRef stream)

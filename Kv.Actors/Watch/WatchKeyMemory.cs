@@ -2,13 +2,13 @@ namespace Kv.Actors.Watch;
 
 /// <summary>Counts the long keys that the watchers of all streams keep, against one bound for the node. Thread-safe.</summary>
 /// <remarks>
-/// A watcher is kept for as long as its client likes, and its key and range_end may be as long as a request: a thousand of them would fill the memory. The first
-/// <see cref="FreeBytes"/> are not counted, so that watchers of ordinary keys are never refused, whatever others do.
+/// A watcher lives as long as its client wants, and its key and range_end may be as long as a request, so a thousand of them could fill the memory. The first
+/// <see cref="FreeBytes"/> are not counted, so that watchers of ordinary keys are never refused, regardless of other clients.
 /// </remarks>
 /// <param name="limit">Bytes that may be held.</param>
 internal sealed class WatchKeyMemory(long limit)
 {
-    /// <summary>Bytes of key and range_end together that each watcher may have besides.</summary>
+    /// <summary>The bytes of key and range_end together that are not counted for each watcher.</summary>
     public const int FreeBytes = 1024;
 
     private long _held;
@@ -16,7 +16,7 @@ internal sealed class WatchKeyMemory(long limit)
     /// <summary>Bytes that are held.</summary>
     public long Held => Volatile.Read(ref _held);
 
-    /// <summary>Bytes that a watcher counts with; 0 for ordinary keys.</summary>
+    /// <summary>The bytes counted for a watcher; 0 for ordinary keys.</summary>
     public static int CostOf(WatchSpec spec) => Math.Max(0, spec.Range.Key.Length + (spec.Range.End?.Length ?? 0) - FreeBytes);
 
     /// <summary>Counts a new watcher; false when there is no room for its keys.</summary>
@@ -32,6 +32,6 @@ internal sealed class WatchKeyMemory(long limit)
         return false;
     }
 
-    /// <summary>Counts a watcher no longer.</summary>
+    /// <summary>Releases a watcher's bytes.</summary>
     public void Release(WatchSpec spec) => Interlocked.Add(ref _held, -CostOf(spec));
 }

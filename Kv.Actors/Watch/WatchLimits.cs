@@ -17,7 +17,7 @@ public sealed record WatchLimits
     /// <summary>Largest number of revisions in one response from history.</summary>
     public int CatchUpRevisions { get; init; } = 1000;
 
-    /// <summary>Largest number of changes looked at in one pass.</summary>
+    /// <summary>Largest number of changes scanned in one pass.</summary>
     public int CatchUpScan { get; init; } = 20_000;
 
     /// <summary>Interval of progress responses to watchers that asked for them.</summary>

@@ -8,14 +8,14 @@ namespace Kv.Actors.Watch;
 /// <param name="Batch">The revision's events, shared; <see cref="EventBatch.Select"/> says which of them are for it.</param>
 public readonly record struct WatchMatch(WatchCursor Cursor, EventBatch Batch);
 
-/// <summary>Matches changes to the synced watchers of all streams, looking at each change once.</summary>
+/// <summary>Matches changes to the synced watchers of all streams, visiting each change once.</summary>
 /// <remarks>
-/// Not thread-safe; the hub owns it. An unsynced watcher is not in the tree, so that changes cost nothing for a client that is behind. A revision is one match for
-/// each of its watchers, however many keys it deletes: the streams find out which events are for whom, as far as their queues take them. A stream that matches
-/// more often in one batch than its queue holds is left out from then on: a thousand puts of a key with 100,000 watchers would be 100,000,000 matches.
+/// Not thread-safe; the hub owns it. An unsynced watcher is not in the tree, so changes cost nothing for a client that is behind. A revision is one match for
+/// each of its watchers, however many keys it deletes; each stream selects its watchers' events as far as its queue has room. A stream with more matches in one
+/// batch than its queue holds is excluded from then on, because a thousand puts of a key with 100,000 watchers would be 100,000,000 matches.
 /// </remarks>
 /// <param name="limits">Bounds of every stream.</param>
-/// <typeparam name="TStream">What names a stream, by reference.</typeparam>
+/// <typeparam name="TStream">The type that identifies a stream, by reference.</typeparam>
 public sealed class WatchMatcher<TStream>(WatchLimits limits)
     where TStream : class
 {
@@ -255,7 +255,7 @@ public sealed class WatchMatcher<TStream>(WatchLimits limits)
         subscriber.Pending.Add(new WatchMatch(registration.Cursor, batch));
         if (subscriber.Pending.Count == limits.QueueResponses + subscriber.Registrations.Count + 1)
         {
-            _overfull.Add(subscriber);                         // once a batch, as they only grow; its queue would take no more
+            _overfull.Add(subscriber);                         // once per batch, because matches only grow; its queue would take no more
         }
     }
 

@@ -115,7 +115,7 @@ public readonly struct WatchResponse
     /// <param name="watchId">The watcher's id.</param>
     /// <param name="revision">The header's revision.</param>
     /// <param name="batch">The batch.</param>
-    /// <param name="selected">Numbers of the events, ascending; at least one. Copied unless they follow on each other.</param>
+    /// <param name="selected">The indexes of the events, ascending; at least one. Copied unless they are consecutive.</param>
     /// <param name="prevKv">Whether events carry the key's previous version.</param>
     internal static WatchResponse Events(long watchId, long revision, EventBatch batch, ReadOnlySpan<int> selected, bool prevKv)
     {

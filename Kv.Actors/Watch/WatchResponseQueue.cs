@@ -1,7 +1,9 @@
 namespace Kv.Actors.Watch;
 
 /// <summary>Responses of one stream that wait for the client, in the order it must see them, with a bound in responses and bytes.</summary>
-/// <remarks>The bound is not kept here: answers go in even when it is full. Whoever adds events looks at <see cref="IsFull"/> before.</remarks>
+/// <remarks>
+/// This class does not enforce the bound: replies to requests are added even when it is full. Callers check <see cref="IsFull"/> before they add events.
+/// </remarks>
 internal sealed class WatchResponseQueue(WatchLimits limits)
 {
     private const int ResponseOverheadBytes = 64;
@@ -25,7 +27,7 @@ internal sealed class WatchResponseQueue(WatchLimits limits)
     public long FreeBytes => limits.QueueBytes - Bytes;
 
     /// <summary>Whether no events are to be added.</summary>
-    /// <param name="watchers">Watchers of the stream: each may have an answer waiting besides the events.</param>
+    /// <param name="watchers">The stream's number of watchers. Each may have a reply queued in addition to the events.</param>
     public bool IsFull(int watchers) => FreeBytes <= 0 || Count >= limits.QueueResponses + watchers;
 
     /// <summary>Adds a response as it is.</summary>
@@ -36,7 +38,7 @@ internal sealed class WatchResponseQueue(WatchLimits limits)
         Bytes += Cost(response);
     }
 
-    /// <summary>Adds a response in fragments that clients with a limit for messages can take.</summary>
+    /// <summary>Adds a response in fragments, for clients with a message size limit.</summary>
     public void AddFragmented(in WatchResponse response)
     {
         var before = Count;
@@ -45,9 +47,9 @@ internal sealed class WatchResponseQueue(WatchLimits limits)
         Bytes += WatchWire.EventBytes(response) + ((Count - before) * ResponseOverheadBytes);
     }
 
-    /// <summary>Takes what waits, up to about <paramref name="maxBytes"/> and at least one response; null when nothing waits.</summary>
+    /// <summary>Takes queued responses, up to about <paramref name="maxBytes"/> and at least one; null if the queue is empty.</summary>
     /// <param name="maxBytes">Bytes, as <see cref="Bytes"/> counts them.</param>
-    /// <param name="watchers">Watchers of the stream. A queue that was long once and is empty now gives memory back that they do not need.</param>
+    /// <param name="watchers">The stream's number of watchers. A queue that was long and is now empty releases the memory that they do not need.</param>
     public WatchResponseBatch? Take(long maxBytes, int watchers)
     {
         if (Count == 0)
@@ -80,7 +82,9 @@ internal sealed class WatchResponseQueue(WatchLimits limits)
         return new WatchResponseBatch([.. some]);
     }
 
-    /// <summary>Takes back the events and progress that watchers were to get; answers stay. O(n) in all that waits, however many watchers.</summary>
+    /// <summary>
+    /// Removes the queued events and progress notifications of some watchers; replies stay. O(queue length), regardless of the number of watchers.
+    /// </summary>
     public void Drop(IReadOnlySet<long> watchIds)
     {
         var kept = _responses.Where(response => response.Kind is not (WatchResponseKind.Events or WatchResponseKind.Progress) || !watchIds.Contains(response.WatchId)).ToList();

@@ -74,7 +74,7 @@ public sealed record WatchSpec
         };
     }
 
-    /// <summary>Whether the filters let <paramref name="change"/> through; its key and revision are not looked at.</summary>
+    /// <summary>Whether the filters let <paramref name="change"/> through; its key and revision are not checked.</summary>
     public bool Wants(KeyVersion change)
     {
         ArgumentNullException.ThrowIfNull(change);

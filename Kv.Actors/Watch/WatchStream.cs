@@ -4,8 +4,8 @@ namespace Kv.Actors.Watch;
 
 /// <summary>A client's watch stream as the gateway uses it. Requests are executed in the order of the calls.</summary>
 /// <remarks>
-/// Each request's task ends when the next one may be read from the client; it waits while the client leaves too much unread, and never
-/// fails. After <see cref="Ended"/> requests are accepted and forgotten.
+/// Each request's task completes when the next request may be read from the client. It waits while the client leaves too much unread, and never fails. After
+/// <see cref="Ended"/>, requests are accepted and ignored.
 /// </remarks>
 public sealed class WatchStream
 {
@@ -22,7 +22,7 @@ public sealed class WatchStream
         Ended = ended;
     }
 
-    /// <summary>Completes when the stream has ended and no write is under way; fails if a write failed.</summary>
+    /// <summary>Completes when the stream has ended and no write is in progress; fails if a write failed.</summary>
     public Task Ended { get; }
 
     /// <summary>Creates a watcher: one response follows.</summary>
@@ -41,7 +41,7 @@ public sealed class WatchStream
     /// <summary>Number of events queued or being written. One read of memory.</summary>
     public long PendingEvents => _counts.Pending;
 
-    /// <summary>Tells how far the client is behind; null when the stream has ended.</summary>
+    /// <summary>Reports how far the client is behind; null when the stream has ended.</summary>
     public async Task<WatchBacklog?> DescribeAsync()
     {
         var answer = _executor.Promise<WatchBacklog>();
@@ -49,7 +49,7 @@ public sealed class WatchStream
         return await Task.WhenAny(answer.Task, Ended).ConfigureAwait(false) == answer.Task ? await answer.Task.ConfigureAwait(false) : null;
     }
 
-    /// <summary>Closes the stream after a write that is under way. Repeating it changes nothing.</summary>
+    /// <summary>Closes the stream after any write in progress. Idempotent.</summary>
     /// <returns><see cref="Ended"/>.</returns>
     public Task CloseAsync()
     {

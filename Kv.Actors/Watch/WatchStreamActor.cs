@@ -11,10 +11,10 @@ namespace Kv.Actors.Watch;
 /// <param name="Published">The root last published; called from the stream's thread.</param>
 /// <param name="Write">Writes a batch to the client and flushes. Never called again before its task ends, nor after
 /// <paramref name="Ended"/>.</param>
-/// <param name="Ended">Ends when the last write has ended: with success, or with why a write failed.</param>
-/// <param name="ProgressJitter">0 to 0.1 of the progress interval is added to it.</param>
-/// <param name="Counters">Where its events are counted.</param>
-/// <param name="Counts">Its own counts there, which it closes.</param>
+/// <param name="Ended">Completes when the last write has ended, successfully or with the write's failure.</param>
+/// <param name="ProgressJitter">The share of the progress interval, from 0 to 0.1, that is added to it.</param>
+/// <param name="Counters">The hub's event counters.</param>
+/// <param name="Counts">This stream's entry in those counters, which it closes.</param>
 /// <param name="Keys">Counts the long keys of all streams.</param>
 /// <param name="Flows">Runs the flow to the client, which may outlive the actor by one write.</param>
 internal sealed record WatchStreamSetup(
@@ -106,7 +106,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
 
     private long Current => _setup.Published().CurrentRevision;
 
-    /// <summary>Whether something waits for the client, or is to be read for it.</summary>
+    /// <summary>Whether responses are queued for the client, or history remains to be read for it.</summary>
     private bool HasMore => _core.QueuedResponses > 0 || _core.HasUnsynced;
 
     /// <summary>Creates the actor's <c>Props</c>.</summary>
@@ -192,7 +192,7 @@ internal sealed class WatchStreamActor : HandlerActor, IWithTimers
                 _isReadingHistory = _core.ReadHistory(_setup.Published()) && _core.QueuedResponses == 0;
                 if (_isReadingHistory)
                 {
-                    // Through the dispatcher's queue, behind the other streams: Akka would handle up to 30 messages to Self in a row.
+                    // Go through the dispatcher's queue, after the other streams, because Akka would handle up to 30 messages to Self in a row.
                     var self = Self;
                     Context.Dispatcher.Schedule(() => self.Tell(WatchStreamCommand.ReadHistory.Instance, ActorRefs.NoSender));
                 }

@@ -5,11 +5,11 @@ namespace Kv.Actors.Watch;
 
 /// <summary>The state of one watch stream: its watchers, and which responses the client gets in which order.</summary>
 /// <remarks>
-/// <para>Answers and events go into one queue, in the order the client must see them. While the queue is below its bound, synced watchers
-/// are pushed to. A push that finds it full turns every synced watcher into a cursor at that revision: from then on the stream holds the
-/// queue as it is and one number, and reads on from history when the client has taken what waits. Caught up, its watchers join the hub
-/// again; the hub names the revision it had pushed up to, the rest up to there is read at once, and nothing is missing or twice.</para>
-/// <para>Not thread-safe, no clock. What is for the hub lies in <see cref="Outbox"/> after each call; the shell sends it in order.</para>
+/// <para>Replies and events go into one queue, in the order in which the client must see them. While the queue is below its bound, the hub pushes events to
+/// synced watchers. A push that finds the queue full turns every synced watcher into a cursor at that revision. The stream then holds only the queue and one
+/// revision number, and reads from the history once the client has drained the queue. When its watchers have caught up, they join the hub again. The hub
+/// reports the revision that it had pushed up to, and the rest up to that revision is read at once, so no event is missed or duplicated.</para>
+/// <para>Not thread-safe, and has no clock. After each call, the commands for the hub are in <see cref="Outbox"/>; the actor sends them in order.</para>
 /// Source: docs/reference/semantics/watch.md §1 to §7.
 /// </remarks>
 public sealed class WatchStreamCore
@@ -23,7 +23,7 @@ public sealed class WatchStreamCore
     /// <summary>Reason for refusing an id in use.</summary>
     public const string DuplicateIdReason = "mvcc: duplicate watch ID provided on the WatchStream";
 
-    /// <summary>Reason for refusing a watcher while others keep as many long keys as may be.</summary>
+    /// <summary>The reason for refusing a watcher when the memory for long keys is used up.</summary>
     public const string LongKeysReason = "rpc error: code = ResourceExhausted desc = etcdserver: too many watches of long keys";
 
     private readonly WatchLimits _limits;
@@ -73,7 +73,7 @@ public sealed class WatchStreamCore
     public bool IsFull => _queue.IsFull(_watchers.Count);
 
     /// <summary>Handles a create request; exactly one response is queued.</summary>
-    /// <param name="spec">What is asked for.</param>
+    /// <param name="spec">The requested watcher.</param>
     /// <param name="current">The store's published revision.</param>
     public void Create(WatchSpec spec, long current)
     {
@@ -128,7 +128,7 @@ public sealed class WatchStreamCore
     }
 
     /// <summary>Handles a create request if the user may read its keys, and refuses it otherwise.</summary>
-    /// <param name="spec">What is asked for.</param>
+    /// <param name="spec">The requested watcher.</param>
     /// <param name="published">The root last published.</param>
     public void Create(WatchSpec spec, IWatchHistory published)
     {
@@ -191,7 +191,7 @@ public sealed class WatchStreamCore
         }
     }
 
-    /// <summary>A manual progress request: answered behind all events, if every watcher is synced by then; otherwise not at all.</summary>
+    /// <summary>A manual progress request: answered after all events, if every watcher is synced by then; otherwise not at all.</summary>
     public void RequestProgress(long current)
     {
         foreach (var cursor in _watchers.Values)
@@ -269,8 +269,10 @@ public sealed class WatchStreamCore
         }
     }
 
-    /// <summary>The hub pushes to <paramref name="cursors"/> after <paramref name="root"/>'s revision: what they lack up to there is read
-    /// now, or, if that is too much, they are unsynced once more.</summary>
+    /// <summary>
+    /// Handles the hub's confirmation that it pushes to <paramref name="cursors"/> after <paramref name="root"/>'s revision. The events that they lack up to
+    /// that revision are read now; if there are too many, they become unsynced again.
+    /// </summary>
     public void OnJoined(IReadOnlyList<WatchCursor> cursors, IWatchHistory root)
     {
         ArgumentNullException.ThrowIfNull(root);
@@ -298,16 +300,19 @@ public sealed class WatchStreamCore
         SetState(InState(joining, WatchState.Joining), WatchState.Synced);
     }
 
-    /// <summary>The hub pushed everything up to <paramref name="revision"/> and then left this stream out: synced watchers read on.</summary>
+    /// <summary>
+    /// Handles the hub's notice that it pushed everything up to <paramref name="revision"/> and then excluded this stream. Synced watchers continue from the
+    /// history.
+    /// </summary>
     public void OnLeft(long revision) => Unsync(revision + 1);
 
     /// <summary>Reads history for unsynced watchers, as far as the queue's bound allows. Call it when the client wants more.</summary>
-    /// <returns>Whether it stopped for having looked at enough: with nothing queued, call again after others had a turn.</returns>
+    /// <returns>Whether it stopped at the scan limit. If nothing is queued, call it again after other streams have had a turn.</returns>
     public bool ReadHistory(IWatchHistory history)
     {
         CheckPermissions(history);
         _unsynced.Merge(history.CurrentRevision);
-        var looks = _limits.CatchUpScan;                       // of all watchers together: a client may have thousands that start long ago
+        var looks = _limits.CatchUpScan;                       // shared by all watchers, because a client may have thousands that start far back
         for (var turns = _unsynced.Count; turns > 0 && looks > 0 && !IsFull; turns--)
         {
             var group = _unsynced.Take();
@@ -349,7 +354,7 @@ public sealed class WatchStreamCore
             }
         }
 
-        // A synced watcher gets what lies in the queue, of which the first is the oldest.
+        // A synced watcher still has to receive the queued responses, of which the first is the oldest.
         return last is not null ? new WatchBacklog(last.Spec.Range, Math.Max(0, current - last.Next + 1), QueuedBytes, ReadsHistory: true)
             : _queue.First is { } first && _watchers.TryGetValue(first.WatchId, out var waiting) ? new WatchBacklog(waiting.Spec.Range, Math.Max(0, current - first.Revision + 1), QueuedBytes, ReadsHistory: false)
             : new WatchBacklog(null, 0, QueuedBytes, ReadsHistory: false);
@@ -358,7 +363,7 @@ public sealed class WatchStreamCore
     /// <summary>Takes queued responses, up to about <paramref name="maxBytes"/> and at least one; null when the queue is empty.</summary>
     public WatchResponseBatch? Take(long maxBytes) => _queue.Take(maxBytes, _watchers.Count);
 
-    /// <summary>The stream has ended: its watchers' keys are kept no longer.</summary>
+    /// <summary>Releases the memory counted for the watchers' keys when the stream has ended.</summary>
     public void Close()
     {
         foreach (var cursor in _watchers.Values)

@@ -20,7 +20,7 @@ public readonly record struct WatchHeader(ulong ClusterId, ulong MemberId, ulong
 /// </code>Fields that are zero, false or empty are left out, but an event's kv and a header are always there.</remarks>
 public static class WatchWire
 {
-    /// <summary>Size of the message in bytes, without any framing. A deletion of many keys may come to more than a message can have.</summary>
+    /// <summary>Size of the message in bytes, without any framing. A deletion of many keys may exceed the maximum message size.</summary>
     public static long SizeOf(in WatchResponse response, in WatchHeader header) => SizeOfHead(response, header) + EventBytes(response);
 
     /// <summary>Size of all but the events.</summary>
@@ -53,11 +53,11 @@ public static class WatchWire
     }
 
     /// <summary>Writes a part of the message: events from number <paramref name="from"/> on until <paramref name="enough"/> bytes are written.</summary>
-    /// <param name="output">Where to.</param>
+    /// <param name="output">The destination.</param>
     /// <param name="response">The response; it has events.</param>
     /// <param name="header">The header fields.</param>
     /// <param name="from">Index of the part's first event, 0 at first. Set to that of the next part, or to the number of events after the last part.</param>
-    /// <param name="enough">About how many bytes are wanted. The part ends with a whole event, and has one at least.</param>
+    /// <param name="enough">About how many bytes are wanted. The part ends with a whole event, and has at least one.</param>
     /// <returns>Bytes written.</returns>
     public static int WritePart(IBufferWriter<byte> output, in WatchResponse response, in WatchHeader header, ref int from, int enough)
     {

@@ -22,7 +22,7 @@ public readonly ref struct BoltLeaf(ReadOnlySpan<byte> page, long offset)
     }
 
     /// <summary>A record.</summary>
-    /// <returns>False when it is a bucket, or reaches over the end of the page.</returns>
+    /// <returns>False when it is a bucket, or extends past the end of the page.</returns>
     public bool TryRead(int index, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
         BoltElement.TryReadLeaf(_page, index, out var flags, out key, out value) && (flags & BoltElement.BucketFlag) == 0;
 }
@@ -40,21 +40,21 @@ public delegate void BoltLeafVisitor(BoltLeaf leaf);
 ///  pieces   ├─────────────┤├───────────┤├─────────┤      cut anywhere
 ///  visited              3            4
 /// </code>
-/// What it shows is what the pages say of themselves. Whether a leaf is part of a bucket only the whole database tells
-/// (<see cref="BoltReader.LeafPages"/>).
+/// It reports only what each page says about itself. Only the whole database shows whether a leaf is part of a bucket (<see cref="BoltReader.LeafPages"/>).
 /// </remarks>
-/// <param name="pageSize">Bytes of a page; of ours, <see cref="BoltWriter.DefaultPageSize"/>.</param>
+/// <param name="pageSize">The page size; <see cref="BoltWriter.DefaultPageSize"/> for this service's files.</param>
 public sealed class BoltLeafStream(int pageSize = BoltWriter.DefaultPageSize)
 {
-    private const int MaxPageBytes = 64 << 20;               // a damaged length must not have all memory set aside
+    private const int MaxPageBytes = 64 << 20;               // so that a damaged length cannot allocate all memory
     private byte[] _rest = [];
     private int _restBytes;
-    private ulong _next = 2;                                   // behind the two meta pages
+    private ulong _next = 2;                                   // after the two meta pages
 
-    /// <summary>Reads the next bytes, the first being those behind the two meta pages. O(bytes).</summary>
+    /// <summary>Reads the next bytes, the first being those after the two meta pages. O(bytes).</summary>
     /// <param name="piece">Not kept.</param>
     /// <param name="visit">Called for each leaf that is whole now, in order.</param>
-    /// <exception cref="InvalidDataException">They are no pages in a row, or one is larger than 64 MiB; nothing is to be given to it any more.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not consecutive pages, or a page is larger than 64 MiB. The stream must not be used
+    /// afterwards.</exception>
     public void Append(ReadOnlySpan<byte> piece, BoltLeafVisitor visit)
     {
         ArgumentNullException.ThrowIfNull(visit);
@@ -110,7 +110,7 @@ public sealed class BoltLeafStream(int pageSize = BoltWriter.DefaultPageSize)
         }
     }
 
-    /// <summary>Size in bytes of the page that begins here, with its overflow: at least of one record.</summary>
+    /// <summary>The size in bytes of the page that begins here, including its overflow, which holds at least one record.</summary>
     private long BytesOf(ReadOnlySpan<byte> page)
     {
         var header = BoltPageHeader.Read(page);

@@ -56,7 +56,9 @@ public readonly record struct BoltPageHeader(ulong Id, BoltPageKind Kind, int Co
     }
 }
 
-/// <summary>Reads and writes elements of leaf and branch pages: 16 bytes each behind the page header, and their keys and values behind all elements.</summary>
+/// <summary>
+/// Reads and writes the elements of leaf and branch pages. The elements, 16 bytes each, follow the page header, and their keys and values follow the elements.
+/// </summary>
 /// <remarks><code>
 ///  leaf                                       branch
 ///  0  4  flags  1 = the value is a bucket     0  4  pos    from this element to its key
@@ -69,7 +71,7 @@ public static class BoltElement
     /// <summary>Bytes of an element.</summary>
     public const int Bytes = 16;
 
-    /// <summary>Leaf flag: the value is a bucket header, perhaps with an inline page behind it.</summary>
+    /// <summary>Leaf flag: the value is a bucket header, possibly followed by an inline page.</summary>
     public const uint BucketFlag = 1;
 
     /// <summary>Bytes of a bucket header: root page id (8, 0 = inline) and sequence (8).</summary>
@@ -81,7 +83,7 @@ public static class BoltElement
     /// <summary>Reads a record of a leaf.</summary>
     /// <param name="page">All of the page, with its header.</param>
     /// <param name="index">Below the page's count.</param>
-    /// <returns>False when it reaches over the end of the page.</returns>
+    /// <returns>False when it extends past the end of the page.</returns>
     public static bool TryReadLeaf(ReadOnlySpan<byte> page, int index, out uint flags, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         flags = 0;
@@ -124,7 +126,7 @@ public static class BoltElement
     }
 }
 
-/// <summary>The content of a meta page, behind its page header. A file has two; the valid one with the higher transaction counts.</summary>
+/// <summary>The content of a meta page, after its page header. A file has two; the valid one with the higher transaction id is used.</summary>
 /// <remarks><code>
 ///  offset  size  field
 ///       0     4  magic      0xED0CDAED
@@ -157,7 +159,7 @@ public readonly record struct BoltMeta(int PageSize, ulong Root, ulong RootSeque
     /// <summary>Freelist value of a file without one.</summary>
     public const ulong NoFreelist = ulong.MaxValue;
 
-    /// <summary>Writes the content behind a page header.</summary>
+    /// <summary>Writes the content after a page header.</summary>
     public void Write(Span<byte> target)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(target, Magic);
@@ -172,8 +174,8 @@ public readonly record struct BoltMeta(int PageSize, ulong Root, ulong RootSeque
         BinaryPrimitives.WriteUInt64LittleEndian(target[56..], Fnv1A(target[..56]));
     }
 
-    /// <summary>Reads the content from behind a page header.</summary>
-    /// <returns>Null if it is good, otherwise what is wrong.</returns>
+    /// <summary>Reads the content after a page header.</summary>
+    /// <returns>Null if it is valid; otherwise a description of the problem.</returns>
     public static string? Read(ReadOnlySpan<byte> source, out BoltMeta meta)
     {
         meta = default;

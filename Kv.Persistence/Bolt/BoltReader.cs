@@ -9,7 +9,7 @@ public abstract class BoltSource : IDisposable
     /// <summary>Name for messages, such as a path.</summary>
     public abstract string Name { get; }
 
-    /// <summary>Number of bytes, which may include data behind the database.</summary>
+    /// <summary>Number of bytes, which may include data after the database.</summary>
     public abstract long Length { get; }
 
     /// <summary>Fills <paramref name="buffer"/> from <paramref name="offset"/>; returns fewer bytes only at the end.</summary>
@@ -99,14 +99,14 @@ public sealed record BoltBucket(ulong Root, ulong Sequence, byte[]? Inline)
 }
 
 /// <summary>Reads a bbolt database, this service's or etcd's. Every offset and length is checked, as the file may come from anywhere.</summary>
-/// <remarks>bbolt keeps no checksum of pages: what the pages say is verified by whoever knows the whole file's (see <c>CheckpointFile</c>).</remarks>
+/// <remarks>bbolt has no page checksums. The content is verified only by the checksum of the whole file (see <c>CheckpointFile</c>).</remarks>
 public sealed class BoltReader : IDisposable
 {
     private readonly BoltSource _source;
 
     /// <summary>Opens a database; takes the valid meta page with the higher transaction.</summary>
     /// <param name="source">Closed with the reader, and when this constructor throws.</param>
-    /// <exception cref="DamagedFileException">It is none, or both meta pages are bad.</exception>
+    /// <exception cref="DamagedFileException">It is not a database, or both meta pages are bad.</exception>
     public BoltReader(BoltSource source)
     {
         ArgumentNullException.ThrowIfNull(source);
@@ -161,7 +161,9 @@ public sealed class BoltReader : IDisposable
     public BoltCursor Open(BoltBucket bucket) => new(this, bucket);
 
     /// <summary>Lists the pages that hold a bucket's records, in key order. Reads the branches above them, and one leaf.</summary>
-    /// <remarks>O(branch pages). All leaves of a bbolt tree are equally deep; of a file where they are not, some of these are no leaves.</remarks>
+    /// <remarks>
+    /// O(branch pages). All leaves of a bbolt tree have the same depth. In a file that violates this, some of the listed pages are not leaves.
+    /// </remarks>
     public IEnumerable<ulong> LeafPages(BoltBucket bucket)
     {
         ArgumentNullException.ThrowIfNull(bucket);
@@ -240,7 +242,7 @@ public sealed class BoltReader : IDisposable
             return Checked(otherProblem is null && second.PageSize == first.PageSize && second.Transaction > first.Transaction ? second : first);
         }
 
-        // Without the first meta page the page size is unknown: the second stands at one of the sizes bbolt uses.
+        // Without the first meta page the page size is unknown: try the second at each page size that bbolt uses.
         for (var size = 1024; size <= 65536; size *= 2)
         {
             read = _source.Read(buffer, size);

@@ -14,7 +14,7 @@ namespace Kv.Persistence.Bolt;
 ///                                                7  leaf   the bucket of buckets
 /// </code>
 /// The two meta pages are written last, over the zeros that hold their place: until <see cref="Finish"/> has run the
-/// file is no database. Buckets may come in any order; records must ascend within their bucket.
+/// file is not a valid database. Buckets may come in any order; records must ascend within their bucket.
 /// </remarks>
 public sealed class BoltWriter
 {
@@ -22,7 +22,7 @@ public sealed class BoltWriter
     public const int DefaultPageSize = 4096;
 
     /// <summary>Size up to which records share a leaf, which then has overflow pages.</summary>
-    /// <remarks>What a leaf leaves free is lost. With leaves of one page, records of 1 KiB take a quarter more of the file.</remarks>
+    /// <remarks>Unused space in a leaf is wasted. With single-page leaves, records of 1 KiB make the file a quarter larger.</remarks>
     internal const int LeafBytes = 64 << 10;
 
     private readonly Stream _stream;
@@ -38,7 +38,7 @@ public sealed class BoltWriter
     private bool _finished;
 
     /// <summary>Begins a database at the stream's position.</summary>
-    /// <param name="stream">Can seek; buffered well, for pages are written one by one. Not closed here.</param>
+    /// <param name="stream">A seekable stream, which should be buffered because pages are written one by one. Not closed here.</param>
     /// <param name="pageSize">A power of two; etcd's tools expect 4096.</param>
     public BoltWriter(Stream stream, int pageSize = DefaultPageSize)
     {
@@ -182,7 +182,7 @@ public sealed class BoltWriter
     {
         var branch = LevelAt(depth);
 
-        // At least two children, however long their keys (overflow pages hold them): else the tree would only get higher.
+        // At least two children, however long their keys are (overflow pages hold them). Otherwise the tree would grow in height forever.
         if (branch.Count > 1 && branch.BytesWith(firstKey.Length) > _pageSize)
         {
             Flush(depth);
@@ -284,7 +284,7 @@ public sealed class BoltWriter
             return value;
         }
 
-        /// <summary>Lays elements and data out behind the page header, clears the rest, and empties the level.</summary>
+        /// <summary>Lays elements and data out after the page header, clears the rest, and empties the level.</summary>
         public void Compose(Span<byte> page, bool isLeaf)
         {
             var element = BoltPageHeader.Bytes;

@@ -14,7 +14,7 @@ public static class JournalRecordType
     public const byte Deletion = 2;
 }
 
-/// <summary>One persistent event in a WAL record. Integers little-endian; texts UTF-8 behind a 32-bit length.</summary>
+/// <summary>One persistent event in a WAL record. Integers are little-endian; strings are UTF-8 with a 32-bit length prefix.</summary>
 /// <remarks><code>
 ///  record of type 1 (events):   version 1 (1 byte) | persistence id (text) | frame | frame ...
 ///  record of type 2 (deletion): version 1 (1 byte) | persistence id (text) | deleted to (8) | highest (8)
@@ -30,11 +30,11 @@ public static class JournalRecordType
 ///             t  event manifest of an event adapter (text)
 ///             t  writer guid (text)
 /// </code>
-/// An atomic write never spans two records, so it is there whole or not at all.
+/// An atomic write never spans two records, so it is stored completely or not at all.
 /// </remarks>
 /// <param name="SequenceNr">Number of the event.</param>
 /// <param name="Timestamp">UTC ticks.</param>
-/// <param name="SerializerId">Which serializer made the payload.</param>
+/// <param name="SerializerId">The id of the payload's serializer.</param>
 /// <param name="SerializerManifest">The manifest that the serializer needs to read the payload.</param>
 /// <param name="Manifest">The event's own manifest.</param>
 /// <param name="WriterGuid">The actor incarnation that wrote it.</param>
@@ -64,7 +64,7 @@ public readonly record struct JournalFrame(
         target.Advance(16);
     }
 
-    /// <summary>Reads the start of a record, as <see cref="WriteRecordStart"/> writes it, and moves <paramref name="record"/> behind it.</summary>
+    /// <summary>Reads the start of a record, as <see cref="WriteRecordStart"/> writes it, and moves <paramref name="record"/> past it.</summary>
     /// <exception cref="InvalidDataException">Another version, or too short.</exception>
     public static string ReadRecordStart(ref ReadOnlySpan<byte> record)
     {
@@ -127,7 +127,7 @@ public readonly record struct JournalFrame(
         WriteText(target, WriterGuid);
     }
 
-    /// <summary>Reads only the number of the next frame and moves <paramref name="frames"/> behind it, which is all that indexing needs.</summary>
+    /// <summary>Reads only the number of the next frame and moves <paramref name="frames"/> past it, which is all that indexing needs.</summary>
     public static long Skip(ref ReadOnlySpan<byte> frames)
     {
         var bytes = Length(frames);
@@ -136,7 +136,7 @@ public readonly record struct JournalFrame(
         return number;
     }
 
-    /// <summary>Reads the next frame and moves <paramref name="frames"/> behind it.</summary>
+    /// <summary>Reads the next frame and moves <paramref name="frames"/> past it.</summary>
     /// <param name="frames">Frames, at least one.</param>
     /// <param name="payload">A part of <paramref name="frames"/>.</param>
     public static JournalFrame Read(ref ReadOnlySpan<byte> frames, out ReadOnlySpan<byte> payload)

@@ -2,14 +2,14 @@ using Kv.Persistence.Wal;
 
 namespace Kv.Persistence.Journal;
 
-/// <summary>Maps persistence ids and sequence numbers to places in the log: sparse, one entry per 64 KiB of log and id.</summary>
+/// <summary>Maps persistence ids and sequence numbers to positions in the log: sparse, one entry per 64 KiB of log and id.</summary>
 /// <remarks>
 /// Replay seeks to the entry at or before the first number wanted and reads on from there, so a few bytes of memory per
 /// 64 KiB of log are enough. Example, entries of one id after events 1..5 in small records and 6 in a far one:
 /// <code>
 ///  (first 1, segment 1 offset 64), (first 6, segment 1 offset 70000)     replay from 4 begins at 64 and skips 1..3
 /// </code>
-/// Not safe for several threads; the journal holds a lock around it.
+/// Not thread-safe; the journal holds a lock around it.
 /// </remarks>
 public sealed class JournalIndex
 {
@@ -20,7 +20,7 @@ public sealed class JournalIndex
     /// <param name="persistenceId">The persistence id.</param>
     /// <param name="first">Lowest number in the record.</param>
     /// <param name="last">Highest number in it.</param>
-    /// <param name="position">Place of the record. Places only grow.</param>
+    /// <param name="position">The position of the record. Positions only increase.</param>
     public void Add(string persistenceId, long first, long last, in WalPosition position)
     {
         var entry = Of(persistenceId);
@@ -39,7 +39,7 @@ public sealed class JournalIndex
     /// <param name="persistenceId">The persistence id.</param>
     /// <param name="deletedTo">Inclusive.</param>
     /// <param name="highest">Survives the deletion of all events.</param>
-    /// <param name="position">Place of the deletion record, which must stay there as long as it is the newest one.</param>
+    /// <param name="position">The position of the deletion record, which must be kept as long as it is the newest one.</param>
     public void Delete(string persistenceId, long deletedTo, long highest, in WalPosition position)
     {
         var entry = Of(persistenceId);
@@ -47,7 +47,7 @@ public sealed class JournalIndex
         entry.DeletedTo = Math.Max(entry.DeletedTo, deletedTo);
         entry.DeletionSequence = position.Sequence;
 
-        // A place is done with once the one after it begins at or below the first event that is left.
+        // An index entry is obsolete once the next entry starts at or below the first remaining event.
         var done = 0;
         while (done + 1 < entry.Places.Count && entry.Places[done + 1].First <= entry.DeletedTo + 1)
         {
@@ -68,7 +68,7 @@ public sealed class JournalIndex
     /// <summary>The highest number deleted; 0 if none.</summary>
     public long DeletedTo(string persistenceId) => _entries.TryGetValue(persistenceId, out var entry) ? entry.DeletedTo : 0;
 
-    /// <summary>Finds the place to begin reading events from <paramref name="from"/> on, and the place of the last one.</summary>
+    /// <summary>Finds the position at which to start reading events from <paramref name="from"/> on, and the position of the last event.</summary>
     /// <returns>False if no event is left. O(log n).</returns>
     public bool TryFind(string persistenceId, long from, out WalPosition begin, out WalPosition last)
     {

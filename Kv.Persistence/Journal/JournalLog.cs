@@ -4,13 +4,13 @@ using Kv.Persistence.Wal;
 namespace Kv.Persistence.Journal;
 
 /// <summary>Receives the events of a replay.</summary>
-/// <param name="frame">All of it but the payload.</param>
+/// <param name="frame">The event without its payload.</param>
 /// <param name="payload">Valid during the call.</param>
 public delegate void JournalVisitor(in JournalFrame frame, ReadOnlySpan<byte> payload);
 
 /// <summary>The journal without Akka: events of many persistence ids in one log.</summary>
 /// <remarks>
-/// <c>DeleteToAsync</c> notes the deletion durably and lets go of the segments that then hold nothing anyone needs.
+/// <c>DeleteToAsync</c> records the deletion durably, and releases the segments that are no longer needed.
 /// Reads and writes may come from several threads; writes of one persistence id from one at a time.
 /// </remarks>
 public sealed class JournalLog : IDisposable
@@ -40,7 +40,7 @@ public sealed class JournalLog : IDisposable
             {
                 if (type is not (JournalRecordType.Events or JournalRecordType.Deletion) || payload is [not JournalFrame.Version, ..])
                 {
-                    // Its checksum holds, so it is no damage: nobody must be told to go on without it.
+                    // Its checksum is valid, so this is not damage, and the operator must not be advised to continue without it.
                     throw new ForeignDirectoryException(
                         WalDirectory.SegmentPath(directory, position.Sequence),
                         $"it holds a journal record of type {type}, version {(payload.IsEmpty ? 0 : payload[0])}, which this program does not know. {RecoveryAdvice.LaterRelease}");
@@ -63,7 +63,7 @@ public sealed class JournalLog : IDisposable
     /// <param name="persistenceId">The persistence id.</param>
     /// <param name="first">Lowest number in it.</param>
     /// <param name="last">Highest.</param>
-    /// <param name="record">As <see cref="JournalFrame"/> draws it. Copied before the call returns.</param>
+    /// <param name="record">The record in the format of <see cref="JournalFrame"/>. Copied before the call returns.</param>
     public ValueTask AppendAsync(string persistenceId, long first, long last, ReadOnlySpan<byte> record)
     {
         var append = _wal.AppendAsync(JournalRecordType.Events, record);
@@ -84,8 +84,8 @@ public sealed class JournalLog : IDisposable
             }
         }
 
-        // Completions run in log order on the writer thread, so every record before the note is in the index by now,
-        // and every later one stands in the note's segment or above: that segment bounds what may go.
+        // Completions run in log order on the writer thread, so every record before the deletion record is in the index by now. Every later record is in the
+        // same segment or above, so that segment bounds what may be removed.
         var note = await NoteDeletion(persistenceId, toSequenceNr, highest).ConfigureAwait(false);
 
         long neededFrom;
@@ -128,7 +128,7 @@ public sealed class JournalLog : IDisposable
     }
 
     /// <summary>Passes the events from..to, at most <paramref name="max"/>, to the visitor, in order.</summary>
-    /// <exception cref="DamagedFileException">A record is not what was written.</exception>
+    /// <exception cref="DamagedFileException">A record is damaged.</exception>
     public void Replay(string persistenceId, long from, long to, long max, JournalVisitor visit)
     {
         ArgumentNullException.ThrowIfNull(visit);

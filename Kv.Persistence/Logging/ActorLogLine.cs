@@ -25,10 +25,10 @@ public sealed class ActorLogLine : LogMessage
     /// <summary>Fields of the line, in order.</summary>
     public IReadOnlyList<(string Name, object? Value)> Fields { get; }
 
-    /// <summary>The place in the source: <c>StoreActor.cs:339</c>.</summary>
+    /// <summary>The source location: <c>StoreActor.cs:339</c>.</summary>
     public string Caller => PlaceOf(_file, _line);
 
-    /// <summary>Names a place as etcd's logs do: the file without its folder, and the line.</summary>
+    /// <summary>Formats a source location as etcd's logs do: the file name without its folder, and the line.</summary>
     public static string PlaceOf(string file, int line)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -42,7 +42,7 @@ public sealed class ActorLogLine : LogMessage
     public override IEnumerable<object> Parameters() =>
         _arguments is null ? Fields.Select(static field => Plain(field.Value)) : _arguments[..(Array.FindLastIndex(_arguments, static argument => argument is not null) + 1)].Select(static argument => argument ?? "");
 
-    /// <summary>The whole line for loggers that know no fields: <c>removed member: removed-remote-peer-id 8e9e05c52164694d</c>.</summary>
+    /// <summary>The whole line for loggers that do not support fields: <c>removed member: removed-remote-peer-id 8e9e05c52164694d</c>.</summary>
     public override string ToString() => TextOf(Message, Fields);
 
     /// <summary>Writes any message with its fields in that form.</summary>
@@ -61,7 +61,9 @@ public sealed class ActorLogLine : LogMessage
     /// <summary>Returns a field's value for loggers that would print a list as the name of its type.</summary>
     private static object Plain(object? value) => value is IEnumerable<string> texts ? string.Join(',', texts) : value ?? "";
 
-    /// <summary>Creates a template from which loggers of an application that has a member in it know the fields: <c>removed member: id {id}</c>.</summary>
+    /// <summary>
+    /// Creates a message template, so that the loggers of an application with an embedded member receive the fields: <c>removed member: id {id}</c>.
+    /// </summary>
     private static string TemplateOf(string text, (string Name, object? Value)[] fields) =>
         fields.Length == 0 ? text : $"{text}: {string.Join(' ', fields.Select(static field => $"{field.Name} {{{field.Name.Replace('-', '_')}}}"))}";
 }

@@ -4,20 +4,20 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Persistence.Plugins;
 
-/// <summary>Compresses the older checkpoints in the background, when no newer one has followed for a moment.</summary>
+/// <summary>Compresses the older checkpoints in the background, once no new checkpoint has been saved for a moment.</summary>
 /// <remarks>
 /// <code>
-///  saved ──► pause ──► compress, a megabyte at a time, with a rest after each ──► replace
-///              └──────────────── given up when the next one is saved, or the disk is nearly full
+///  saved ──► pause ──► compress, a megabyte at a time, with a pause after each ──► replace
+///              └──────────────── abandoned when the next one is saved, or the disk is nearly full
 /// </code>
-/// Under a load that brings one checkpoint after the other, none is compressed: each is soon deleted. The thread gives way to all others.
+/// Under a load that causes back-to-back checkpoints, none is compressed, because each is soon deleted. The thread runs at low priority.
 /// </remarks>
 /// <param name="disk">The disk.</param>
 /// <param name="directory">The directory of checkpoints.</param>
 /// <param name="minBytes">Smaller files stay as they are.</param>
 /// <param name="files">Held while files are replaced.</param>
-/// <param name="clock">Measures the work, to rest as long.</param>
-/// <param name="ended">Is told of each file, with the reason if it is not compressed. On the thread.</param>
+/// <param name="clock">Measures the work, in order to pause for equally long.</param>
+/// <param name="ended">Called on the compression thread for each file, with the reason if it was not compressed.</param>
 internal sealed class CheckpointCompression(IDisk disk, string directory, long minBytes, Lock files, TimeProvider clock, Action<string, Exception?> ended)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
@@ -26,7 +26,7 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
     private CancellationTokenSource _stop = new();
     private Thread? _thread;
 
-    /// <summary>Begins with the older checkpoints of a persistence id, in place of whatever was under way.</summary>
+    /// <summary>Starts compressing the older checkpoints of a persistence id, and cancels any work in progress.</summary>
     public void Begin(string persistenceId)
     {
         var older = CheckpointFile.List(disk, directory, persistenceId).Skip(1).Where(entry => !entry.IsCompressed && LengthOf(entry.Path) >= minBytes).ToList();
@@ -44,7 +44,7 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
         }
     }
 
-    /// <summary>Ends the work within a megabyte; does not wait for that.</summary>
+    /// <summary>Cancels the work, which stops within a megabyte. Does not wait for that.</summary>
     public void Stop()
     {
         lock (_gate)
@@ -101,7 +101,7 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
         }
     }
 
-    /// <summary>Waits for a time, or until the work is to end.</summary>
+    /// <summary>Waits for a time, or until the work is cancelled.</summary>
     private void Wait(TimeSpan time, CancellationToken stop) => Task.WhenAny(Task.Delay(time, clock, stop)).GetAwaiter().GetResult();
 
     private bool IsDiskNearlyFull()
@@ -119,7 +119,7 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
         }
         catch (IOException)
         {
-            return 0;                                          // whoever needs it reports the error
+            return 0;                                          // the code that needs the file reports the error
         }
     }
 }

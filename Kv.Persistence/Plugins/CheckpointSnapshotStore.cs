@@ -35,7 +35,7 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     private readonly Dictionary<string, Task> _lastSaves = [];   // by persistence id
 
     /// <summary>Created by Akka.Persistence.</summary>
-    /// <param name="config">The plugin's block.</param>
+    /// <param name="config">The plugin's configuration section.</param>
     public CheckpointSnapshotStore(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -71,7 +71,7 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ConfigurationException)
         {
-            _failure = e;   // told to whoever asks: an actor that waits for its recovery would not hear of a store that did not start
+            _failure = e;   // reported on each call: a recovering actor would not be told that the store failed to start
         }
     }
 
@@ -109,7 +109,7 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
         var timestamp = metadata.Timestamp == DateTime.MinValue ? _clock.GetUtcNow().UtcDateTime : metadata.Timestamp;
         var info = new CheckpointInfo(metadata.PersistenceId, metadata.SequenceNr, timestamp.Ticks);
 
-        // One after the other: the last of a number takes the place of those before, and one that Akka gave up still runs.
+        // Saves run in order: the last save of a number replaces earlier ones, and a save that Akka timed out is still running.
         lock (_lastSaves)
         {
             var before = _lastSaves.GetValueOrDefault(info.PersistenceId, Task.CompletedTask);
@@ -184,8 +184,8 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             {
                 var isFallback = CheckpointFile.ListBroken(_disk, _directory, persistenceId).Any(broken => broken.SequenceNr >= metadata.SequenceNr);
                 var selected = new SelectedSnapshot(metadata, checkpoint with { IsFallback = isFallback });
-                _compression?.Begin(persistenceId);            // what an earlier run has not come to
-                checkpoint = null;                             // the actor's from here on
+                _compression?.Begin(persistenceId);            // finish the compression that an earlier run did not get to
+                checkpoint = null;                             // the actor owns it from here on
                 return selected;
             }
 
@@ -202,7 +202,7 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
         ThrowIfFailed();
         if (snapshot is ICheckpointSource source)
         {
-            _compression?.Stop();                              // what it works on may soon be deleted
+            _compression?.Stop();                              // the file that it works on may soon be deleted
             var (started, sync) = (_clock.GetTimestamp(), TimeSpan.Zero);
             var path = CheckpointFile.Write(_disk, _directory, info, source.WriteTo, sync: file =>
             {
@@ -217,7 +217,7 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             }
             catch (DamagedFileException)
             {
-                _disk.Delete(path);             // the older ones stay, and the log since then
+                _disk.Delete(path);             // the older checkpoints and the log since then are kept
                 throw;
             }
 

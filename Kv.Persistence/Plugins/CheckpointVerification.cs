@@ -4,7 +4,7 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Persistence.Plugins;
 
-/// <summary>Verifies a checkpoint ahead of its load, while the log is being read: of a large store each takes a second.</summary>
+/// <summary>Verifies a checkpoint ahead of its load, while the log is being read. For a large store, each of the two takes a second.</summary>
 public sealed class CheckpointVerification
 {
     private readonly string _path;
@@ -21,6 +21,6 @@ public sealed class CheckpointVerification
     }
 
     /// <summary>Waits for the end of the verification if it is of this file.</summary>
-    /// <returns>Whether the file is good; false says only that whoever opens it has to verify it.</returns>
+    /// <returns>Whether the file is good. False means only that the caller has to verify it.</returns>
     internal bool Covers(string path) => path == _path && _isWhole.GetAwaiter().GetResult();
 }

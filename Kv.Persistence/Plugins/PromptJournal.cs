@@ -5,16 +5,15 @@ using Akka.Persistence.Journal;
 
 namespace Kv.Persistence.Plugins;
 
-/// <summary>Base class of journals that answer writes by themselves, as soon as they are stored.</summary>
+/// <summary>Base class of journals that reply to writes directly, as soon as they are stored.</summary>
 /// <remarks>
-/// Akka's base class sends all answers through one actor, which puts them in order: it would be one more turn on another thread for each write,
-/// and an actor whose write takes long would hold up the answers of all others.
-/// Kv.Client.Akka compiles this file too, as an internal class; here it is public, because <c>WalJournal</c> is.
+/// Akka's base class sends all replies through one actor, which orders them. That adds a hop to another thread for each write, and one actor's slow write
+/// delays the replies to all others. Kv.Client.Akka compiles this file too, as an internal class; here it is public, because <c>WalJournal</c> is.
 /// </remarks>
 abstract partial class PromptJournal : AsyncWriteJournal
 {
     /// <summary>Stores the events of an actor.</summary>
-    /// <returns>For each atomic write why it was rejected, or null; null when all are stored.</returns>
+    /// <returns>For each atomic write, the reason for its rejection or null; null instead of a list if all were stored.</returns>
     protected abstract Task<IImmutableList<Exception>?> StoreAsync(WriteMessages write);
 
     /// <inheritdoc/>
@@ -57,7 +56,9 @@ abstract partial class PromptJournal : AsyncWriteJournal
         stored.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(() => self.Tell(new Written(write, stored), ActorRefs.NoSender));
     }
 
-    /// <summary>Tells a persistent actor of each of its events, all in one turn: its next write may come as soon as it has the first answer.</summary>
+    /// <summary>
+    /// Replies to a persistent actor for each of its events, all in one turn, because its next write may arrive as soon as it has the first reply.
+    /// </summary>
     private void Answer(WriteMessages write, Task<IImmutableList<Exception>?> stored)
     {
         var (actor, instance) = (write.PersistentActor, write.ActorInstanceId);
@@ -84,6 +85,6 @@ abstract partial class PromptJournal : AsyncWriteJournal
         }
     }
 
-    /// <summary>To itself: a write that another thread did has ended.</summary>
+    /// <summary>Sent to itself when a write on another thread has completed.</summary>
     private sealed record Written(WriteMessages Write, Task<IImmutableList<Exception>?> Stored);
 }

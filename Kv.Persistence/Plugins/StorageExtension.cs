@@ -43,7 +43,7 @@ public sealed class StorageExtension : IExtension
     /// <summary>The newest checkpoint's verification, if the host has begun it before the first persistent actor starts.</summary>
     public CheckpointVerification? Verification { get; set; }
 
-    /// <summary>Limits how far the reading of one actor's events runs ahead of it; null for no limit, and where there are no threads.</summary>
+    /// <summary>Limits how far the replay of one actor's events runs ahead of that actor; null for no limit, and if there are no threads.</summary>
     public ReplayThrottle? ReplayThrottle { get; set; }
 
     /// <summary>

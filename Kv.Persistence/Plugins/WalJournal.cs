@@ -43,7 +43,7 @@ public class WalJournal : PromptJournal
     private readonly Exception? _failure;
 
     /// <summary>Opens the log; called by Akka.Persistence.</summary>
-    /// <param name="config">The plugin's block.</param>
+    /// <param name="config">The plugin's configuration section.</param>
     public WalJournal(Config config)
     {
         _system = (ExtendedActorSystem)Context.System;
@@ -64,8 +64,8 @@ public class WalJournal : PromptJournal
 
     /// <summary>Opens the log as the plugin does, for a host that checks it before any actor starts. See <see cref="StorageExtension.Log"/>.</summary>
     /// <param name="system">The actor system, whose <see cref="StorageExtension"/> provides the disk and the observers.</param>
-    /// <param name="config">The plugin's block.</param>
-    /// <param name="existing">The log that must be there; null makes a new one where there is none.</param>
+    /// <param name="config">The plugin's configuration section.</param>
+    /// <param name="existing">The id of the log that must exist; null creates a new log if there is none.</param>
     /// <exception cref="StorageException">Missing, locked, foreign, damaged or full.</exception>
     public static JournalLog OpenLog(ActorSystem system, Config config, Guid? existing)
     {
@@ -212,7 +212,7 @@ public class WalJournal : PromptJournal
 
         var throttle = StorageExtension.For(_system).ReplayThrottle is { } set && set.PersistenceId == persistenceId ? set : null;
 
-        // Off this actor: a long replay must not hold up other actors' writes.
+        // Run outside this actor, so that a long replay does not delay other actors' writes.
         return _executor.Run(
             "replay",
             () =>
@@ -305,7 +305,7 @@ public class WalJournal : PromptJournal
 
         public void Failed(Exception error)
         {
-            _log.Error(error is DiskFullException ? null : error, "the log accepts no more records: {0}", error.Message);   // where a full disk was noticed helps nobody
+            _log.Error(error is DiskFullException ? null : error, "the log accepts no more records: {0}", error.Message);   // a stack trace is useless for a full disk
             system.EventStream.Publish(new StorageFailed(error));
             host?.Failed(error);
         }

@@ -2,8 +2,8 @@ namespace Kv.Persistence.Threading;
 
 /// <summary>Runs work outside actors: on threads in production, on one simulated thread in tests.</summary>
 /// <remarks>
-/// A process has threads for it: that is this class as it is. A simulation overrides every member, so that one thread runs
-/// everything in an order of its own choosing. Nothing in the product starts a thread or a pool task but through here.
+/// This base class uses real threads. A simulation overrides every member, so that one thread runs everything in an order that it chooses. The product starts
+/// threads and pool tasks only through this class.
 /// </remarks>
 public class BackgroundExecutor
 {
@@ -23,16 +23,16 @@ public class BackgroundExecutor
 
     /// <summary>Runs work that may take long, on a thread that has nothing else to do meanwhile.</summary>
     /// <remarks>
-    /// Not on the pool, which begins with a thread for each processor: with two of them a checkpoint and a compaction's hash would take
-    /// both, and every call would wait, for half a second and more, until it starts a third.
+    /// The pool is not used, because it starts with one thread per processor. With two processors, a checkpoint and a compaction's hash would occupy both
+    /// threads, and every call would wait half a second or more until the pool adds a third.
     /// </remarks>
-    /// <param name="name">What it is, in a word, for whoever watches.</param>
-    /// <param name="work">Safe from any thread.</param>
-    /// <param name="cancel">Until it has begun.</param>
+    /// <param name="name">A short name for diagnostics.</param>
+    /// <param name="work">The work, which must be safe to run on any thread.</param>
+    /// <param name="cancel">Cancels the work until it has started.</param>
     public virtual Task<T> Run<T>(string name, Func<T> work, CancellationToken cancel) =>
         Task.Factory.StartNew(work, cancel, TaskCreationOptions.HideScheduler | TaskCreationOptions.DenyChildAttach, _threads);
 
-    /// <summary>As <see cref="Run{T}"/>, for what has no value.</summary>
+    /// <summary>Like <see cref="Run{T}"/>, for work without a result.</summary>
     public Task Run(string name, Action work) => Run(
         name,
         () =>
@@ -42,17 +42,17 @@ public class BackgroundExecutor
         },
         CancellationToken.None);
 
-    /// <summary>Reads a sequence ahead of its consumer. Its end and its exceptions reach the consumer in the same place as without.</summary>
-    /// <param name="sequence">Safe from any thread; enumerated once. Nothing is read of it any more when the enumeration of the answer has ended.</param>
+    /// <summary>Reads a sequence ahead of its consumer. The consumer sees its end and its exceptions at the same position as without read-ahead.</summary>
+    /// <param name="sequence">The sequence, which is enumerated once on any thread. It is not read after the enumeration of the result has ended.</param>
     public virtual IEnumerable<T> Ahead<T>(IEnumerable<T> sequence) => ReadAhead.Enumerate(
         sequence, static read => Task.Factory.StartNew(read, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
 
     /// <summary>Runs a short piece of work soon. Allocates nothing.</summary>
     public virtual void Queue(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
 
-    /// <summary>Runs the next step of work that has no thread; never inside this call.</summary>
-    /// <param name="name">What it is, in a word, for whoever watches.</param>
-    /// <param name="step">One at a time for each name and log.</param>
+    /// <summary>Schedules the next step of work that has no thread of its own. The step never runs inside this call.</summary>
+    /// <param name="name">A short name for diagnostics.</param>
+    /// <param name="step">The step. Only one runs at a time for each name and log.</param>
     public virtual void Step(string name, Action step) =>
         throw new NotSupportedException($"{name}: an executor with its own threads does not run work in steps");
 }

@@ -1,7 +1,9 @@
 namespace Kv.Persistence.Threading;
 
-/// <summary>Runs each task on a thread outside the pool: one whose last task has ended, or a new one when all are busy.</summary>
-/// <remarks>Work that comes in short pieces, such as the chunks of a snapshot, would need a new thread for each otherwise. An idle thread ends after a while.</remarks>
+/// <summary>Runs each task on a thread outside the pool: an idle one, or a new one when all are busy.</summary>
+/// <remarks>
+/// Otherwise work that comes in short pieces, such as the chunks of a snapshot, would need a new thread for each piece. An idle thread exits after a while.
+/// </remarks>
 internal sealed class KeptThreads : TaskScheduler
 {
     private static readonly TimeSpan KeptFor = TimeSpan.FromSeconds(5);
@@ -15,7 +17,7 @@ internal sealed class KeptThreads : TaskScheduler
         {
             if (_idle.Count > 0)
             {
-                var worker = _idle[^1];                        // the others are the first to end
+                var worker = _idle[^1];                        // take the most recently used, so that the others time out first
                 _idle.RemoveAt(_idle.Count - 1);
                 worker.Next = task;
                 worker.HasNext.Set();

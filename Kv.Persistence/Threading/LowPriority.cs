@@ -2,12 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Persistence.Threading;
 
-/// <summary>Gives way to the store's threads when the processors are busy.</summary>
+/// <summary>Lowers a thread's priority, so that it yields to the store's threads when the processors are busy.</summary>
 public static partial class LowPriority
 {
-    private const int ThisThread = 0, Nice = 10;               // about a tenth of the time of a thread that is not nice
+    private const int ThisThread = 0, Nice = 10;               // about a tenth of the CPU share of a thread with normal priority
 
-    /// <summary>Lowers the priority of the calling thread for good, on Linux, where .NET's own priorities have no effect.</summary>
+    /// <summary>Lowers the priority of the calling thread permanently, on Linux, where .NET's own priorities have no effect.</summary>
     public static void Enter()
     {
         if (OperatingSystem.IsLinux())

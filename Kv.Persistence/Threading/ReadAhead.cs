@@ -7,9 +7,8 @@ namespace Kv.Persistence.Threading;
 /// <code>
 ///  reader   enumerates, in batches ──► at most a few ahead ──► caller
 /// </code>
-/// The sequence is enumerated by the reader alone, which has ended when the caller's enumeration ends, however that is: what it
-/// reads from may be closed then. What it throws, the caller's enumeration throws at that place. The caller's thread waits for the
-/// reader, as it would have waited for the disk had it read by itself.
+/// Only the reader enumerates the sequence. It has stopped by the time the caller's enumeration ends, for any reason, so the source may be closed then. Its
+/// exceptions are rethrown to the caller at the same position. The caller's thread blocks on the reader, as it would have blocked on the disk.
 /// </remarks>
 internal static class ReadAhead
 {
@@ -61,7 +60,7 @@ internal static class ReadAhead
         }
         finally
         {
-            batches.Add(new ArraySegment<T>(batch, 0, count), stop);           // also what came before a failure
+            batches.Add(new ArraySegment<T>(batch, 0, count), stop);           // also the items that came before a failure
             batches.CompleteAdding();
         }
     }

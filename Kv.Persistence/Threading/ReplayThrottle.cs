@@ -1,16 +1,16 @@
 namespace Kv.Persistence.Threading;
 
-/// <summary>Has the reading of the log wait at a start while the persistent actor that it is for has much of it yet to apply.</summary>
+/// <summary>Pauses the replay of the log at a start while the persistent actor has too much of it left to apply.</summary>
 /// <remarks>
 /// <code>
 ///  journal     reads event n ──Wait──► sends it          waits while more than the limit is on its way
 ///  actor       receives event n ──Received──► finds out what is committed ──HandedOut──► has it applied
 ///  applier     applies it ──Applied──► event n is done with
 /// </code>
-/// It waits only for what comes by itself: when the actor has received everything and all that it handed out is applied, the next event is read whatever the limit, as
-/// that may be the one which says that the others are committed. Thread-safe.
+/// It waits only if progress is possible without more events. When the actor has received everything, and all that it handed out is applied, the next event is
+/// read regardless of the limit, because that event may be the one that commits the others. Thread-safe.
 /// </remarks>
-/// <param name="persistenceId">Of the actor.</param>
+/// <param name="persistenceId">The actor's persistence id.</param>
 /// <param name="maxBytes">Bytes of events that may be sent and not applied.</param>
 public sealed class ReplayThrottle(string persistenceId, long maxBytes)
 {
@@ -27,7 +27,7 @@ public sealed class ReplayThrottle(string persistenceId, long maxBytes)
 
     /// <summary>Records that an event is received.</summary>
     /// <param name="number">Its sequence number; those before it are received as well.</param>
-    /// <param name="position">It is done with once everything up to there is applied.</param>
+    /// <param name="position">The event is finished once everything up to this position is applied.</param>
     public void Received(long number, ulong position)
     {
         lock (_gate)
@@ -65,7 +65,7 @@ public sealed class ReplayThrottle(string persistenceId, long maxBytes)
         }
     }
 
-    /// <summary>Lets the reading go on without a limit, as nobody will apply anything.</summary>
+    /// <summary>Removes the limit, because nothing more will be applied.</summary>
     public void End()
     {
         lock (_gate)

@@ -4,10 +4,10 @@ namespace Kv.Persistence.Wal;
 
 /// <summary>Creates segment files with reserved blocks, ahead of need where possible.</summary>
 /// <remarks>
-/// Reserved blocks read as zeros, by which the end of a log is recognised. A synced write into one that was never written has to change the file's
-/// extents as well, and may wait for what the file system writes of other files then, such as a checkpoint; with zeros in it, it does not. But zeros
-/// double the bytes that each put costs the disk. So they are for logs of small writes. <see cref="Prepare"/> and <see cref="Take"/> may be
-/// called from different threads; one waits for the other.
+/// Reserved blocks read as zeros, which is how the end of a log is recognized. A synced write to a block that was never written must also update the file's
+/// extents, and may then wait for the file system to write other files, such as a checkpoint. Filling the blocks with zeros avoids that, but doubles the bytes
+/// that each put writes to the disk, so it is done only for logs with small writes. <see cref="Prepare"/> and <see cref="Take"/> may be called from different
+/// threads; one waits for the other.
 /// </remarks>
 internal sealed class PreallocatedSegments(IDisk disk, string directory, long segmentBytes)
 {
@@ -16,8 +16,8 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
     private long _readyBytes;
 
     /// <summary>Creates the spare file for <paramref name="sequence"/>, unless a complete one exists.</summary>
-    /// <param name="sequence">Of the segment it will become.</param>
-    /// <param name="hasZeros">Whether its blocks are written.</param>
+    /// <param name="sequence">The sequence of the segment that it will become.</param>
+    /// <param name="hasZeros">Whether its blocks are filled with zeros.</param>
     public void Prepare(long sequence, bool hasZeros)
     {
         lock (_lock)
@@ -43,8 +43,8 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
     }
 
     /// <summary>Opens the spare file for <paramref name="sequence"/>, which is created now if it is missing; it still has its spare name.</summary>
-    /// <param name="sequence">Of the segment it will become.</param>
-    /// <param name="minBytes">Smallest size that will do.</param>
+    /// <param name="sequence">The sequence of the segment that it will become.</param>
+    /// <param name="minBytes">The minimum acceptable size.</param>
     public IDiskFile Take(long sequence, long minBytes)
     {
         lock (_lock)
@@ -81,18 +81,18 @@ internal sealed class PreallocatedSegments(IDisk disk, string directory, long se
         try
         {
             using var file = disk.Open(temporary, DiskOpen.Create);
-            file.Allocate(bytes);   // one stretch on the disk, and a full disk shows before anything is written
+            file.Allocate(bytes);   // allocates contiguously, and reveals a full disk before anything is written
             if (hasZeros)
             {
                 file.WriteZeros(0, bytes);
             }
 
             file.Sync();
-            file.DropCache();       // zeros that nobody reads
+            file.DropCache();       // the zeros are never read
         }
         catch (DiskFullException) when (disk.FileExists(temporary))
         {
-            disk.Delete(temporary); // it keeps the blocks that it got, and the segment in use may need them
+            disk.Delete(temporary); // it would keep its blocks, which the current segment may need
             throw;
         }
 

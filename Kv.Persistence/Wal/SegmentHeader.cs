@@ -13,7 +13,7 @@ namespace Kv.Persistence.Wal;
 ///      24     8  first index   number of the segment's first record in the log
 ///      32     8  size          of the file in bytes: a shorter file has been cut
 ///      40     4  previous crc  the chain's value at the end of the segment before, its seal included; 0 in the first
-///      44    16  log id        drawn when the log is made; the same in all its segments
+///      44    16  log id        generated when the log is created; the same in all its segments
 ///      60     4  crc           CRC-32C of bytes 0..59
 /// </code></remarks>
 /// <param name="Sequence">The segment's number.</param>
@@ -46,10 +46,10 @@ public readonly record struct SegmentHeader(long Sequence, long FirstIndex, long
     }
 
     /// <summary>Reads a header.</summary>
-    /// <returns>Null if it is good; otherwise what is wrong with it, to be put behind "is damaged at offset 0".</returns>
+    /// <returns>Null if it is valid; otherwise a description of the problem, to follow "is damaged at offset 0".</returns>
     /// <param name="source">The first bytes of the file.</param>
     /// <param name="header">The header, if it is good.</param>
-    /// <param name="version">The version found when the magic fits, otherwise 0; a version other than ours is no damage.</param>
+    /// <param name="version">The version found if the magic matches, otherwise 0. Another version does not count as damage.</param>
     public static string? Read(ReadOnlySpan<byte> source, out SegmentHeader header, out int version)
     {
         header = default;

@@ -2,13 +2,13 @@ using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Wal;
 
-/// <summary>Classifies the place where the last segment can no longer be read: its clean end, a write torn by a crash, or damage.</summary>
+/// <summary>Classifies the position at which the last segment can no longer be read: its clean end, a write torn by a crash, or damage.</summary>
 /// <remarks>
-/// Only the last write can be torn, because the next one begins after its sync. So everything below must hold for a tear,
-/// and otherwise bytes that were once durable have changed:
+/// Only the last write can be torn, because the next one starts after its sync. A torn write therefore meets all the conditions below. Otherwise bytes that
+/// were once durable have changed:
 /// <list type="number">
-/// <item>no record header beyond the place belongs to a later write (its <c>back</c> does not reach the place);</item>
-/// <item>a header that is there but bad has nothing behind it (sectors are written whole, and a header lies in one);</item>
+/// <item>no record header beyond that position belongs to a later write (its <c>back</c> does not reach the position);</item>
+/// <item>a header that is present but bad has nothing after it (sectors are written atomically, and a header lies within one);</item>
 /// <item>a good header with a bad payload shows a hole: its end mark, or a whole sector of it, is still zero.</item>
 /// </list>
 /// </remarks>
@@ -17,12 +17,12 @@ internal static class TornWriteDetector
     private const int SectorBytes = 512;
     private const int ScanBytes = 128 << 10;
 
-    /// <summary>Inspects the rest of the segment from the place where reading stopped.</summary>
-    /// <param name="segment">The log's last segment; its <see cref="WalSegment.Next"/> is the place.</param>
+    /// <summary>Inspects the rest of the segment from the position where reading stopped.</summary>
+    /// <param name="segment">The log's last segment; its <see cref="WalSegment.Next"/> is that position.</param>
     /// <param name="read">The result of reading there.</param>
     /// <param name="header">The header, after <see cref="WalRead.BadPayload"/>.</param>
-    /// <returns>Bytes up to the last one that is not zero: 0 for a clean end, otherwise what a crash tore and must be cut off.</returns>
-    /// <exception cref="DamagedFileException">It is no tear.</exception>
+    /// <returns>The number of bytes up to the last non-zero byte: 0 for a clean end, otherwise the torn write that must be cut off.</returns>
+    /// <exception cref="DamagedFileException">It is damage, not a torn write.</exception>
     public static long Inspect(WalSegment segment, WalRead read, in WalHeader header)
     {
         var place = segment.Next.Offset;

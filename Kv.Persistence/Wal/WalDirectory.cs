@@ -8,12 +8,14 @@ namespace Kv.Persistence.Wal;
 ///  0000000000000001.kvwal         segment 1
 ///  0000000000000003.kvwal.spare   blocks reserved and synced, waiting to become segment 3
 ///  0000000000000003.kvwal.tmp     being filled; worthless after a restart
-///  0000000000000001.kvwal.set-aside   left when --force-new-cluster went on without it; the next time .set-aside-2
+///  0000000000000001.kvwal.set-aside   left when --force-new-cluster continued without it; the next time .set-aside-2
 ///  kvactors-lock.wal              empty; locked as long as the log is open
 /// </code></remarks>
 public static class WalDirectory
 {
-    /// <summary>Name of the lock file. It ends as etcd's segments do: an etcd that is started here then stops, where it would delete a directory that has none.</summary>
+    /// <summary>
+    /// The name of the lock file. It has the suffix of etcd's segments, so that an etcd started here stops instead of deleting a directory without segments.
+    /// </summary>
     public const string LockName = "kvactors-lock.wal";
 
     /// <summary>Suffix of the names of files that were set aside.</summary>
@@ -102,7 +104,8 @@ public static class WalDirectory
     }
 
     /// <summary>
-    /// Gets a log that is to be done without out of the way: its files stay, with <see cref="AsideSuffix"/> behind their names, and a number where an earlier log was set aside as well.
+    /// Sets aside a log that is no longer used. Its files are renamed with the suffix <see cref="AsideSuffix"/>, plus a number if an earlier log was also set
+    /// aside.
     /// </summary>
     /// <remarks>Newest first, so that a crash leaves a log that is still known to be incomplete.</remarks>
     public static void SetAside(IDisk disk, string directory)

@@ -3,7 +3,7 @@ using Kv.Persistence.Threading;
 namespace Kv.Persistence.Wal;
 
 /// <summary>The log's background thread: creates the next segment and removes old ones, so that the writer never waits for either.</summary>
-/// <remarks>A failure here is only told: the log itself goes on until it needs the room, and then fails with the disk's own error.</remarks>
+/// <remarks>A failure here is only reported. The log continues until it needs the space, and then fails with the disk's own error.</remarks>
 internal sealed class WalHousekeeper : IDisposable
 {
     private readonly WalLog _log;

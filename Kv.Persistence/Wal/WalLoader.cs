@@ -3,8 +3,8 @@ using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Wal;
 
-/// <summary>Reads a log that is being opened: verifies every record, gives it a clean and durable end, and returns where writing goes on.</summary>
-/// <remarks><see cref="WalLog"/> tells which states a crash may leave.</remarks>
+/// <summary>Reads a log that is being opened: verifies every record, gives it a clean and durable end, and returns where writing continues.</summary>
+/// <remarks><see cref="WalLog"/> lists the states that a crash may leave.</remarks>
 internal sealed class WalLoader
 {
     private const int MaxPartBytes = 1 << 20;
@@ -16,7 +16,7 @@ internal sealed class WalLoader
     private long _first;
     private long _neededFrom = 1;
     private WalPosition _next;                                 // after the last record that was read
-    private bool _sealed;                                      // the segment that was read last
+    private bool _sealed;                                      // whether the last segment read is sealed
     private long _lastWrite;                                   // where the last write into it began
 
     private WalLoader(IDisk disk, string directory, WalOptions options, WalVisitor? visit)
@@ -174,11 +174,10 @@ internal sealed class WalLoader
         }
     }
 
-    /// <summary>Makes the last records durable that were read, as the previous process may have ended because their sync failed.</summary>
+    /// <summary>Makes the last records that were read durable, because the previous process may have exited when their sync failed.</summary>
     /// <remarks>
-    /// Linux marks pages clean when their sync fails: they are read back as written, but no later sync writes them. Only the last
-    /// write can be such, for none follows a failed one; so it is written again, which changes nothing if it was durable. The same
-    /// goes for the names of files.
+    /// Linux marks pages clean when their sync fails: they read back as written, but no later sync writes them. This can affect only the last write, because no
+    /// write follows a failed one. So that write is repeated, which changes nothing if it was durable. The same applies to file names.
     /// </remarks>
     private void WriteLastWriteAgain(IDiskFile file)
     {

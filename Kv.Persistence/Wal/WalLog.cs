@@ -5,13 +5,13 @@ namespace Kv.Persistence.Wal;
 
 /// <summary>The write-ahead log for a single writer: writes and syncs batches, begins and removes segments. <see cref="WalLoader"/> reads it first.</summary>
 /// <remarks>
-/// A log is a chain of segments and each record's checksum continues the one before it, across segments too. Going on in a
-/// new segment takes these steps, each durable before the next, so that a crash leaves one of four states, all readable:
+/// A log is a chain of segments, and each record's checksum continues the previous one, across segments too. Switching to a new segment takes these steps, each
+/// durable before the next, so that a crash leaves one of four states, all readable:
 /// <code>
 ///  1  N+1.spare gets its header, which names the chain's value after N's seal    N is last
 ///  2  N+1.spare is renamed to N+1.kvwal                                          N is not sealed, N+1 is empty
 ///  3  N gets its seal                                                            N is sealed, N+1 is empty
-///  4  the batch is written to N+1                                                as ever
+///  4  the batch is written to N+1                                                the normal state
 /// </code>
 /// A sealed segment without a successor therefore means that a file has been lost, and the log is refused.
 /// </remarks>
@@ -54,7 +54,7 @@ internal sealed class WalLog : IDisposable
 
     public WalRecovery Recovery { get; private set; } = new(0, 0, 0, null, 0, 0, null);
 
-    /// <summary>The place of the next record; everything before it is durable. Safe from any thread.</summary>
+    /// <summary>The position of the next record; everything before it is durable. Safe from any thread.</summary>
     public WalPosition Next
     {
         get
@@ -93,7 +93,7 @@ internal sealed class WalLog : IDisposable
     }
 
     /// <summary>Makes a batch durable: one write and one sync, unless the segment ends inside it.</summary>
-    /// <param name="batch">Records one after the other, their lengths and types in place (see <see cref="Place"/>), the rest of each header not.</param>
+    /// <param name="batch">Consecutive records with their lengths and types filled in (see <see cref="Place"/>), but not the rest of their headers.</param>
     /// <param name="positions">Receives each record's position.</param>
     /// <remarks>After an exception the log must not be used again.</remarks>
     public void Commit(Span<byte> batch, Span<WalPosition> positions)
@@ -110,7 +110,7 @@ internal sealed class WalLog : IDisposable
                 var size = WalRecord.Size(length);
                 if (at.Offset + size > _fileBytes - WalRecord.Size(0))
                 {
-                    break;   // room for the seal stays
+                    break;   // leave room for the seal
                 }
 
                 positions[record++] = at;
@@ -138,8 +138,8 @@ internal sealed class WalLog : IDisposable
     }
 
     /// <summary>
-    /// Sequence of the newest segment that should exist: the one after the current, once some of that is written. A member that has just started has better
-    /// things to do than to fill a file, and one without writes needs none. Safe from any thread.
+    /// The sequence of the newest segment that should exist: the one after the current segment, once that is partly written. This keeps a member from filling a
+    /// file right after its start, or when it has no writes. Safe from any thread.
     /// </summary>
     public long WantedSequence
     {
@@ -162,7 +162,7 @@ internal sealed class WalLog : IDisposable
         {
             if (_hasUnsyncedRemoval)
             {
-                SyncRemoval();                // failed the last time
+                SyncRemoval();                // retry the sync that failed last time
             }
 
             var oldest = FirstSequence;
@@ -231,11 +231,10 @@ internal sealed class WalLog : IDisposable
         _observer?.Committed(records, run.Length, clock.GetElapsedTime(start, written), clock.GetElapsedTime(written));
     }
 
-    /// <summary>Writes at the log's end in whole pages: the last page again with its existing content, and zeros behind the new records.</summary>
+    /// <summary>Writes at the log's end in whole pages: the last page again with its existing content, and zeros after the new records.</summary>
     /// <remarks>
-    /// A page that is written whole need not be read first, and only that page becomes dirty: part of a page written into memory
-    /// that a big write had filled makes Linux count, and may make it write, up to a megabyte. What stands in the page already is
-    /// written again as it is, so a torn write cannot harm it.
+    /// A page that is written whole need not be read first, and only that page becomes dirty. A partial write into memory that a large write had filled makes
+    /// Linux count up to a megabyte as dirty, and possibly write it. The page's existing content is rewritten unchanged, so a torn write cannot harm it.
     /// </remarks>
     private void WritePages(ReadOnlySpan<byte> run)
     {

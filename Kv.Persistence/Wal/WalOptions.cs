@@ -26,7 +26,7 @@ public sealed record WalOptions
     /// </summary>
     public bool WriteInline { get; init; }
 
-    /// <summary>Limit of bytes, headers included, for writes by <see cref="WriteInline"/>: a caller with more to write has other work meanwhile.</summary>
+    /// <summary>The size limit, including headers, for writes by <see cref="WriteInline"/>. A caller that writes more has other work to do meanwhile.</summary>
     public int InlineBytes { get; init; } = int.MaxValue;
 
     /// <summary>Called before each inline write: whether the caller's thread may wait for the disk now; null for always.</summary>
@@ -110,7 +110,7 @@ public interface IWalObserver
 public sealed record WalRecovery(int Segments, long Records, long Bytes, string? CutFile, long CutOffset, long CutBytes, string? CutReason);
 
 /// <summary>Receives the records of a replay.</summary>
-/// <param name="position">Place of the record.</param>
-/// <param name="type">Type of the record, 1..127: the log's own are not shown.</param>
+/// <param name="position">Position of the record.</param>
+/// <param name="type">Type of the record, 1..127: the log's own records are skipped.</param>
 /// <param name="payload">Valid during the call.</param>
 public delegate void WalVisitor(in WalPosition position, byte type, ReadOnlySpan<byte> payload);

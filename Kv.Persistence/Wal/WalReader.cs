@@ -3,7 +3,7 @@ using Kv.Persistence.Io;
 namespace Kv.Persistence.Wal;
 
 /// <summary>Reads and verifies the log from one record to the end that it had when the reader was created.</summary>
-/// <remarks>Holds one file open and one buffer; for one thread. What is appended meanwhile is not seen.</remarks>
+/// <remarks>Holds one file open and one buffer. Not thread-safe. Records that are appended meanwhile are not seen.</remarks>
 public sealed class WalReader : IDisposable
 {
     private readonly IDisk _disk;
@@ -21,11 +21,11 @@ public sealed class WalReader : IDisposable
     }
 
     /// <summary>Reads the next record; the log's own records are skipped.</summary>
-    /// <param name="position">Place of the record.</param>
+    /// <param name="position">Position of the record.</param>
     /// <param name="type">Type of the record, 1..127.</param>
     /// <param name="payload">Valid until the next call.</param>
     /// <returns>False at the end.</returns>
-    /// <exception cref="DamagedFileException">What stands there is not what was written.</exception>
+    /// <exception cref="DamagedFileException">The record is damaged.</exception>
     public bool TryRead(out WalPosition position, out byte type, out ReadOnlySpan<byte> payload)
     {
         while (_next.Sequence < _end.Sequence || (_next.Sequence == _end.Sequence && _next.Offset < _end.Offset))

@@ -3,7 +3,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Persistence.Wal;
 
-/// <summary>Results of reading a place in a segment.</summary>
+/// <summary>Results of reading at a position in a segment.</summary>
 public enum WalRead
 {
     /// <summary>A complete record with correct checksums.</summary>
@@ -12,16 +12,16 @@ public enum WalRead
     /// <summary>The end of the records: sixteen zero bytes, or no space for a header.</summary>
     End,
 
-    /// <summary>A header that no writer of this format can have written at this place.</summary>
+    /// <summary>A header that no writer of this format can have written at this position.</summary>
     BadHeader,
 
     /// <summary>A valid header whose payload or chain does not match its checksum.</summary>
     BadPayload,
 }
 
-/// <summary>The place of a record, with the checksum of the previous one, which is needed to verify it.</summary>
+/// <summary>The position of a record, with the checksum of the previous one, which is needed to verify it.</summary>
 /// <param name="Sequence">The segment's number.</param>
-/// <param name="Offset">Of the record's header in the segment file, bytes.</param>
+/// <param name="Offset">The offset of the record's header in the segment file, in bytes.</param>
 /// <param name="Index">Running number of the record in the log, from 0; the log's own records count too.</param>
 /// <param name="PreviousCrc">The chain's value before the record.</param>
 public readonly record struct WalPosition(long Sequence, long Offset, long Index, uint PreviousCrc);
@@ -29,7 +29,7 @@ public readonly record struct WalPosition(long Sequence, long Offset, long Index
 /// <summary>The header of a record.</summary>
 /// <param name="Length">Payload bytes.</param>
 /// <param name="Crc">The chain's value after the record.</param>
-/// <param name="Type">The caller's, 1..127; 128 and above are the log's own.</param>
+/// <param name="Type">The record type: 1..127 for the caller's, 128 and above for the log's own.</param>
 /// <param name="Back">Bytes from the start of the write that carried this record to the record.</param>
 public readonly record struct WalHeader(int Length, uint Crc, byte Type, int Back);
 
@@ -44,10 +44,9 @@ public readonly record struct WalHeader(int Length, uint Crc, byte Type, int Bac
 ///      16     n  payload
 ///    16+n  1-16  end      0xE5 up to the next multiple of 16, at least once
 /// </code>
-/// The mark ties a header to its place, so a record that landed elsewhere is not taken for one, and a header can be
-/// recognised even when what stands before it is damaged. <c>back</c> tells which records went out in one write: only
-/// the last write can be torn, so a record of a later write after a bad one proves that the bad one was once durable.
-/// The end mark is not zero, so a record whose end was never written shows it.
+/// The <c>mark</c> field is a header checksum that ties a header to its position. So a record that landed elsewhere is not accepted, and a header can be
+/// recognized even when the bytes before it are damaged. <c>back</c> shows which records belong to one write. Only the last write can be torn, so a record of a
+/// later write after a bad record proves that the bad record was once durable. The end bytes are not zero, which reveals a record whose end was never written.
 /// </remarks>
 public static class WalRecord
 {
@@ -72,7 +71,7 @@ public static class WalRecord
     /// <summary>Limit of the bytes of records in one write, besides its first record: the largest value of <c>back</c>.</summary>
     public const int MaxBackBytes = 0xFFFFFF * Alignment;
 
-    /// <summary>Size limit of a payload: 1 GiB, the largest request that a node can be configured to take, and 1 MiB for what is written with it.</summary>
+    /// <summary>Size limit of a payload: 1 GiB, the largest request that a node can be configured to accept, plus 1 MiB for its metadata.</summary>
     public const int MaxPayloadBytes = (1 << 30) + (1 << 20);
 
     /// <summary>Size in bytes of a record with a payload of <paramref name="payload"/> bytes.</summary>
@@ -83,7 +82,7 @@ public static class WalRecord
     /// <param name="length">Payload bytes.</param>
     /// <param name="type">Type of the record.</param>
     /// <param name="back">Bytes since the start of this write, a multiple of 16.</param>
-    /// <param name="at">Place of the record; <see cref="WalPosition.PreviousCrc"/> seeds its checksum.</param>
+    /// <param name="at">Position of the record; <see cref="WalPosition.PreviousCrc"/> seeds its checksum.</param>
     /// <returns>The chain's value after the record.</returns>
     public static uint Complete(Span<byte> record, int length, byte type, int back, in WalPosition at)
     {
@@ -96,7 +95,7 @@ public static class WalRecord
         return crc;
     }
 
-    /// <summary>Reads the header at <paramref name="offset"/> of segment <paramref name="sequence"/>; looks at 16 bytes.</summary>
+    /// <summary>Reads the header at <paramref name="offset"/> of segment <paramref name="sequence"/>; reads 16 bytes.</summary>
     public static WalRead ReadHeader(ReadOnlySpan<byte> header, long sequence, long offset, out WalHeader result)
     {
         result = default;

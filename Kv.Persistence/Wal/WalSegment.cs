@@ -23,14 +23,14 @@ internal sealed class WalSegment : IDisposable
 
     public string Path => _file.Path;
 
-    /// <summary>Place of the next record.</summary>
+    /// <summary>Position of the next record.</summary>
     public WalPosition Next { get; private set; }
 
     /// <summary>Description of the problem there, after <see cref="WalRead.BadHeader"/> or <see cref="WalRead.BadPayload"/>.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>Opens a segment and verifies its header against its name and size.</summary>
-    /// <exception cref="DamagedFileException">The header or the size is not what was written.</exception>
+    /// <exception cref="DamagedFileException">The header or the size is wrong.</exception>
     /// <exception cref="ForeignDirectoryException">The header is of another version.</exception>
     public static WalSegment Open(IDisk disk, string directory, long sequence)
     {
@@ -74,7 +74,7 @@ internal sealed class WalSegment : IDisposable
     public void Seek(in WalPosition position) => Next = position;
 
     /// <summary>Reads and verifies the record at <see cref="Next"/> and moves past it.</summary>
-    /// <param name="position">Place of the record.</param>
+    /// <param name="position">Position of the record.</param>
     /// <param name="header">Header of the record; also set after <see cref="WalRead.BadPayload"/>.</param>
     /// <param name="payload">Valid until the next call.</param>
     public WalRead Read(out WalPosition position, out WalHeader header, out ReadOnlySpan<byte> payload)

@@ -7,12 +7,12 @@ namespace Kv.Persistence.Wal;
 /// <summary>The write-ahead log for many callers: all queued records are written and synced at once.</summary>
 /// <remarks>
 /// <code>
-///  caller      copies its payload behind what is queued, gets a ValueTask
+///  caller      appends its payload to the queue, gets a ValueTask
 ///  writer      swaps the two buffers, completes headers and chain, writes, syncs, completes the ValueTasks
 ///  meanwhile   the next callers fill the other buffer
 /// </code>
-/// A failed write or sync is final: the observer is told, everything queued and everything later fails with
-/// <see cref="LogFailedException"/>, and nothing is tried again. The log's two threads are here and in <see cref="WalHousekeeper"/>.
+/// A failed write or sync is final: the observer is notified, all queued and later appends fail with <see cref="LogFailedException"/>, and nothing is retried.
+/// The log's two threads are here and in <see cref="WalHousekeeper"/>.
 /// </remarks>
 public sealed class WalWriter : IDisposable
 {
@@ -23,7 +23,7 @@ public sealed class WalWriter : IDisposable
     private readonly IWalObserver? _observer;
     private readonly object _gate = new();           // a monitor: callers wait on it
     private readonly AutoResetEvent _work = new(initialState: false);   // the writer waits on it
-    private readonly Thread? _writer;                // null: whoever has been asked for a step writes
+    private readonly Thread? _writer;                // null if the executor runs the writes in steps
     private readonly WalHousekeeper _housekeeper;
     private readonly Stack<Waiter> _free = new();
     private byte[] _filling = GC.AllocateUninitializedArray<byte>(64 << 10);
@@ -32,8 +32,8 @@ public sealed class WalWriter : IDisposable
     private List<Waiter> _waiting = new(64);
     private List<Waiter> _committing = new(64);
     private WalPosition[] _positions = new WalPosition[64];
-    private bool _busy;                              // somebody is inside Commit; only that thread touches _writing, _committing
-    private bool _writerWaits;                       // whoever sets it to false wakes the writer, after leaving the lock that the writer needs next
+    private bool _busy;                              // a thread is inside Commit; only that thread touches _writing and _committing
+    private bool _writerWaits;                       // the thread that clears it wakes the writer, after releasing the lock that the writer needs next
     private bool _stepAsked;
     private int _blockedCallers;
     private int _committer;                          // managed id of that thread
@@ -68,15 +68,15 @@ public sealed class WalWriter : IDisposable
     /// <summary>Sequence of the oldest segment.</summary>
     public long FirstSequence => _log.FirstSequence;
 
-    /// <summary>Place of the next record; everything before it is durable.</summary>
+    /// <summary>Position of the next record; everything before it is durable.</summary>
     public WalPosition Next => _log.Next;
 
     /// <summary>Opens or creates the log in <paramref name="directory"/>; verifies every record and passes it to the visitor.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">Made if missing; locked while the log is open.</param>
+    /// <param name="directory">Created if missing; locked while the log is open.</param>
     /// <param name="options">Options of the log.</param>
     /// <param name="visit">Sees every record in order, before this returns.</param>
-    /// <param name="observer">Is told of commits, rolls and failures.</param>
+    /// <param name="observer">Is notified of commits, rolls and failures.</param>
     /// <exception cref="StorageException">Locked, foreign, damaged or full: the message names file and offset.</exception>
     public static WalWriter Open(IDisk disk, string directory, WalOptions options, WalVisitor? visit = null, IWalObserver? observer = null) =>
         new(WalLog.Open(disk, directory, options, visit, observer), options, observer);
@@ -99,7 +99,9 @@ public sealed class WalWriter : IDisposable
     }
 
     /// <summary>Removes all segments below <paramref name="sequence"/>: recorded durably first, then removed in the background.</summary>
-    /// <remarks>The caller must have made durable elsewhere, or in later segments, whatever it needs of them. The current segment always stays.</remarks>
+    /// <remarks>
+    /// The caller must first make any data that it needs from them durable elsewhere, or in later segments. The current segment always stays.
+    /// </remarks>
     public async ValueTask RemoveBelowAsync(long sequence)
     {
         sequence = Math.Min(sequence, _log.Next.Sequence);
@@ -167,7 +169,7 @@ public sealed class WalWriter : IDisposable
         lock (_gate)
         {
             while (_failure is null && !_stopping && _filled > 0 && _filled + (long)size > _options.MaxQueuedBytes
-                && _committer != Environment.CurrentManagedThreadId)   // a completion inline must not wait for its own thread
+                && _committer != Environment.CurrentManagedThreadId)   // an inline completion must not wait for its own thread
             {
                 _blockedCallers++;
                 Monitor.Wait(_gate);
@@ -305,7 +307,7 @@ public sealed class WalWriter : IDisposable
                 _housekeeper.Wake(0);
             }
         }
-#pragma warning disable CA1031 // whatever went wrong between the first byte written and the sync, the log can no longer vouch for its end
+#pragma warning disable CA1031 // after any failure between the first write and the sync, the log's end cannot be trusted
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -314,7 +316,7 @@ public sealed class WalWriter : IDisposable
             return;
         }
 
-        // The waiters are completed before anyone else may take the buffers: a completion inline may append again.
+        // Complete the waiters before another thread may take the buffers, because an inline completion may append again.
         for (var i = 0; i < count; i++)
         {
             _committing[i].Succeed(_positions[i]);
