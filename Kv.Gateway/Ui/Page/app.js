@@ -10,7 +10,7 @@ const views = new Map();
 const makers = {
   '': async () => clusterView,
   keys: async () => (await import('./keys.js')).keysView,
-  admin: async () => (await import('./admin.js')).adminView(),
+  admin: async () => (await import('./admin.js')).adminView,
 };
 let current = null;
 

@@ -71,7 +71,7 @@ function banner() {
 /** The small line below the status, as [name, text, address]. */
 function factsOf({ revision, term, quota, backup }) {
   const store = `${text(bytes(quota.used))}${quota.bytes ? ` of ${text(bytes(quota.bytes))}` : ''} used`;
-  const saved = backup === null ? ['none', 'no backups are set up', '#/care/data'] : ['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`];
+  const saved = backup === null ? ['none', 'no backups are set up', '#/admin/data'] : ['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`];
   const heard = state.silentSince === null ? [] : [['heard', `last heard at ${clock(state.at)}`]];
   return [['revision', `revision ${count(revision)}`], ['term', `term ${count(term)}`], ['store', store], saved, ...heard];
 }
