@@ -125,6 +125,26 @@ public sealed partial class InstallTests : IDisposable
         Assert.Equal("mount a volume there\nrun chown -R 65532 /data\nis healthy:\n 3.6.8\nOK\n65532\nmember\n", run.Output);
     }
 
+    [InteropFact("sed")]
+    public async Task The_manual_of_a_release_has_its_version_in_install_commands_and_no_links_to_sources()
+    {
+        (await Command.RunAsync(Path.Combine(Packaging, "manual"), ["9.8.7-rc.1", _folder])).Succeeded();
+        var docs = Path.Combine(_folder, "docs");
+
+        var install = await File.ReadAllTextAsync(Path.Combine(docs, "operating", "install.md"));
+        Assert.Contains("sudo apt install ./kvactors_9.8.7~rc.1_amd64.deb", install, StringComparison.Ordinal);
+        Assert.Contains("docker load -i kvactors-9.8.7-rc.1-image-amd64.tar.gz", install, StringComparison.Ordinal);
+        Assert.DoesNotContain(Version, install, StringComparison.Ordinal);
+
+        // This page states facts about particular releases.
+        Assert.DoesNotContain("9.8.7", await File.ReadAllTextAsync(Path.Combine(docs, "reference", "compatibility.md")), StringComparison.Ordinal);
+
+        Assert.Contains("](../../alerts.yaml)", await File.ReadAllTextAsync(Path.Combine(docs, "operating", "monitoring.md")), StringComparison.Ordinal);
+        Assert.All(
+            Directory.EnumerateFiles(docs, "*.md", SearchOption.AllDirectories),
+            static page => Assert.DoesNotMatch(@"\]\((\.\./)+(Kv\.|clients/|tests/|build/)", File.ReadAllText(page)));
+    }
+
     private static string Architecture => System.Runtime.InteropServices.RuntimeInformation.ProcessArchitecture == System.Runtime.InteropServices.Architecture.Arm64 ? "arm64" : "amd64";
 
     /// <summary>The build's own output in the place of a published program, with the notices that go with it.</summary>
