@@ -1,33 +1,22 @@
-using Kv.Gateway.Consul;
-using Kv.Gateway.Ui;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Kv.Gateway;
 
-/// <summary>A web server with one pipeline: Kestrel without ASP.NET's host, container and routing, which take longer to start than a node.</summary>
+/// <summary>A member's own web server: Kestrel without ASP.NET Core's host, container and routing, which take longer to start than a node.</summary>
 /// <param name="kestrel">The server, with its listeners.</param>
-/// <param name="pipeline">Serves each request.</param>
-/// <param name="services">The services behind it; closed with it.</param>
-/// <param name="ui">The page under <c>/ui/</c>; null without.</param>
-/// <param name="consul">Consul's API; null when it is off.</param>
-/// <param name="stopping">Cancelled when it is to stop; owned by it.</param>
-internal sealed class GatewayServer(KestrelServer kestrel, RequestDelegate pipeline, GatewayServices services, UiPages? ui, ConsulApi? consul, CancellationTokenSource stopping) : IClientGateway, IHttpApplication<HttpContext>
+/// <param name="pipeline">Serves each HTTP request.</param>
+/// <param name="protocols">Disposed with the server.</param>
+/// <param name="stopping">Cancelled when the server stops, and disposed with it.</param>
+internal sealed class GatewayServer(KestrelServer kestrel, RequestDelegate pipeline, ProtocolList protocols, CancellationTokenSource stopping)
+    : IClientGateway, IHttpApplication<HttpContext>
 {
     /// <inheritdoc/>
-    public GatewayServices Services => services;
+    public ProtocolList Protocols => protocols;
 
     /// <inheritdoc/>
-    public async Task StartAsync(CancellationToken cancellationToken = default)
-    {
-        ui?.Start();
-        await kestrel.StartAsync(this, cancellationToken).ConfigureAwait(false);
-        if (consul is not null)
-        {
-            await consul.StartAsync().ConfigureAwait(false);
-        }
-    }
+    public Task StartAsync(CancellationToken cancellationToken = default) => protocols.StartAsync(() => kestrel.StartAsync(this, cancellationToken));
 
     /// <inheritdoc/>
     public async Task StopAsync(CancellationToken cancellationToken = default)
@@ -39,21 +28,9 @@ internal sealed class GatewayServer(KestrelServer kestrel, RequestDelegate pipel
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        using var now = new CancellationTokenSource();
-        await now.CancelAsync().ConfigureAwait(false);
-        await StopAsync(now.Token).ConfigureAwait(false);
-        if (consul is not null)
-        {
-            await consul.DisposeAsync().ConfigureAwait(false);
-        }
-
+        await StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
         kestrel.Dispose();
-        if (ui is not null)
-        {
-            await ui.DisposeAsync().ConfigureAwait(false);
-        }
-
-        await services.DisposeAsync().ConfigureAwait(false);
+        await protocols.DisposeAsync().ConfigureAwait(false);
         stopping.Dispose();
     }
 
@@ -66,6 +43,6 @@ internal sealed class GatewayServer(KestrelServer kestrel, RequestDelegate pipel
     /// <inheritdoc/>
     void IHttpApplication<HttpContext>.DisposeContext(HttpContext context, Exception? exception)
     {
-        // Kestrel logs what a request failed with, and owns what the context consists of.
+        // Kestrel logs the exception and owns the context's features.
     }
 }

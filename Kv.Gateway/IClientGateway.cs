@@ -1,16 +1,15 @@
 namespace Kv.Gateway;
 
-/// <summary>A node's API as clients reach it: by listeners of its own, or by those of an application.</summary>
+/// <summary>Connects clients to a member's protocols, through its own listeners or through those of an application.</summary>
 internal interface IClientGateway : IAsyncDisposable
 {
-    /// <summary>The services behind it.</summary>
-    GatewayServices Services { get; }
+    /// <summary>The protocols. They are disposed with the gateway.</summary>
+    ProtocolList Protocols { get; }
 
-    /// <summary>Opens the listeners; returns when they are open.</summary>
-    /// <param name="cancellationToken">Gives up.</param>
+    /// <summary>Starts the protocols and opens the listeners. Completes when they are open.</summary>
     Task StartAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Ends streams, then closes the listeners when all calls are answered.</summary>
-    /// <param name="cancellationToken">Ends the wait: connections are closed as they are.</param>
+    /// <summary>Ends open streams, waits for the other calls to finish, and closes the listeners.</summary>
+    /// <param name="cancellationToken">Ends the wait and closes the remaining connections.</param>
     Task StopAsync(CancellationToken cancellationToken = default);
 }

@@ -3,121 +3,93 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tls;
-using Kv.Gateway.Ui;
-using Kv.Gateway.V2;
 
 namespace Kv.Gateway;
 
-/// <summary>A member's API as endpoints of somebody else's web application, which has the listeners, TLS and middleware.</summary>
+/// <summary>Serves a member's protocols as endpoints of a web application, which provides the listeners, TLS and middleware.</summary>
 internal sealed class MappedGateway : IClientGateway
 {
-    private readonly KvServerOptions _options;
     private readonly NodeHandle _node;
-    private readonly NodeMetrics _metrics;
-    private readonly ILogger _log;
-    private readonly CancellationToken _stopping;
-    private UiPages? _ui;
 
-    /// <summary>Prepares the services; none is made before the first request.</summary>
-    /// <param name="options">Limits.</param>
-    /// <param name="node">The node; requests that come before it has started are refused.</param>
+    /// <param name="options">The protocols and their limits.</param>
+    /// <param name="node">Requests are refused until the node has started.</param>
     /// <param name="metrics">The node's metrics.</param>
-    /// <param name="application">The application's services: where log lines go, and when it stops.</param>
+    /// <param name="application">Provides the loggers and the application's lifetime.</param>
     public MappedGateway(KvServerOptions options, NodeHandle node, NodeMetrics metrics, IServiceProvider application)
     {
         var logs = application.GetRequiredService<ILoggerFactory>();
-        (_options, _node, _metrics, _log) = (options, node, metrics, logs.CreateLogger("Kv.Gateway"));
-        _stopping = application.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        Services = new GatewayServices(options, node.Get, metrics, logs, _log, _stopping);
+        var stopping = application.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        _node = node;
+        Protocols = new ProtocolList(new ProtocolContext(options, node.Get, metrics, logs, logs.CreateLogger("Kv.Gateway"), stopping));
     }
 
     /// <inheritdoc/>
-    public GatewayServices Services { get; }
+    public ProtocolList Protocols { get; }
 
-    /// <summary>Adds the endpoints: gRPC, JSON, and the pages. Where the application has an endpoint of its own for a page, that one answers.</summary>
+    /// <summary>Maps the gRPC services and the routes of all protocols.</summary>
+    /// <exception cref="InvalidOperationException">A protocol that needs its own listener is enabled. The gateway is then disposed.</exception>
     public IEndpointConventionBuilder Map(IEndpointRouteBuilder application)
     {
+        if (Protocols.Listeners.FirstOrDefault(static listener => listener.RequiredBy is not null) is { RequiredBy: var setting })
+        {
+            _ = DisposeAsync().AsTask();                       // closes the audit log; nothing has started yet
+            throw new InvalidOperationException(
+                $"{setting} needs its own listener, but a member that is served by MapKvServices has no listeners: remove the setting.");
+        }
+
         var endpoints = application.MapGroup("");
-        var access = new HttpAccess(_options.Cors, _options.HostWhitelist);
-        var grpc = Open(Services.AspNetCore.Use(TextResponses.NotFound, Services.Memory));
-        foreach (var service in GatewayServices.Descriptors())
-        {
-            var calls = endpoints.Map($"/{service.FullName}/{{method}}", grpc);
-            if (service.FullName.StartsWith("grpc.", StringComparison.Ordinal))
-            {
-                calls.WithOrder(1);                            // the application may have its own health service
-            }
-        }
 
-        if (_options.EnableGrpcGateway)
+        // The application may have its own gRPC health service.
+        var services = EtcdProtocol.Descriptors().Select(static service =>
+            new ClientRoute($"/{service.FullName}/{{method}}", IsReplaceable: service.FullName.StartsWith("grpc.", StringComparison.Ordinal)));
+        Map(endpoints, services, Protocols.Etcd.AspNetCore.Use(TextResponses.NotFound, Protocols.Context.Memory));
+        foreach (var protocol in Protocols.All)
         {
-            var json = Open(Services.Json(TextResponses.NotFound, access).Handle);
-            endpoints.Map("/v3/{**path}", json);
-            endpoints.Map("/v3beta/{**path}", json);
-        }
-
-        if (_options.EnableV2)
-        {
-            var v2 = Open(new V2Endpoints(_node.Get, access, TimeProvider.System, _stopping, Services.Audit).Use(TextResponses.NotFound));
-            foreach (var route in V2Endpoints.Routes)
-            {
-                endpoints.Map(route, v2);
-            }
-        }
-
-        if ((_ui = Services.Ui()) is not null)
-        {
-            var page = Open(_ui.Use(TextResponses.NotFound));
-            endpoints.Map(UiPages.Root.TrimEnd('/'), page).WithOrder(1);
-            endpoints.Map(UiPages.Root + "{**path}", page).WithOrder(1);       // the application may have pages of its own there
-        }
-
-        var pages = Open(access.Guard(HttpEndpoints.Pages(new NodeProbe(_node.Get), _metrics, _log)));
-        foreach (var page in (string[])["/health", "/livez/{**check}", "/readyz/{**check}", "/metrics", "/version"])
-        {
-            endpoints.Map(page, pages).WithOrder(1);
+            Map(endpoints, protocol.Routes, protocol.Use(TextResponses.NotFound));
         }
 
         return endpoints;
     }
 
-    /// <summary>The application has opened its listeners, or will.</summary>
-    public Task StartAsync(CancellationToken cancellationToken = default)
-    {
-        _ui?.Start();
-        return Task.CompletedTask;
-    }
+    /// <summary>Starts the protocols. The application opens the listeners.</summary>
+    public Task StartAsync(CancellationToken cancellationToken = default) => Protocols.StartAsync(static () => Task.CompletedTask);
 
-    /// <summary>The application has closed its listeners.</summary>
+    /// <summary>Does nothing: the application closes the listeners.</summary>
     public Task StopAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
-    {
-        if (_ui is not null)
-        {
-            await _ui.DisposeAsync().ConfigureAwait(false);
-        }
+    public ValueTask DisposeAsync() => Protocols.DisposeAsync();
 
-        await Services.DisposeAsync().ConfigureAwait(false);
+    private void Map(RouteGroupBuilder endpoints, IEnumerable<ClientRoute> routes, RequestDelegate serve)
+    {
+        var guarded = WhileRunning(serve);
+        foreach (var route in routes)
+        {
+            var endpoint = endpoints.Map(route.Pattern, guarded);
+            if (route.IsReplaceable)
+            {
+                endpoint.WithOrder(1);
+            }
+        }
     }
 
-    /// <summary>Refuses requests while there is no member, and prepares others as the member's own listeners do.</summary>
-    private RequestDelegate Open(RequestDelegate serve) => http =>
+    /// <summary>Refuses requests unless the member runs, and adds the features that the member's own listeners would set.</summary>
+    private RequestDelegate WhileRunning(RequestDelegate serve) => http =>
     {
         if (_node.Current is not { Ended.IsCompleted: false })
         {
             return TextResponses.Write(http, StatusCodes.Status503ServiceUnavailable, TextResponses.Text, "The member is not running.\n", noSniff: true);
         }
 
+        var context = Protocols.Context;
         if (http.Features.Get<ClientMemory>() is null)
         {
-            http.Features.Set(new ClientMemory(Services.Memory, TimeProvider.System));
+            http.Features.Set(new ClientMemory(context.Memory, context.Clock));
         }
 
-        if (_options.ClientTls.ClientCertAuth && http.Connection.ClientCertificate is { } certificate)
+        if (context.Options.ClientTls.ClientCertAuth && http.Connection.ClientCertificate is { } certificate)
         {
-            http.Features.Set(new ClientCertificate(certificate, isIdentity: true));       // the application has checked it
+            http.Features.Set(new ClientCertificate(certificate, isIdentity: true));       // the application has verified it
         }
 
         return serve(http);

@@ -1,8 +1,8 @@
 using Kv.Actors.Node;
 
-namespace Kv.Gateway.Http;
+namespace Kv.Gateway;
 
-/// <summary>The node of this process, for a server that is built while the node starts.</summary>
+/// <summary>Holds the member's node, for the servers that are built while the node starts.</summary>
 internal sealed class NodeHandle
 {
     private volatile KvNode? _node;
@@ -10,7 +10,7 @@ internal sealed class NodeHandle
     /// <summary>The node; null while it starts.</summary>
     public KvNode? Current => _node;
 
-    /// <summary>The node, once it has started.</summary>
+    /// <summary>Returns the node.</summary>
     /// <exception cref="InvalidOperationException">The node has not started yet.</exception>
     public KvNode Get() => _node ?? throw new InvalidOperationException("The node has not started yet.");
 

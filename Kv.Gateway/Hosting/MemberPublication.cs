@@ -3,9 +3,8 @@ using Kv.Actors.Node;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Logging;
-using Kv.Gateway.Takeover;
 
-namespace Kv.Gateway;
+namespace Kv.Gateway.Hosting;
 
 /// <summary>Publishes a member to its cluster, for which a majority has to be there, and says from when on clients are served.</summary>
 /// <remarks><code>
@@ -27,7 +26,7 @@ internal sealed class MemberPublication
     /// <param name="options">How long a leader is waited for.</param>
     /// <param name="log">Where it tells what it waits for.</param>
     /// <param name="clock">Time for waits.</param>
-    public MemberPublication(KvNode node, TakeoverRunner takeover, KvServerOptions options, ILogger log, TimeProvider clock)
+    public MemberPublication(KvNode node, TakeoverRunner? takeover, KvServerOptions options, ILogger log, TimeProvider clock)
     {
         (_node, _options, _log, _clock) = (node, options, log, clock);
         Done = PublishAsync(takeover);
@@ -60,7 +59,7 @@ internal sealed class MemberPublication
     /// <summary>Whether the log of earlier runs is applied as far as it was committed then: reads from this member alone are no older than they were.</summary>
     private bool HasRecovered => _node.Status.Ticked.Nanoseconds > 0 && _node.Status.AppliedIndex >= _node.Status.CommitIndex;
 
-    private async Task<string?> PublishAsync(TakeoverRunner takeover)
+    private async Task<string?> PublishAsync(TakeoverRunner? takeover)
     {
         var publishing = _node.PublishAsync();
         while (await Task.WhenAny(publishing, Task.Delay(_options.RequestTimeout, _clock)).ConfigureAwait(false) != publishing)
@@ -74,7 +73,7 @@ internal sealed class MemberPublication
         }
 
         _log.Published(_node.Status.Self, _node.Status.Cluster, _options);
-        return await _node.FindInconsistencyAsync().ConfigureAwait(false) ?? await takeover.StartAsync().ConfigureAwait(false);
+        return await _node.FindInconsistencyAsync().ConfigureAwait(false) ?? (takeover is null ? null : await takeover.StartAsync().ConfigureAwait(false));
     }
 
     private async Task<bool> IsDoneWithinAsync(TimeSpan time) =>

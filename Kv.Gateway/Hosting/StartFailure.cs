@@ -1,7 +1,7 @@
 using Kv.Gateway.Config;
 using Kv.Gateway.Unix;
 
-namespace Kv.Gateway;
+namespace Kv.Gateway.Hosting;
 
 /// <summary>Describes a failed start together with the setting to change, which the failure's own text does not name.</summary>
 internal static class StartFailure

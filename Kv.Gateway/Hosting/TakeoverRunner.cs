@@ -6,9 +6,10 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
+using Kv.Gateway.EtcdClient;
 using Kv.Gateway.Logging;
 
-namespace Kv.Gateway.Takeover;
+namespace Kv.Gateway.Hosting;
 
 /// <summary>Copies another etcd cluster and follows it, while this member leads, until this cluster is the writer.</summary>
 /// <remarks>

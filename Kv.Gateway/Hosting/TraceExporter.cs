@@ -5,7 +5,7 @@ using OpenTelemetry.Exporter;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 
-namespace Kv.Gateway.Tracing;
+namespace Kv.Gateway.Hosting;
 
 /// <summary>Sends the spans of calls to a collector with OpenTelemetry's exporter. OpenTelemetry is loaded only when tracing is on.</summary>
 internal static class TraceExporter

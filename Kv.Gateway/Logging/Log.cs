@@ -14,7 +14,8 @@ namespace Kv.Gateway.Logging;
 /// The log lines of the gateway with their event ids: existing ids never change, and new ones are added at the end of their block.
 /// Texts that operators and test frameworks wait for are etcd's.
 /// </summary>
-public static class Log
+/// <remarks>A protocol keeps its own lines in a part of this class in its folder, with a block of ids from 100 on.</remarks>
+public static partial class Log
 {
     /// <summary>Maximum number of characters logged from a name that an untrusted client supplies.</summary>
     private const int MaxName = 64;
@@ -242,9 +243,6 @@ public static class Log
     /// <summary>Logs the address of the web UI.</summary>
     public static void ServingPage(this ILogger log, string address) => Write(log, LogLevel.Information, 59, "serving the web UI", [("address", address)]);
 
-    /// <summary>Logs the address of Consul's API.</summary>
-    public static void ServingConsul(this ILogger log, string address) => Write(log, LogLevel.Information, 100, "serving Consul's API", [("address", address)]);
-
     // 60-69: other members.
 
     /// <summary>Logs a refused connection at the peer URLs.</summary>
@@ -312,31 +310,6 @@ public static class Log
             ("ip-addresses", addresses.Select(static address => address.ToString())), ("dns-names", names), ("error", error), ("not-logged-before", unlogged),
         ];
     }
-
-    // 100-109: Consul's API.
-
-    /// <summary>Logs the address of Consul's DNS.</summary>
-    public static void ServingDns(this ILogger log, string address) => Write(log, LogLevel.Information, 106, "serving Consul's DNS", [("address", address)]);
-
-    /// <summary>Warns that the default DNS port is in use.</summary>
-    public static void NotServingDns(this ILogger log, string reason) => Write(log, LogLevel.Warning, 107, "Consul's DNS is not served", [("error", reason)]);
-
-    /// <summary>Logs a DNS packet that could not be received or sent.</summary>
-    public static void DnsPacketFailed(this ILogger log, string reason) => Write(log, LogLevel.Debug, 101, "a DNS client was not answered", [("error", reason)]);
-
-    /// <summary>Logs a DNS query whose answer failed.</summary>
-    public static void DnsAnswerFailed(this ILogger log, Exception failure) => Write(log, LogLevel.Error, 102, "a DNS answer failed", [], failure);
-
-    /// <summary>Logs that a service was removed because it stayed critical.</summary>
-    public static void CriticalServiceRemoved(this ILogger log, string service, string id) =>
-        Write(log, LogLevel.Information, 103, "removed a service that stayed critical", [("service", service), ("id", id)]);
-
-    /// <summary>Warns that a check's result was not written; it is tried again.</summary>
-    public static void CheckNotWritten(this ILogger log, string check, string reason) =>
-        Write(log, LogLevel.Warning, 104, "the result of a health check was not written; trying again", [("check", check), ("error", reason)]);
-
-    /// <summary>Logs an unexpected failure while maintaining a service's health checks.</summary>
-    public static void ChecksFailed(this ILogger log, Exception failure) => Write(log, LogLevel.Error, 105, "failed to maintain the health checks of a service", [], failure);
 
     // 70-79: users.
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Model;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http;
 using Kv.Gateway.Json;
 
 namespace Kv.Gateway.Ui;
@@ -57,7 +58,7 @@ internal static class UiResponse
     public static ArrayBufferWriter<byte> Document(Action<Utf8JsonWriter> write)
     {
         var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body, JsonError.Format))
+        using (var json = new Utf8JsonWriter(body, JsonBody.Format))
         {
             json.WriteStartObject();
             write(json);

@@ -9,16 +9,12 @@ using Akka.Hosting.Logging;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Clustering;
 using Kv.Actors.Metrics;
-using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Gateway;
 using Kv.Gateway.Config;
-using Kv.Gateway.Discovery;
-using Kv.Gateway.Http;
 using Kv.Gateway.Logging;
-using Kv.Gateway.Peers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -100,13 +96,10 @@ internal sealed class EmbeddedMember
             throw new InvalidOperationException("The member is mapped already: call MapKvServices once.");
         }
 
-        if (_options.Consul is not null)
-        {
-            throw new InvalidOperationException("A member that is mapped has no listeners of its own, and Consul's API needs one: leave kv.consul.enabled out.");
-        }
-
-        _endpoints = new MappedGateway(_options, _handle, _metrics, application.ServiceProvider);
-        return _endpoints.Map(application);
+        var gateway = new MappedGateway(_options, _handle, _metrics, application.ServiceProvider);
+        var endpoints = gateway.Map(application);
+        _endpoints = gateway;
+        return endpoints;
     }
 
     /// <summary>Starts the member, then its listeners. Both stop before the actor system.</summary>
@@ -127,41 +120,18 @@ internal sealed class EmbeddedMember
         }
 
         _cluster?.Check(system, _settings.Akka.System == KvNode.SystemName ? null : _settings.Akka.System);
-        IClientGateway gateway = _endpoints is not null ? _endpoints : GatewayHost.Build(_options, _handle.Get, _metrics, new HostLoggers(logs));
-        KvNode? node = null;
-        try
+
+        // etcd's lines about each stage of the start and the stop would be noise in an application's log.
+        var member = new MemberHost(new MemberSetup(_options, _handle, _metrics, new HostLoggers(logs), NullLogger.Instance)
         {
-            var host = HostServices.Real with
-            {
-                Network = settings => PeerNetwork.Create(settings, _options, _handle, _metrics, logs.CreateLogger("Kv.Gateway.peers")),
-                WaitsForDirectory = log.WaitingForDirectory,
-                Stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None,
-                ReadStatefulSet = StatefulSetReader.OfPod.ReadAsync,
-            };
-            node = _cluster is null
-                ? await KvNode.StartAsync(system, _metrics, host).ConfigureAwait(false)
-                : await KvNode.StartAsync([_options.HoconOverlay, _options.HoconText, LoggersOfHost], _metrics, host with { Akka = new AkkaSide(system, _streams!, _cluster.Judge, new LoggerFactorySetup(logs)) }).ConfigureAwait(false);
-            _handle.Set(node);
-            await ServeAsync(node, gateway).ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            await gateway.DisposeAsync().ConfigureAwait(false);
-            if (node is not null)
-            {
-                await node.DisposeAsync().ConfigureAwait(false);
-            }
-
-            if (failure is IOException)
-            {
-                throw new StartException(failure.Message, failure);
-            }
-
-            throw;
-        }
-
-        _node = node;
-        var closing = new Lazy<Task>(() => CloseAsync(node, gateway));
+            IsEmbedded = true,
+            Gateway = _endpoints,
+        });
+        var stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
+        await ServeAsync(member, host => StartNodeAsync(system, host with { WaitsForDirectory = log.WaitingForDirectory, Stopping = stopping }, logs))
+            .ConfigureAwait(false);
+        var node = _node = member.Node;
+        var closing = new Lazy<Task>(() => CloseAsync(member));
         Stop(CoordinatedShutdown.PhaseServiceUnbind, "kv-clients", () => closing.Value);
         if (_cluster is null)
         {
@@ -209,34 +179,51 @@ internal sealed class EmbeddedMember
         : options.Tracing is not null ? "exports no traces: leave kv.tracing out"
         : null;
 
-    private static async Task ServeAsync(KvNode node, IClientGateway gateway)
+    /// <summary>Runs the stages of the start. A failure disposes the member.</summary>
+    private static async Task ServeAsync(MemberHost member, Func<HostServices, Task<KvNode>> startNode)
     {
-        _ = gateway.Services.Authorizer;                       // reads the keys for tokens: without them nothing can be served
-        if (await node.PublishAsync().ConfigureAwait(false) is var error and not KvError.None)
+        try
         {
-            throw new InvalidOperationException($"the member could not be published: {error}");
-        }
+            await member.Built.ConfigureAwait(false);          // an invalid certificate must fail the start before any data is written
+            await member.StartAsync(startNode).ConfigureAwait(false);
+            if (await member.PublishAsync().ConfigureAwait(false) is { } refusal)
+            {
+                throw new InvalidOperationException(refusal);
+            }
 
-        if (await node.FindInconsistencyAsync().ConfigureAwait(false) is { } inconsistent)
+            await member.ServeAsync().ConfigureAwait(false);
+        }
+        catch (Exception failure)
         {
-            throw new InvalidOperationException(inconsistent);
-        }
+            await member.DisposeAsync().ConfigureAwait(false);
+            if (failure is IOException)
+            {
+                throw new StartException(failure.Message, failure);
+            }
 
-        await gateway.StartAsync().ConfigureAwait(false);
+            throw;
+        }
     }
 
-    /// <summary>Hands over leadership, and closes the listeners when all calls are answered.</summary>
-    private async Task CloseAsync(KvNode node, IClientGateway gateway)
+    /// <summary>Hands over leadership and closes the listeners. The node stops in a later phase of the shutdown.</summary>
+    private static async Task CloseAsync(MemberHost member)
     {
-        if (!node.Ended.IsCompleted)
+        if (!member.Node.Ended.IsCompleted)
         {
-            await node.TransferLeadershipOnShutdownAsync().ConfigureAwait(false);
+            await member.HandOverAsync().ConfigureAwait(false);
         }
 
-        using var deadline = new CancellationTokenSource(_options.RequestTimeout);
-        await gateway.StopAsync(deadline.Token).ConfigureAwait(false);
-        await gateway.DisposeAsync().ConfigureAwait(false);
+        await member.StopAsync().ConfigureAwait(false);
+        await member.DisposeGatewayAsync().ConfigureAwait(false);
     }
+
+    /// <summary>Starts the node in the application's actor system, or in its own if the application's system joins the Akka cluster.</summary>
+    private Task<KvNode> StartNodeAsync(ActorSystem system, HostServices host, ILoggerFactory logs) => _cluster is null
+        ? KvNode.StartAsync(system, _metrics, host)
+        : KvNode.StartAsync(
+            [_options.HoconOverlay, _options.HoconText, LoggersOfHost],
+            _metrics,
+            host with { Akka = new AkkaSide(system, _streams!, _cluster.Judge, new LoggerFactorySetup(logs)) });
 
     /// <summary>Passes the listeners' log lines on to the host's loggers.</summary>
     private sealed class HostLoggers(ILoggerFactory host) : ILoggerProvider

@@ -16,7 +16,9 @@ public partial class LogEventTests
     [Fact]
     public void Log_event_ids_are_unique()
     {
-        var lines = LogLine.Matches(SourceTree.Read("Kv.Gateway/Logging/Log.cs")).Select(static line => (Id: int.Parse(line.Groups["id"].Value), Text: line.Groups["text"].Value)).ToList();
+        var parts = SourceTree.Of("Kv.Gateway").Where(static file => file.Name.StartsWith("Log.", StringComparison.Ordinal));
+        var lines = parts.SelectMany(static file => LogLine.Matches(file.Text))
+            .Select(static line => (Id: int.Parse(line.Groups["id"].Value), Text: line.Groups["text"].Value)).ToList();
         Assert.True(lines.Count > 20, "the log methods were not found: has their shape changed?");
         var shared = lines.GroupBy(static line => line.Id).Where(static group => group.Count() > 1)
             .Select(static group => $"{group.Key}: {string.Join(" | ", group.Select(static line => line.Text))}").ToList();

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Kv.Gateway.Logging;
 
-namespace Kv.Gateway.Discovery;
+namespace Kv.Gateway.Hosting.Discovery;
 
 /// <summary>Finds the other members of a new cluster through a discovery service: registers this member, and waits until all have registered.</summary>
 /// <param name="registry">The service's registry for the cluster.</param>

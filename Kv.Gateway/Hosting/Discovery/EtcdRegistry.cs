@@ -5,7 +5,7 @@ using Kv.Gateway.Config;
 using Kv.Gateway.EtcdClient;
 using Api = Kv.Gateway.Protos.Etcdserverpb;
 
-namespace Kv.Gateway.Discovery;
+namespace Kv.Gateway.Hosting.Discovery;
 
 /// <summary>A registry in the keys of another etcd cluster (<c>--discovery-endpoints</c>), in etcd 3.6's layout.</summary>
 /// <remarks><code>

@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Kv.Gateway.Tls.Chains;
 
-namespace Kv.Gateway.Discovery;
+namespace Kv.Gateway.Hosting.Discovery;
 
 /// <summary>A registry at a URL that speaks etcd's v2 keys API (<c>--discovery</c>), such as <c>https://discovery.etcd.io/TOKEN</c> or <c>http://HOST:2379/v2/keys/TOKEN</c>.</summary>
 /// <remarks><code>

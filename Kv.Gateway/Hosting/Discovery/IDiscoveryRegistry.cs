@@ -1,4 +1,4 @@
-namespace Kv.Gateway.Discovery;
+namespace Kv.Gateway.Hosting.Discovery;
 
 /// <summary>A member as it is registered with a discovery service.</summary>
 /// <param name="Id">Its id in hex.</param>

@@ -5,7 +5,7 @@ using System.Text.Json;
 using Kv.Actors.Membership;
 using Kv.Gateway.Tls.Chains;
 
-namespace Kv.Gateway.Discovery;
+namespace Kv.Gateway.Hosting.Discovery;
 
 /// <summary>
 /// Reads a StatefulSet's pods from the Kubernetes API server. It uses this pod's service account, which only needs permission to get that object.

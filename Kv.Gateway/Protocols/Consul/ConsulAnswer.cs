@@ -5,7 +5,6 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Kv.Gateway.Http;
-using Kv.Gateway.Json;
 
 namespace Kv.Gateway.Consul;
 

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.Grpc;
-using Kv.Gateway.Http;
 
-namespace Kv.Gateway.Peers;
+namespace Kv.Gateway.Http;
 
 /// <summary>Serves etcd's peer endpoints, for tools and joining members. Also serves <c>/health</c>, which etcd has only on other ports.</summary>
 /// <param name="node">The node; null while it starts.</param>
@@ -15,6 +15,13 @@ namespace Kv.Gateway.Peers;
 internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, RequestDelegate version)
 {
     private const string Json = "application/json", Promote = "/members/promote/";
+
+    /// <summary>Creates the handler for the pages of a member.</summary>
+    public static RequestDelegate Create(NodeHandle node, NodeMetrics metrics, ILogger log)
+    {
+        var probe = new NodeProbe(node.Get);
+        return new PeerPages(() => node.Current, new HealthEndpoints(probe, metrics, log).Health, HttpEndpoints.Version(probe)).Answer;
+    }
 
     /// <summary>Handles a request.</summary>
     public Task Answer(HttpContext context)

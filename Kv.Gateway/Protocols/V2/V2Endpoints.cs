@@ -6,50 +6,23 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
-using Kv.Gateway.Audit;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
-using Kv.Gateway.Json;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.V2;
 
 /// <summary>etcd's v2 keys API under <c>/v2/keys</c>, for clients that know no other: <see cref="V2Tree"/> decides, this carries out. Beside it <see cref="V2Members"/>.</summary>
-internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProvider clock, CancellationToken stopping, AuditLog? audit = null)
+internal sealed class V2Endpoints(Func<KvNode> node, V2Stats stats, TimeProvider clock, CancellationToken stopping)
 {
-    private const string Root = "/v2/keys", Machines = "/v2/machines", Allowed = "HEAD,GET,PUT,POST,DELETE";
+    public const string Root = "/v2/keys";
+
+    private const string Allowed = "HEAD,GET,PUT,POST,DELETE";
 
     /// <summary>Serializes changes, as a second one at the same time would find the tree changed and have to be repeated.</summary>
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly V2Stats _stats = new(node, clock);
 
-    /// <summary>The paths that it serves, as ASP.NET's routes.</summary>
-    public static IReadOnlyList<string> Routes { get; } = [Root + "/{**path}", V2Members.Root + "/{member?}", V2Stats.Root + "/{**page}", Machines];
-
-    /// <summary>The request step.</summary>
-    /// <param name="next">Serves all other paths.</param>
-    public RequestDelegate Use(RequestDelegate next)
-    {
-        var (keys, members, stats, machines) = (access.Guard(Audited(AnswerAsync)), access.Guard(Audited(new V2Members(node).AnswerAsync)), access.Guard(_stats.AnswerAsync), access.Guard(MachinesAsync));
-        return http => (http.Request.Path.Value switch
-        {
-            { } path when IsUnder(path, Root) => keys,
-            { } path when IsUnder(path, V2Members.Root) && !path.AsSpan(V2Members.Root.Length).Trim('/').Contains('/') => members,
-            { } path when IsUnder(path, V2Stats.Root) => stats,
-            Machines => machines,
-            _ => next,
-        })(http);
-
-        static bool IsUnder(string path, string root) => path.StartsWith(root, StringComparison.Ordinal) && (path.Length == root.Length || path[root.Length] == '/');
-    }
-
-    private RequestDelegate Audited(RequestDelegate answer) => audit is null ? answer : AuditTrail.Around(answer, audit, clock);
-
-    private Task MachinesAsync(HttpContext http) => node().PublishedState.Current is { Auth.IsEnabled: false } root
-        ? TextResponses.Write(http, StatusCodes.Status200OK, TextResponses.Text, string.Join(", ", root.Members.All.SelectMany(static member => member.ClientUrls)))
-        : V2Members.RefuseUserAsync(http);
-
-    private async Task AnswerAsync(HttpContext http)
+    public async Task AnswerAsync(HttpContext http)
     {
         var (method, path) = (http.Request.Method, http.Request.Path.Value![Root.Length..]);
         if (!Allowed.Split(',').Contains(method))
@@ -74,7 +47,7 @@ internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProv
                 throw new V2Refusal(V2Refusal.RaftError, ErrorMap.Text(KvError.NoLeader));
             }
 
-            _stats.CountExpired();
+            stats.CountExpired();
             var form = http.Request.HasFormContentType ? await FormAsync(http.Request).ConfigureAwait(false) : FormCollection.Empty;
             request = V2Request.Read(method, path, name => form.TryGetValue(name, out var value) || http.Request.Query.TryGetValue(name, out value) ? value[0] : null);
             if (request is { IsWait: true, IsQuorum: false })
@@ -95,13 +68,13 @@ internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProv
                     http, isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK, change.Node.Modified, json => Write(json, change, request.IsBrief)).ConfigureAwait(false);
             }
 
-            _stats.Count(request, isSuccess: true);
+            stats.Count(request, isSuccess: true);
         }
         catch (V2Refusal refused)
         {
             if (request is not null)
             {
-                _stats.Count(request, isSuccess: false);
+                stats.Count(request, isSuccess: false);
             }
 
             await WriteAsync(http, refused.HttpStatus, refused.Index, refused.WriteTo).ConfigureAwait(false);
@@ -204,7 +177,7 @@ internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProv
                 }
             }
         }).ConfigureAwait(false);
-        _stats.CountWatcher(1);
+        stats.CountWatcher(1);
         try
         {
             await watch.CreateAsync(new WatchSpec { Range = V2Tree.Keys, StartRevision = request.WaitIndex > 0 ? request.WaitIndex : kv.CurrentRevision + 1, PrevKv = true }).ConfigureAwait(false);
@@ -216,7 +189,7 @@ internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProv
         }
         finally
         {
-            _stats.CountWatcher(-1);
+            stats.CountWatcher(-1);
             await watch.CloseAsync().ConfigureAwait(false);
         }
     }
@@ -262,7 +235,7 @@ internal sealed class V2Endpoints(Func<KvNode> node, HttpAccess access, TimeProv
     private static async Task BodyAsync(HttpContext http, Action<Utf8JsonWriter> write)
     {
         var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body, JsonError.Format))
+        using (var json = new Utf8JsonWriter(body, JsonBody.Format))
         {
             write(json);
         }

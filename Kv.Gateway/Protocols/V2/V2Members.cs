@@ -8,7 +8,6 @@ using Kv.Actors.Node;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
-using Kv.Gateway.Json;
 
 namespace Kv.Gateway.V2;
 
@@ -20,7 +19,7 @@ internal sealed class V2Members(Func<KvNode> node)
 
     private const string Json = "application/json";
 
-    private static readonly JsonSerializerOptions _options = new() { Encoder = JsonError.Format.Encoder };
+    private static readonly JsonSerializerOptions _options = new() { Encoder = JsonBody.Format.Encoder };
 
     /// <summary>Serves one call.</summary>
     public async Task AnswerAsync(HttpContext http)

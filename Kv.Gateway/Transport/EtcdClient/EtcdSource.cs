@@ -7,10 +7,9 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
-using Kv.Gateway.EtcdClient;
 using Api = Kv.Gateway.Protos.Etcdserverpb;
 
-namespace Kv.Gateway.Takeover;
+namespace Kv.Gateway.EtcdClient;
 
 /// <summary>A connection to one member of the etcd cluster that is being taken over. Calls fail with <see cref="RpcException"/>.</summary>
 internal sealed class EtcdSource : IDisposable

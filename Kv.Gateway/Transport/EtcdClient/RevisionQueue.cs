@@ -1,6 +1,6 @@
 using Kv.Actors.Protos.Mvccpb;
 
-namespace Kv.Gateway.Takeover;
+namespace Kv.Gateway.EtcdClient;
 
 /// <summary>Another cluster's events that wait to be replicated, in order. They are taken in whole revisions.</summary>
 internal sealed class RevisionQueue

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 
-namespace Kv.Gateway.Takeover;
+namespace Kv.Gateway.EtcdClient;
 
 /// <summary>A watch of all keys of another cluster, read ahead while earlier events are replicated.</summary>
 internal sealed class SourceWatch : IAsyncDisposable

@@ -36,7 +36,12 @@ internal sealed class ClientTls
     /// <summary>The handshake of a listener.</summary>
     public TlsHandshake HandshakeFor(ListenerRole role) => new(
         role == ListenerRole.Metrics ? _monitors : _clients,
-        role == ListenerRole.Grpc ? [SslApplicationProtocol.Http2] : [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11],
+        role switch
+        {
+            ListenerRole.Tcp => [],
+            ListenerRole.Grpc => [SslApplicationProtocol.Http2],
+            _ => [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11],
+        },
         HandshakeTimeout,
         _rejected);
 }

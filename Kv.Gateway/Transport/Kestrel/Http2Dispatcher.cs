@@ -21,7 +21,7 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
     public byte[][] KnownFields => _knownFields;
 
     /// <summary>Serves what is no gRPC call; set before the first connection.</summary>
-    public RequestDelegate? Pipeline { get; set; }
+    public required RequestDelegate Pipeline { get; init; }
 
     /// <inheritdoc/>
     public Http2Stream? Begin(RequestHead head, Http2Connection connection, int stream)
@@ -39,7 +39,7 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
         }
 
         var role = ListenerRoleMiddleware.RoleOf(connection.Context.Features);
-        if (role is ListenerRole.Http or ListenerRole.Metrics or ListenerRole.Consul)
+        if (role is ListenerRole.Http or ListenerRole.Metrics)
         {
             return Request(head, connection, stream);
         }
@@ -93,7 +93,7 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
     {
         var request = new Http2PipelineRequest(connection, stream);
         connection.Open(request);
-        request.Begin(head, head.Path?.Value.Length > MaxPathBytes ? RefuseLong : Pipeline!, log);
+        request.Begin(head, head.Path?.Value.Length > MaxPathBytes ? RefuseLong : Pipeline, log);
         return request;
     }
 

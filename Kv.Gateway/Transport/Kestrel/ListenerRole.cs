@@ -1,20 +1,20 @@
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Kinds of listeners, by the requests that they serve.</summary>
+/// <summary>The kinds of traffic that a listener serves.</summary>
 internal enum ListenerRole
 {
-    /// <summary>gRPC over HTTP/2, pages over HTTP/1.1 and HTTP/2.</summary>
+    /// <summary>gRPC over HTTP/2, and other requests over HTTP/1.1 and HTTP/2.</summary>
     All,
 
-    /// <summary>gRPC only: <c>--listen-client-urls</c> beside <c>--listen-client-http-urls</c>.</summary>
+    /// <summary>gRPC only: <c>--listen-client-urls</c> when <c>--listen-client-http-urls</c> is set too.</summary>
     Grpc,
 
-    /// <summary>Pages only, over HTTP/1.1 as Go serves plain text: <c>--listen-client-http-urls</c>.</summary>
+    /// <summary>HTTP requests without gRPC. As in Go, HTTP/2 is available only with TLS.</summary>
     Http,
 
-    /// <summary>Metrics and health only, over HTTP/1.1: <c>--listen-metrics-urls</c>.</summary>
+    /// <summary>Like <see cref="Http"/>, for monitoring: <c>--listen-metrics-urls</c>. It opens before the member is ready.</summary>
     Metrics,
 
-    /// <summary>Consul's API only, over HTTP/1.1, and over HTTP/2 with TLS: <c>--listen-consul-urls</c>.</summary>
-    Consul,
+    /// <summary>A protocol other than HTTP, directly on TCP or TLS.</summary>
+    Tcp,
 }

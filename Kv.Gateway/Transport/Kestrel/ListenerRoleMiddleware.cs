@@ -4,34 +4,25 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Restricts each connection to what its listener serves. Used only when some listener does not serve everything.</summary>
+/// <summary>Restricts each connection to the requests that its listener serves.</summary>
 internal static class ListenerRoleMiddleware
 {
-    /// <summary>The connection middleware: tags a connection with its listener's role.</summary>
-    public static ConnectionDelegate SetRole(ConnectionDelegate next, ListenerRole role)
+    /// <summary>Returns connection middleware that tags each connection with its listener.</summary>
+    public static ConnectionDelegate Tag(ConnectionDelegate next, Listener listener) => connection =>
     {
-        var feature = new RoleFeature(role);
-        return connection =>
-        {
-            connection.Features.Set(feature);
-            return next(connection);
-        };
-    }
+        connection.Features.Set(listener);
+        return next(connection);
+    };
 
-    /// <summary>The request middleware: the listeners for metrics and for Consul's API serve nothing else, and gRPC's no page at all.</summary>
-    /// <param name="next">Serves all other listeners.</param>
-    /// <param name="metrics">Serves the pages of metrics.</param>
-    /// <param name="consul">Serves Consul's API; null when it is off.</param>
-    public static RequestDelegate Route(RequestDelegate next, RequestDelegate metrics, RequestDelegate? consul = null) => context => RoleOf(context.Features) switch
+    /// <summary>Returns request middleware that passes each request to its listener's handler. A gRPC-only listener refuses it.</summary>
+    /// <param name="clientPort">Serves the listeners that have no handler of their own.</param>
+    public static RequestDelegate Route(RequestDelegate clientPort) => context => context.Features.Get<Listener>() switch
     {
-        ListenerRole.Metrics => metrics(context),
-        ListenerRole.Consul => consul!(context),
-        ListenerRole.Grpc => TextResponses.Write(context, StatusCodes.Status400BadRequest, TextResponses.Text, "This address serves gRPC only.\n"),
-        _ => next(context),
+        { Requests: { } serve } => serve(context),
+        { Role: ListenerRole.Grpc } => TextResponses.Write(context, StatusCodes.Status400BadRequest, TextResponses.Text, "This address serves gRPC only.\n"),
+        _ => clientPort(context),
     };
 
     /// <summary>Returns the role of a connection's listener.</summary>
-    public static ListenerRole RoleOf(IFeatureCollection connection) => connection.Get<RoleFeature>()?.Role ?? ListenerRole.All;
-
-    private sealed record RoleFeature(ListenerRole Role);
+    public static ListenerRole RoleOf(IFeatureCollection connection) => connection.Get<Listener>()?.Role ?? ListenerRole.All;
 }

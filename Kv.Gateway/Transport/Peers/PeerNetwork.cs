@@ -6,7 +6,6 @@ using Kv.Actors.Metrics;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
-using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;
 using Kv.Gateway.Tls;
@@ -86,11 +85,9 @@ internal sealed class PeerNetwork : IPeerNetwork
     }
 
     /// <summary>Creates the network of a node, with etcd's peer endpoints.</summary>
-    public static PeerNetwork Create(KvSettings settings, KvServerOptions options, NodeHandle node, NodeMetrics metrics, ILogger log)
+    public static PeerNetwork Create(KvSettings settings, KvServerOptions options, RequestDelegate pages, NodeMetrics metrics, ILogger log)
     {
-        var probe = new NodeProbe(node.Get);
-        var pages = new PeerPages(() => node.Current, new HealthEndpoints(probe, metrics, log).Health, HttpEndpoints.Version(probe));
-        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages.Answer, log, TimeProvider.System);
+        var network = new PeerNetwork(settings, ListenSockets.Of(options), pages, log, TimeProvider.System);
         if (network._certificates is { } certificates)
         {
             metrics.CertificateEnd.With("peer").From(certificates.FindEnd);

@@ -9,7 +9,10 @@ public class LogTests
     [Fact]
     public void Every_log_line_has_an_event_id_of_its_own()
     {
-        var source = File.ReadAllText(Path.Combine(Repository.Root, "Kv.Gateway", "Logging", "Log.cs"));
+        var gateway = Path.Combine(Repository.Root, "Kv.Gateway");
+        var ofProtocols = Directory.GetFiles(Path.Combine(gateway, "Protocols"), "Log.*.cs", SearchOption.AllDirectories);
+        Assert.NotEmpty(ofProtocols);
+        var source = string.Concat(ofProtocols.Append(Path.Combine(gateway, "Logging", "Log.cs")).Select(File.ReadAllText));
         var ids = Regex.Matches(source, @"LogLevel\.\w+, (\d+),").Select(m => int.Parse(m.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)).ToList();
         var methods = Regex.Count(source, @"public static void \w+\(this ILogger");
         Assert.True(ids.Count > 10);

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
+using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Microsoft.AspNetCore.Http.Features;
@@ -37,7 +38,7 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     private const int RoomForNames = 512;
 
     private readonly ClientMemory _memory = http.Features.GetRequiredFeature<ClientMemory>();
-    private readonly Utf8JsonWriter _json = new(Stream.Null, JsonError.Format);
+    private readonly Utf8JsonWriter _json = new(Stream.Null, JsonBody.Format);
 
     private bool IsStream => method.IsServerStreaming;
 

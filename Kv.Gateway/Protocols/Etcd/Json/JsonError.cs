@@ -1,7 +1,7 @@
 using System.Buffers;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Grpc.Core;
+using Kv.Gateway.Http;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace Kv.Gateway.Json;
@@ -16,13 +16,10 @@ namespace Kv.Gateway.Json;
 /// </remarks>
 internal static class JsonError
 {
-    /// <summary>Format of all JSON output: characters are not escaped unless necessary.</summary>
-    public static readonly JsonWriterOptions Format = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
-
     /// <summary>Writes an error as one object.</summary>
     public static void Write(IBufferWriter<byte> output, Status status, bool isStream)
     {
-        using var json = new Utf8JsonWriter(output, Format);
+        using var json = new Utf8JsonWriter(output, JsonBody.Format);
         json.WriteStartObject();
         if (isStream)
         {

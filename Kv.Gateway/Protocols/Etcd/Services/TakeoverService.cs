@@ -4,8 +4,8 @@ using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
+using Kv.Gateway.EtcdClient;
 using Kv.Gateway.Protos.Kvactorspb;
-using Kv.Gateway.Takeover;
 
 namespace Kv.Gateway.Services;
 

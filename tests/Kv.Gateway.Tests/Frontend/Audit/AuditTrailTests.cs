@@ -28,7 +28,7 @@ public sealed class AuditTrailTests : IDisposable
     [Fact]
     public void Every_call_is_recorded_or_known_to_change_nothing()
     {
-        var calls = GatewayServices.Descriptors().SelectMany(static service => service.Methods).ToList();
+        var calls = EtcdProtocol.Descriptors().SelectMany(static service => service.Methods).ToList();
         Assert.True(calls.Count > 40);
         Assert.Equal([], calls.Where(static call => !AuditLine.IsRecorded(call.InputType.ClrType) && !_reads.Contains(call.Name)).Select(static call => call.FullName));
         Assert.Equal([], calls.Where(static call => AuditLine.IsRecorded(call.InputType.ClrType) && _reads.Contains(call.Name)).Select(static call => call.FullName));

@@ -1,9 +1,9 @@
-using Kv.Gateway.Discovery;
+using Kv.Gateway.Hosting.Discovery;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Discovery;
+namespace Kv.Gateway.Tests.Hosting.Discovery;
 
 /// <summary>Tests that the members of a new cluster find each other, in whatever order they come and however often the service fails.</summary>
 public sealed class ClusterDiscoveryTests

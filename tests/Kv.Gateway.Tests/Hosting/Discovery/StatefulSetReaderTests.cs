@@ -1,12 +1,12 @@
 using System.Text;
 using System.Text.Json;
 using Kv.Actors.Membership;
-using Kv.Gateway.Discovery;
+using Kv.Gateway.Hosting.Discovery;
 using Kv.Gateway.Tests.Tls;
 using Kv.Testing;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Discovery;
+namespace Kv.Gateway.Tests.Hosting.Discovery;
 
 /// <summary>Tests what is read of a StatefulSet; Kv.Interop has the same under a real API server.</summary>
 public sealed class StatefulSetReaderTests

@@ -8,6 +8,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Json;
 using Kv.Gateway.Protos.Etcdserverpb;
@@ -176,7 +177,7 @@ public sealed class JsonMessageTests
     private static string Write(IMessage message, int pieceBytes)
     {
         var output = new ArrayBufferWriter<byte>();
-        using var json = new Utf8JsonWriter(output, JsonError.Format);
+        using var json = new Utf8JsonWriter(output, JsonBody.Format);
         var fields = new JsonMessageWriter(json, Pieces(message.ToByteArray(), pieceBytes), message.Descriptor);
         while (fields.WriteNext())
         {

@@ -16,38 +16,38 @@ using V1Alpha = Grpc.Reflection.V1Alpha;
 namespace Kv.Gateway;
 
 /// <summary>The gRPC services of a node, by their names on the wire.</summary>
-internal sealed partial class GatewayServices
+internal sealed partial class EtcdProtocol
 {
     private Dictionary<string, Action<ServiceBinderBase>> Bindings() => new(StringComparer.Ordinal)
     {
-        [KvBinding.ServiceName] = binder => KvBinding.BindService(binder, _kv.Value, RequestComplexity.MaxTxnParts(_node().Settings.MaxTxnOps)),
-        [WatchBinding.ServiceName] = binder => WatchBinding.BindService(binder, new WatchService(_node(), Authorizer, _leaderLoss.Value, _watches, _stopping)),
+        [KvBinding.ServiceName] = binder => KvBinding.BindService(binder, _kv.Value, RequestComplexity.MaxTxnParts(Node.Settings.MaxTxnOps)),
+        [WatchBinding.ServiceName] = binder => WatchBinding.BindService(binder, new WatchService(Node, Authorizer, _leaderLoss.Value, Watches, _context.Stopping)),
         ["etcdserverpb.Lease"] = binder => Api.Lease.BindService(
             new KnownFieldsBinder(
                 binder, LeaseGrantRequest.Parser, LeaseRevokeRequest.Parser, LeaseKeepAliveRequest.Parser, LeaseTimeToLiveRequest.Parser, LeaseLeasesRequest.Parser),
             _leases.Value),
         ["etcdserverpb.Cluster"] = binder => Api.Cluster.BindService(
             new KnownFieldsBinder(binder, MemberAddRequest.Parser, MemberRemoveRequest.Parser, MemberUpdateRequest.Parser, MemberListRequest.Parser, MemberPromoteRequest.Parser),
-            new ClusterService(_node(), Authorizer)),
+            new ClusterService(Node, Authorizer)),
         ["etcdserverpb.Maintenance"] = binder => Api.Maintenance.BindService(
             new KnownFieldsBinder(
                 binder, AlarmRequest.Parser, StatusRequest.Parser, DefragmentRequest.Parser, HashRequest.Parser, HashKVRequest.Parser, SnapshotRequest.Parser, MoveLeaderRequest.Parser,
                 DowngradeRequest.Parser),
-            new MaintenanceService(_node(), Authorizer, _logs.CreateLogger<MaintenanceService>())),
+            new MaintenanceService(Node, Authorizer, _context.Logs.CreateLogger<MaintenanceService>())),
         ["etcdserverpb.Auth"] = binder => Api.Auth.BindService(
             new KnownFieldsBinder(
                 binder, AuthEnableRequest.Parser, AuthDisableRequest.Parser, AuthStatusRequest.Parser, AuthenticateRequest.Parser,
                 AuthUserAddRequest.Parser, AuthUserGetRequest.Parser, AuthUserListRequest.Parser, AuthUserDeleteRequest.Parser, AuthUserChangePasswordRequest.Parser,
                 AuthUserGrantRoleRequest.Parser, AuthUserRevokeRoleRequest.Parser, AuthRoleAddRequest.Parser, AuthRoleGetRequest.Parser, AuthRoleListRequest.Parser,
                 AuthRoleDeleteRequest.Parser, AuthRoleGrantPermissionRequest.Parser, AuthRoleRevokePermissionRequest.Parser),
-            new AuthService(_node(), Authorizer, _passwords.Value, _logs.CreateLogger<AuthService>())),
+            new AuthService(Node, Authorizer, _context.Passwords, _context.Logs.CreateLogger<AuthService>())),
         ["v3lockpb.Lock"] = binder => Locks.Lock.BindService(
             new KnownFieldsBinder(binder, LockRequest.Parser, UnlockRequest.Parser), new LockService(_waiter.Value, _kv.Value)),
         ["v3electionpb.Election"] = binder => Elections.Election.BindService(
             new KnownFieldsBinder(binder, CampaignRequest.Parser, ProclaimRequest.Parser, LeaderRequest.Parser, ResignRequest.Parser),
-            new ElectionService(_node(), _waiter.Value, _stopping)),
+            new ElectionService(Node, _waiter.Value, _context.Stopping)),
         ["kvactorspb.Takeover"] = binder => Protos.Kvactorspb.Takeover.BindService(
-            new KnownFieldsBinder(binder, TakeoverStatusRequest.Parser, TakeoverSwitchRequest.Parser), new TakeoverService(_node(), Authorizer, _options.TakeOver)),
+            new KnownFieldsBinder(binder, TakeoverStatusRequest.Parser, TakeoverSwitchRequest.Parser), new TakeoverService(Node, Authorizer, _context.Options.TakeOver)),
         ["grpc.health.v1.Health"] = binder => Protos.GrpcHealthV1.Health.BindService(
             new KnownFieldsBinder(binder, HealthCheckRequest.Parser, HealthListRequest.Parser), _health.Value),
         ["grpc.reflection.v1.ServerReflection"] = binder => V1.ServerReflection.BindService(
@@ -56,7 +56,7 @@ internal sealed partial class GatewayServices
             new KnownFieldsBinder(binder, V1Alpha.ServerReflectionRequest.Parser), new AlphaReflectionService(Descriptors)),
     };
 
-    /// <summary>Returns the descriptors of all services. Slow at first, as all message types are parsed: not for the start.</summary>
+    /// <summary>Returns the descriptors of all services. The first call parses all message types and is too slow for the start.</summary>
     public static IEnumerable<Google.Protobuf.Reflection.ServiceDescriptor> Descriptors() =>
     [
         .. Api.ServicesReflection.Descriptor.Services, .. Locks.LockserviceReflection.Descriptor.Services, .. Elections.ElectionserviceReflection.Descriptor.Services,

@@ -1,0 +1,88 @@
+using Kv.Gateway.Consul;
+using Kv.Gateway.Http;
+using Kv.Gateway.Kestrel;
+using Kv.Gateway.Ui;
+using Kv.Gateway.V2;
+
+namespace Kv.Gateway;
+
+/// <summary>The protocols that a member serves, both as the service and embedded in an application. A new protocol is registered here.</summary>
+internal sealed class ProtocolList : IAsyncDisposable
+{
+    private readonly List<IProtocol> _all;
+
+    /// <summary>Creates the protocols that are enabled. The code of the others is not loaded.</summary>
+    /// <param name="context">Disposed with the list.</param>
+    public ProtocolList(ProtocolContext context)
+    {
+        Context = context;
+        Etcd = new EtcdProtocol(context);
+
+        // A request on the client port passes the protocols from last to first. The status pages answer every path that is left.
+        _all = [new StatusProtocol(context)];
+        if (context.Options.EnableV2)
+        {
+            _all.Add(new V2Protocol(context));
+        }
+
+        _all.Add(Etcd);
+        if (context.Options.EnableUi)
+        {
+            _all.Add(new UiProtocol(context, Etcd));
+        }
+
+        if (context.Options.Consul is { } consul)
+        {
+            _all.Add(new ConsulProtocol(context, consul));
+        }
+    }
+
+    public ProtocolContext Context { get; }
+
+    /// <summary>The etcd v3 API. The host hands its gRPC methods directly to an HTTP/2 server.</summary>
+    public EtcdProtocol Etcd { get; }
+
+    public IReadOnlyList<IProtocol> All => _all;
+
+    /// <summary>The listeners of all protocols, without the client port.</summary>
+    public IEnumerable<Listener> Listeners => _all.SelectMany(static protocol => protocol.Listeners);
+
+    /// <summary>Creates the pipeline for the client port's requests other than gRPC calls.</summary>
+    public RequestDelegate CreatePipeline()
+    {
+        RequestDelegate pipeline = TextResponses.NotFound;
+        foreach (var protocol in _all)
+        {
+            pipeline = protocol.Use(pipeline);
+        }
+
+        return pipeline;
+    }
+
+    /// <summary>Starts the protocols before and after the listeners open.</summary>
+    /// <param name="listen">Opens the listeners.</param>
+    public async Task StartAsync(Func<Task> listen)
+    {
+        foreach (var protocol in _all)
+        {
+            protocol.OnNodeStarted();
+        }
+
+        await listen().ConfigureAwait(false);
+        foreach (var protocol in _all)
+        {
+            await protocol.StartAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Disposes the protocols in reverse order, then their context.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        for (var i = _all.Count - 1; i >= 0; i--)
+        {
+            await _all[i].DisposeAsync().ConfigureAwait(false);
+        }
+
+        Context.Dispose();
+    }
+}

@@ -1,0 +1,41 @@
+using Kv.Gateway.Config;
+using Kv.Gateway.Http;
+using Kv.Gateway.Kestrel;
+using Kv.Gateway.Logging;
+
+namespace Kv.Gateway.Consul;
+
+/// <summary>Serves Consul's HTTP API and DNS on listeners of their own.</summary>
+internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions options) : IProtocol
+{
+    private readonly ConsulApi _api = new(
+        new ConsulStore(context.Node, new ConsulUsers(context.Node, () => context.Authorizer, () => context.Passwords), context.Clock, context.Stopping),
+        options,
+        context.Log);
+
+    /// <inheritdoc/>
+    public IEnumerable<Listener> Listeners => [Listener.Http("kv.consul.enabled", options.ListenUrls, CreatePipeline())];
+
+    /// <inheritdoc/>
+    public Task StartAsync() => _api.StartAsync();
+
+    /// <inheritdoc/>
+    public void LogServing(ILogger log)
+    {
+        foreach (var url in options.ListenUrls)
+        {
+            log.ServingConsul(url.HostPort);
+        }
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => _api.DisposeAsync();
+
+    /// <summary>Allows no cross-origin requests, whatever <c>--cors</c> says. <c>--host-whitelist</c> protects against DNS rebinding.</summary>
+    private RequestDelegate CreatePipeline()
+    {
+        RequestDelegate serve = _api.ServeAsync;
+        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(serve));
+        return http => HttpMethods.IsOptions(http.Request.Method) ? serve(http) : guarded(http);
+    }
+}

@@ -1,0 +1,33 @@
+using Kv.Gateway.Http;
+
+namespace Kv.Gateway.Ui;
+
+/// <summary>Serves the web UI under <c>/ui/</c> on the client port.</summary>
+/// <param name="context">The member's shared services.</param>
+/// <param name="etcd">The web UI shows its calls and watches, and makes changes through its JSON API.</param>
+internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd) : IProtocol
+{
+    private readonly UiPages _pages = new(new UiSetup
+    {
+        Node = context.Node,
+        Samples = etcd.Samples!,
+        Watches = etcd.Watches!,
+        CallsOf = path => etcd.Calls.Find(path)?.Calls ?? 0,
+        Authorizer = () => context.Authorizer,
+        Calls = etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true).Handle,
+        HostWhitelist = context.Options.HostWhitelist,
+        Clock = context.Clock,
+    });
+
+    /// <inheritdoc/>
+    public IEnumerable<ClientRoute> Routes => [new(UiPages.Root.TrimEnd('/'), IsReplaceable: true), new(UiPages.Root + "{**path}", IsReplaceable: true)];
+
+    /// <inheritdoc/>
+    public RequestDelegate Use(RequestDelegate next) => _pages.Use(next);
+
+    /// <inheritdoc/>
+    public void OnNodeStarted() => _pages.Start();
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => _pages.DisposeAsync();
+}
