@@ -6,15 +6,15 @@ using Kv.Persistence.Io;
 
 namespace Kv.Gateway;
 
-/// <summary>Begins the process: prints what was asked for, runs a member, or several on trial, or saves or recovers a stopped one.</summary>
-/// <remarks>Not of top-level statements: their class has no namespace, and stands in the way of an application's own <c>Program</c>.</remarks>
+/// <summary>The entry point: reads the command line and runs a member, a trial cluster, or a command on a stopped member.</summary>
+/// <remarks>Top-level statements would put this class in the global namespace, where it clashes with an application's <c>Program</c>.</remarks>
 internal static class Program
 {
     private static async Task<int> Main(string[] args)
     {
         if (!OperatingSystem.IsWindows() && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME")))
         {
-            Environment.SetEnvironmentVariable("HOME", "/");   // .NET looks for certificates there, and a container's user may have neither a home nor a name
+            Environment.SetEnvironmentVariable("HOME", "/");   // .NET needs it to find certificates, and a container's user may have none
         }
 
         if (args is [BackupsCommand.Name, .. var arguments])
@@ -54,7 +54,7 @@ internal static class Program
             case ConfigResult.Run run:
                 return await GatewayProcess.RunAsync(run);
             case var other:
-                throw new InvalidOperationException($"Configuration came to {other}, which is none of its cases.");
+                throw new InvalidOperationException($"Unexpected configuration result: {other}.");
         }
     }
 }

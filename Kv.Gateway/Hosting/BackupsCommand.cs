@@ -6,11 +6,11 @@ namespace Kv.Gateway.Hosting;
 
 /// <summary>The command <c>backups DIR</c>: lists and verifies the backups in a directory. It changes nothing.</summary>
 /// <param name="disk">The disk.</param>
-/// <param name="output">Gets the list.</param>
-/// <param name="error">Gets the reason why there is no list.</param>
+/// <param name="output">Receives the list.</param>
+/// <param name="error">Receives usage and read errors.</param>
 internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter error)
 {
-    /// <summary>The word that the command line begins with.</summary>
+    /// <summary>The command's name, which is the first argument.</summary>
     public const string Name = "backups";
 
     private const string Usage = """
@@ -110,7 +110,7 @@ internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter e
         return rows.Select(row => string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
     }
 
-    /// <summary>Escapes the characters with which the name of a member or a file could add lines or control the terminal.</summary>
+    /// <summary>Escapes control characters, so that a member's or file's name cannot add lines or control the terminal.</summary>
     private static string Printable(string text) => string.Concat(text.Select(static c =>
         char.GetUnicodeCategory(c) is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
             ? $"\\u{(int)c:x4}"

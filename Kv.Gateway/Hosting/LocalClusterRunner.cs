@@ -6,25 +6,25 @@ using Kv.Gateway.Unix;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>Runs the members of a <see cref="LocalClusterPlan"/> as separate processes, reports their state, and restarts those that end.</summary>
+/// <summary>Runs the members of a <see cref="LocalClusterPlan"/> as separate processes, reports their state, and restarts those that exit.</summary>
 internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter output, TimeProvider clock) : IDisposable
 {
-    private static readonly TimeSpan _look = TimeSpan.FromSeconds(1), _restart = TimeSpan.FromSeconds(5), _stopTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1), _restartDelay = TimeSpan.FromSeconds(5), _stopTimeout = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(3) };
     private readonly Dictionary<LocalClusterMember, Process> _running = [];
     private readonly Dictionary<LocalClusterMember, long> _ended = [];
-    private string _said = "";
+    private string _lastReport = "";
     private bool _wasHealthy;
 
     /// <summary>Runs until it is stopped, or until a member cannot start at all.</summary>
-    /// <returns>0 when it was told to, 1 when it had to.</returns>
+    /// <returns>0 when it was stopped, 1 when a member could not start.</returns>
     public async Task<int> RunAsync(CancellationToken stop)
     {
         var sockets = new ListenSockets(ReusesPort: false, ReusesAddress: false);
         if (plan.Members.SelectMany(static member => new[] { member.ClientPort, member.PeerPort }).FirstOrDefault(port => sockets.IsTaken(new IPEndPoint(IPAddress.Loopback, port))) is var taken and not 0)
         {
-            output.WriteLine($"another program, perhaps another trial cluster, listens on 127.0.0.1:{taken}: --{EtcdFlags.TryClusterPortFlag} puts all members on other ports");
+            output.WriteLine($"127.0.0.1:{taken} is in use, perhaps by another trial cluster: choose other ports with --{EtcdFlags.TryClusterPortFlag}");
             return 1;
         }
 
@@ -45,9 +45,9 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
 
         try
         {
-            while (await TurnAsync(stop).ConfigureAwait(false))
+            while (await PollAsync(stop).ConfigureAwait(false))
             {
-                await Task.Delay(_look, clock, stop).ConfigureAwait(false);
+                await Task.Delay(_pollInterval, clock, stop).ConfigureAwait(false);
             }
 
             return 1;
@@ -73,8 +73,8 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
     }
 
     /// <summary>Checks every member once.</summary>
-    /// <returns>False when it makes no sense to go on.</returns>
-    private async Task<bool> TurnAsync(CancellationToken stop)
+    /// <returns>False when a member exited before the cluster had ever been healthy.</returns>
+    private async Task<bool> PollAsync(CancellationToken stop)
     {
         foreach (var member in plan.Members)
         {
@@ -90,13 +90,13 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
                 }
 
                 _ended[member] = clock.GetTimestamp();
-                output.WriteLine($"{member.Name} has ended (exit code {code}); it is started again in {_restart.TotalSeconds:0} s");
+                output.WriteLine($"{member.Name} exited with code {code}; restarting it in {_restartDelay.TotalSeconds:0} s");
             }
-            else if (_ended.TryGetValue(member, out var since) && clock.GetElapsedTime(since) >= _restart)
+            else if (_ended.TryGetValue(member, out var since) && clock.GetElapsedTime(since) >= _restartDelay)
             {
                 _ended.Remove(member);
                 Start(member);
-                output.WriteLine($"{member.Name} is started again, pid {_running[member].Id}");
+                output.WriteLine($"{member.Name} restarted, pid {_running[member].Id}");
             }
         }
 
@@ -109,15 +109,15 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
         var states = await Task.WhenAll(plan.Members.Select(member => StateAsync(member, stop))).ConfigureAwait(false);
         var (up, leader) = (states.Count(static state => state.Healthy), plan.Members.Zip(states).FirstOrDefault(static pair => pair.Second.Leads).First);
         _wasHealthy |= up == plan.Members.Count;
-        var said = leader is null ? $"{up} of {plan.Members.Count} healthy, no leader"
+        var report = leader is null ? $"{up} of {plan.Members.Count} healthy, no leader"
             : up == plan.Members.Count ? $"the cluster is healthy; {leader.Name} leads"
             : $"{up} of {plan.Members.Count} healthy; {leader.Name} leads";
-        if (said != _said && (_wasHealthy || up == plan.Members.Count))
+        if (report != _lastReport && (_wasHealthy || up == plan.Members.Count))
         {
-            output.WriteLine(said);
+            output.WriteLine(report);
         }
 
-        _said = said;
+        _lastReport = report;
     }
 
     private async Task<(bool Healthy, bool Leads)> StateAsync(LocalClusterMember member, CancellationToken stop)
@@ -151,7 +151,7 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
         _running[member] = Process.Start(start) ?? throw new InvalidOperationException($"{host} did not start.");
     }
 
-    /// <summary>Stops all members at once, and kills those that do not end in time.</summary>
+    /// <summary>Stops all members at once, and kills those that do not exit in time.</summary>
     private async Task StopAsync()
     {
         foreach (var process in _running.Values)
@@ -168,7 +168,7 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
             }
             catch (OperationCanceledException)
             {
-                output.WriteLine($"{member.Name} does not end by itself and is killed");
+                output.WriteLine($"{member.Name} did not stop in time; killing it");
                 process.Kill();
             }
         }

@@ -6,33 +6,33 @@ using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>Publishes a member to its cluster, for which a majority has to be there, and says from when on clients are served.</summary>
-/// <remarks><code>
-///  published                            clients are served, all calls work
-///  no leader for the ready timeout      clients are served as well, as in etcd: pages, and reads that need no majority;
-///                                       but not before the own log is applied, nor with --take-over-from or a check of the data at the start
-/// </code></remarks>
+/// <summary>Publishes a member's name and client URLs to its cluster, which needs a quorum, and decides when clients may be served.</summary>
+/// <remarks>
+/// Clients are served once the member is published. As in etcd, they are also served when the ready timeout passes without a leader: status pages
+/// and serializable reads then work. That fallback waits until the local log is applied, and is off with <c>--take-over-from</c> and with the
+/// initial corruption check.
+/// </remarks>
 internal sealed class MemberPublication
 {
-    private static readonly TimeSpan _lookInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
     private readonly KvNode _node;
     private readonly KvServerOptions _options;
     private readonly ILogger _log;
     private readonly TimeProvider _clock;
 
-    /// <summary>Begins to publish.</summary>
-    /// <param name="node">The member, which has started.</param>
-    /// <param name="takeover">Has to begin before clients are served.</param>
-    /// <param name="options">How long a leader is waited for.</param>
-    /// <param name="log">Where it tells what it waits for.</param>
-    /// <param name="clock">Time for waits.</param>
+    /// <summary>Starts to publish.</summary>
+    /// <param name="node">The started node.</param>
+    /// <param name="takeover">Started before clients are served; null for a member that cannot take over from etcd.</param>
+    /// <param name="options">The timeouts.</param>
+    /// <param name="log">Receives the progress.</param>
+    /// <param name="clock">Measures the timeouts.</param>
     public MemberPublication(KvNode node, TakeoverRunner? takeover, KvServerOptions options, ILogger log, TimeProvider clock)
     {
         (_node, _options, _log, _clock) = (node, options, log, clock);
         Done = PublishAsync(takeover);
     }
 
-    /// <summary>Completes when the member is published; with a reason if it must not go on.</summary>
+    /// <summary>Completes when the member is published. The result is null, or why the member must stop.</summary>
     public Task<string?> Done { get; }
 
     /// <summary>Completes when clients may be served.</summary>
@@ -45,9 +45,9 @@ internal sealed class MemberPublication
             return;
         }
 
-        while (!HasRecovered && !await IsDoneWithinAsync(_lookInterval).ConfigureAwait(false))
+        while (!HasRecovered && !await IsDoneWithinAsync(_pollInterval).ConfigureAwait(false))
         {
-            // A log of gigabytes is applied: reads would go back in time.
+            // A long log is still being applied. Reads would return older data than before the restart.
         }
 
         if (!Done.IsCompleted)
@@ -56,7 +56,7 @@ internal sealed class MemberPublication
         }
     }
 
-    /// <summary>Whether the log of earlier runs is applied as far as it was committed then: reads from this member alone are no older than they were.</summary>
+    /// <summary>Whether all entries that were committed before the restart are applied.</summary>
     private bool HasRecovered => _node.Status.Ticked.Nanoseconds > 0 && _node.Status.AppliedIndex >= _node.Status.CommitIndex;
 
     private async Task<string?> PublishAsync(TakeoverRunner? takeover)

@@ -5,35 +5,35 @@ namespace Kv.Gateway.Hosting;
 
 /// <summary>Notices when the files of the running program are replaced by those of another build.</summary>
 /// <remarks><code>
-///  written over (cp, scp)      its code is mapped from these files and is no more what it was: <see cref="Overwritten"/>, the process has to end
-///  another file in its place   the process has the old one and goes on with it: told once, as the next part that it loads would be of the other build
+///  overwritten in place (cp, scp)   the running code is mapped from the file, so the process must stop: see <see cref="Overwritten"/>
+///  replaced by a new file           the process keeps the old file. Reported once, because an assembly loaded later is from the other build
 /// </code></remarks>
 internal sealed class ProgramFiles : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(2);
     private readonly TaskCompletionSource<string> _overwritten = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<(string Path, SafeFileHandle Opened, DateTime Written)> _files = [];
-    private readonly Action<string> _exchanged;
+    private readonly Action<string> _replaced;
     private readonly ITimer _timer;
-    private bool _isExchanged;
+    private bool _isReplaced;
 
-    /// <summary>Begins to look.</summary>
-    /// <param name="files">Paths; those that cannot be read are passed over.</param>
-    /// <param name="exchanged">Told of the first file in whose place there is another.</param>
-    /// <param name="clock">Says when to look.</param>
-    public ProgramFiles(IEnumerable<string> files, Action<string> exchanged, TimeProvider clock)
+    /// <summary>Starts to poll the files.</summary>
+    /// <param name="files">The paths. Those that do not exist are skipped.</param>
+    /// <param name="replaced">Called for the first file that is replaced by a new one.</param>
+    /// <param name="clock">Provides the timer.</param>
+    public ProgramFiles(IEnumerable<string> files, Action<string> replaced, TimeProvider clock)
     {
-        _exchanged = exchanged;
+        _replaced = replaced;
         foreach (var path in files.Where(File.Exists))
         {
             var opened = File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
             _files.Add((path, opened, File.GetLastWriteTimeUtc(opened)));
         }
 
-        _timer = clock.CreateTimer(_ => Look(), null, _interval, _interval);
+        _timer = clock.CreateTimer(_ => Poll(), null, _interval, _interval);
     }
 
-    /// <summary>Paths of this program: its own assemblies, or the one file that it was published as.</summary>
+    /// <summary>The paths of this program: its own assemblies, or its single-file executable.</summary>
     public static IEnumerable<string> Own
     {
         get
@@ -44,7 +44,7 @@ internal sealed class ProgramFiles : IDisposable
         }
     }
 
-    /// <summary>Completes with the path of the first file that was written over.</summary>
+    /// <summary>Completes with the path of the first file that was overwritten in place.</summary>
     public Task<string> Overwritten => _overwritten.Task;
 
     /// <inheritdoc/>
@@ -57,7 +57,7 @@ internal sealed class ProgramFiles : IDisposable
         }
     }
 
-    private void Look()
+    private void Poll()
     {
         foreach (var (path, opened, written) in _files)
         {
@@ -70,10 +70,10 @@ internal sealed class ProgramFiles : IDisposable
             {
                 _overwritten.TrySetResult(path);
             }
-            else if (!_isExchanged && File.GetLastWriteTimeUtc(path) != written)
+            else if (!_isReplaced && File.GetLastWriteTimeUtc(path) != written)
             {
-                _isExchanged = true;
-                _exchanged(path);
+                _isReplaced = true;
+                _replaced(path);
             }
         }
     }

@@ -6,23 +6,23 @@ using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>The command <c>recover</c>: ends a disaster on a stopped member, after it has said what that costs and was told to go on.</summary>
+/// <summary>The command <c>recover</c>: disaster recovery on a stopped member. It explains the consequences and asks for confirmation first.</summary>
 /// <remarks><code>
 ///  recover FLAGS                         a majority of the members is gone: this one continues alone
-///  recover --restore-from=BACKUP FLAGS   the whole cluster is gone: this member begins a new one with a backup
+///  recover --restore-from=BACKUP FLAGS   the whole cluster is gone: this member bootstraps a new one from a backup
 ///  recover --put-back[=NUMBER] FLAGS     undoes a restore or a repair on this member
 /// </code></remarks>
 /// <param name="options">The member's options.</param>
-/// <param name="request">What the command line asks for.</param>
-/// <param name="input">Has the answer.</param>
-/// <param name="output">Gets the text.</param>
+/// <param name="request">The parsed command line.</param>
+/// <param name="input">Provides the confirmation.</param>
+/// <param name="output">Receives all text.</param>
 internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest request, TextReader input, TextWriter output)
 {
-    /// <summary>The word that the command line begins with.</summary>
+    /// <summary>The command's name, which is the first argument.</summary>
     public const string Name = "recover";
 
     private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
-        NotBumped = "Revisions go back unnoticed: restart all clients that watch or remember revisions, such as those of Kubernetes.";
+        NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
 
     /// <summary>Runs the command.</summary>
     /// <returns>The exit code: 1 if nothing was changed.</returns>
@@ -38,7 +38,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             await output.WriteLineAsync(recovery is { HasBegun: true }
-                ? $"the recovery is not complete: {failure.Message}. Run this command again. The data that was here is kept (*.set-aside)"
+                ? $"the recovery is not complete: {failure.Message}. Run this command again. The previous data is kept (*.set-aside)"
                 : $"nothing was changed: {failure.Message}").ConfigureAwait(false);
             return 1;
         }
@@ -59,13 +59,13 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
             Its lineage is {MemberRecovery.LineageOf(state)}.{later}
 
             If you continue, {options.Name} becomes a cluster of one:
-            - {others} are removed for good. If one is started with its old data, it stops.{Lines("    ", recovery.OtherLabels)}
-            - Writes that only they have are lost. Before you continue, run this command on each of them whose disk is left, answer no,
+            - {others} are removed permanently. A removed member that is started with its old data stops.{Lines("    ", recovery.OtherLabels)}
+            - Writes that only they have are lost. Before you continue, run this command on each of them that still has its disk, answer no,
               and choose the one with the highest revision.
             - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """).ConfigureAwait(false);
-        if (!await IsWantedAsync().ConfigureAwait(false))
+        if (!await ConfirmAsync().ConfigureAwait(false))
         {
             return false;
         }
@@ -90,14 +90,14 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}
 
-            If you continue, this member begins the cluster {backup.Cluster} with it, which has these members:{Lines("    ", backup.Members)}
+            If you continue, this member restores it as the cluster {backup.Cluster}, with these members:{Lines("    ", backup.Members)}
             - Run this command with the same backup on each of them. Each must print this cluster id and these members.
             - All changes after revision {backup.Revision} are lost.
             - {options.DataDir} holds {(content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back")}.
             - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """)).ConfigureAwait(false);
-        if (!await IsWantedAsync().ConfigureAwait(false))
+        if (!await ConfirmAsync().ConfigureAwait(false))
         {
             return false;
         }
@@ -135,7 +135,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
 
         await output.WriteLineAsync(FormattableString.Invariant(
             $"\nIf you continue, set {number} is put back (--put-back=NUMBER chooses another), and the data in use is set aside. Nothing is deleted.\n")).ConfigureAwait(false);
-        if (!await IsWantedAsync().ConfigureAwait(false))
+        if (!await ConfirmAsync().ConfigureAwait(false))
         {
             return false;
         }
@@ -147,7 +147,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         return true;
     }
 
-    /// <summary>Reads the data in use, or a set. Only counts and members of the state may be used: its files are closed.</summary>
+    /// <summary>Reads the current data, or a set that was set aside. Only the state's counts and members are usable: its files are closed.</summary>
     private Task<StoreRoot> ReadAsync(string suffix) =>
         StoppedMember.ReadAsync(options, new MemberCopy(Path.Combine(options.DataDir, "recover.data"), suffix), static node => Task.FromResult(node.PublishedState.Current));
 
@@ -169,14 +169,14 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
     }
 
-    private async Task<bool> IsWantedAsync()
+    private async Task<bool> ConfirmAsync()
     {
         if (request.IsConfirmed)
         {
             return true;
         }
 
-        await output.WriteAsync("Go on? Type yes: ").ConfigureAwait(false);
+        await output.WriteAsync("Continue? Type yes: ").ConfigureAwait(false);
         if (string.Equals((await input.ReadLineAsync().ConfigureAwait(false))?.Trim(), "yes", StringComparison.OrdinalIgnoreCase))
         {
             return true;

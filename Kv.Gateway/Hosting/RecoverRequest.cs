@@ -3,20 +3,20 @@ using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>The step that a command line of <c>recover</c> asks for. Files and variables have no say in it: a setting there may have been left in place long ago.</summary>
+/// <summary>The step that <c>recover</c> is asked for. Only the command line decides: a setting in a file or variable may be a leftover.</summary>
 /// <param name="Flags">The other arguments: the member's flags.</param>
 internal sealed record RecoverRequest(IReadOnlyList<string> Flags)
 {
     /// <summary>Value of <see cref="PutBack"/> for the set that was set aside last.</summary>
     public const int Newest = 0;
 
-    /// <summary>Whether nobody is asked.</summary>
+    /// <summary>Whether <c>--yes</c> skips the confirmation.</summary>
     public bool IsConfirmed { get; private init; }
 
     /// <summary>Number of the set to put back; null for another step.</summary>
     public int? PutBack { get; private init; }
 
-    /// <summary>The restore settings of the command line, stronger than all others. They count with <c>--config-file</c> too.</summary>
+    /// <summary>The command line's restore settings. They override all other sources, even <c>--config-file</c>.</summary>
     public string Hocon { get; private init; } = "";
 
     /// <summary>Reads the arguments after <c>recover</c>.</summary>

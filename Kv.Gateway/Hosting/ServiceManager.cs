@@ -11,7 +11,7 @@ internal static class ServiceManager
     private const string SocketVariable = "NOTIFY_SOCKET";
 
     /// <summary>Sends <c>READY=1</c> to the socket that NOTIFY_SOCKET names, a path or an abstract <c>@name</c>. Has no effect without one.</summary>
-    /// <remarks>One that cannot be told is logged, and the server goes on, as etcd does.</remarks>
+    /// <remarks>As in etcd, a failure is logged and the server continues.</remarks>
     public static void TellReady(ILogger log)
     {
         if (Environment.GetEnvironmentVariable(SocketVariable) is not { Length: > 0 } socket)
@@ -30,7 +30,7 @@ internal static class ServiceManager
         }
     }
 
-    /// <summary>A method of its own, as it loads that library.</summary>
+    /// <summary>Not inlined, so that the systemd library is loaded only when it is needed.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static void Notify() => new SystemdNotifier().Notify(ServiceState.Ready);
 }

@@ -5,13 +5,13 @@ using Kv.Gateway.Config;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>Saves what the directory of a stopped member holds as a snapshot for etcd's tools, also where the member itself refuses to start: <c>--save-snapshot</c>.</summary>
+/// <summary><c>--save-snapshot</c>: saves a stopped member's data as a snapshot for etcd's tools, even if the member refuses to start.</summary>
 internal static class SnapshotSaver
 {
-    /// <summary>Saves it and says so, or why not.</summary>
-    /// <param name="options">Name the directories.</param>
-    /// <param name="file">The snapshot; must not exist.</param>
-    /// <param name="output">Gets one line.</param>
+    /// <summary>Saves the snapshot and reports the result.</summary>
+    /// <param name="options">The member's directories.</param>
+    /// <param name="file">The snapshot's path. It must not exist.</param>
+    /// <param name="output">Receives one line.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(KvServerOptions options, string file, TextWriter output)
     {
@@ -20,7 +20,7 @@ internal static class SnapshotSaver
         {
             if (File.Exists(file) || Directory.Exists(copy))
             {
-                throw new IOException($"{(File.Exists(file) ? file : copy)} exists already: name another file");
+                throw new IOException($"{(File.Exists(file) ? file : copy)} already exists: choose another file name");
             }
 
             var saved = await StoppedMember.ReadAsync(options, new MemberCopy(copy, SalvagesLog: true), node => SaveAsync(options, node, file)).ConfigureAwait(false);
@@ -38,15 +38,15 @@ internal static class SnapshotSaver
     {
         var root = node.PublishedState.Current;
         await WriteAsync(node, file).ConfigureAwait(false);
-        return string.Create(CultureInfo.InvariantCulture, $"{file} holds what is in {options.DataDir}: revision {root.Kv.CurrentRevision}, {root.Kv.Stats.Keys} keys");
+        return string.Create(CultureInfo.InvariantCulture, $"saved {options.DataDir} to {file}: revision {root.Kv.CurrentRevision}, {root.Kv.Stats.Keys} keys");
     }
 
-    /// <summary>Writes the database and the SHA-256 that etcd's tools look for behind it; the file has its name once it is complete.</summary>
+    /// <summary>Writes the database followed by its SHA-256, as etcd's tools expect. The file gets its final name only when it is complete.</summary>
     private static async Task WriteAsync(KvNode node, string file)
     {
-        var half = $"{file}.part";
+        var partial = $"{file}.part";
         await using (var snapshot = await node.OpenSnapshotAsync(CancellationToken.None).ConfigureAwait(false))
-        await using (var target = File.Create(half))
+        await using (var target = File.Create(partial))
         {
             await snapshot.CopyToAsync(target).ConfigureAwait(false);
             target.Position = 0;
@@ -55,6 +55,6 @@ internal static class SnapshotSaver
             target.Flush(flushToDisk: true);
         }
 
-        File.Move(half, file);
+        File.Move(partial, file);
     }
 }

@@ -3,7 +3,7 @@ using Kv.Gateway.Unix;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>Describes a failed start together with the setting to change, which the failure's own text does not name.</summary>
+/// <summary>Describes a failed start and names the flag to change, which the exception's message does not.</summary>
 internal static class StartFailure
 {
     private const string ReadOnly = "read-only file system";
@@ -26,17 +26,17 @@ internal static class StartFailure
             var wanted = Path.GetFullPath(folder);
             if (failure.Message.Contains(ReadOnly, StringComparison.OrdinalIgnoreCase))
             {
-                return $"{wanted} cannot be written, as it is on a read-only file system: mount a volume there, or choose another directory with {flag}";
+                return $"{wanted} cannot be written because it is on a read-only file system: mount a volume there, or choose another directory with {flag}";
             }
 
             if (failure is UnauthorizedAccessException && !OperatingSystem.IsWindows())
             {
                 var (id, refused) = (Libc.UserId(), Existing(failure.Message.Split('\'') is [_, var path, ..] ? path : wanted));
-                return $"{refused} belongs to {FileOwner.Find(refused)}, and this process, which runs as user {id}, may not write there: run chown -R {id} {Existing(wanted)} (for a volume of Kubernetes set fsGroup), or choose another directory with {flag}";
+                return $"{refused} belongs to {FileOwner.Find(refused)}, and this process, which runs as user {id}, may not write there: run chown -R {id} {Existing(wanted)} (for a Kubernetes volume, set fsGroup), or choose another directory with {flag}";
             }
         }
 
-        // The node listens for its peers itself, and knows no flags.
+        // The node binds the peer URLs itself and does not know the flags.
         return failure is IOException && failure.Message.StartsWith("listen ", StringComparison.Ordinal) && !failure.Message.Contains("--", StringComparison.Ordinal)
             ? $"{failure.Message} (choose another with --listen-peer-urls)"
             : failure.Message;

@@ -3,16 +3,16 @@ using Kv.Gateway.Unix;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>Handles signals as etcd does: SIGTERM and SIGINT stop the process in order, and every other one has its usual effect there.</summary>
+/// <summary>Handles signals as etcd does: SIGTERM and SIGINT stop the process gracefully.</summary>
 /// <remarks><code>
-///  TERM, INT    before <see cref="EndInOrder"/>: the process ends at once; after it: <see cref="Received"/> ends, further ones change nothing.
-///               Either way <see cref="Leave"/> has the process end by that signal, which is what its parent sees (143, 130)
-///  QUIT         ends at once with exit code 2. On Windows this is Ctrl+Break, which counts as INT, as in Go
-///  HUP          ends at once, unless it came ignored (nohup)
-///  USR1, USR2,  nothing: their default action is to kill
+///  TERM, INT    before <see cref="EndInOrder"/>, the process exits at once. After it, <see cref="Received"/> completes and later signals are ignored.
+///               In both cases <see cref="Leave"/> terminates the process with that signal, so its parent sees 143 or 130
+///  QUIT         exits at once with code 2. On Windows this is Ctrl+Break, which counts as INT, as in Go
+///  HUP          exits at once, unless the parent had it ignored (nohup)
+///  USR1, USR2,  ignored, although their default action terminates the process
 ///  ALRM …
 /// </code>
-/// A shell starts background jobs with SIGINT ignored and .NET leaves it so; here it counts again.</remarks>
+/// A shell starts background jobs with SIGINT ignored, and .NET keeps that. This class enables the signal again.</remarks>
 internal sealed class StopSignals : IDisposable
 {
     private const int QuitExitCode = 2;
@@ -28,7 +28,7 @@ internal sealed class StopSignals : IDisposable
     private int _isAsked;
 
     /// <summary>Installs the handlers.</summary>
-    /// <param name="tell">Called for the first of them: its name (<c>terminated</c>), and whether the process ends as soon as this returns.</param>
+    /// <param name="tell">Called for the first signal with its name (<c>terminated</c>), and whether the process exits as soon as it returns.</param>
     public StopSignals(Action<string, bool> tell)
         : this(tell, OperatingSystem.IsWindows())
     {
@@ -48,13 +48,13 @@ internal sealed class StopSignals : IDisposable
         _registrations = [.. new[] { PosixSignal.SIGTERM, PosixSignal.SIGINT, PosixSignal.SIGQUIT }.Select(signal => PosixSignalRegistration.Create(signal, Handle))];
     }
 
-    /// <summary>Completes when a signal has asked the process to stop in order.</summary>
+    /// <summary>Completes when a signal has requested a stop.</summary>
     public Task Received => _received.Task;
 
-    /// <summary>Makes signals wait for an orderly stop from now on; before, they end the process at once.</summary>
+    /// <summary>From now on, a signal requests a graceful stop instead of terminating the process at once.</summary>
     public void EndInOrder() => _inOrder = true;
 
-    /// <summary>Ends the process after everything is closed: by the signal that asked for it, if there was one and nothing failed.</summary>
+    /// <summary>Terminates the process with the signal that requested the stop, if there was one and nothing failed. Call it after the shutdown.</summary>
     /// <returns><paramref name="exitCode"/>, if it returns.</returns>
     public int Leave(int exitCode)
     {
@@ -72,7 +72,7 @@ internal sealed class StopSignals : IDisposable
     /// <summary>Handles one signal.</summary>
     internal void Handle(PosixSignalContext signal)
     {
-        signal.Cancel = true;                                  // the process ends by itself
+        signal.Cancel = true;                                  // this class terminates the process
         if (signal.Signal == PosixSignal.SIGQUIT && !_isWindows)
         {
             _tell("quit", true);
@@ -89,7 +89,7 @@ internal sealed class StopSignals : IDisposable
         _received.SetResult(signal.Signal);
         if (atOnce)
         {
-            Environment.Exit(Leave(0));                        // on Windows alone is there something left to do
+            Environment.Exit(Leave(0));                        // Leave returns only on Windows
         }
     }
 

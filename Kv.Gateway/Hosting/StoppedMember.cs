@@ -7,20 +7,20 @@ using Kv.Persistence.Wal;
 namespace Kv.Gateway.Hosting;
 
 /// <summary>Which of a stopped member's files are read, and where they are copied to.</summary>
-/// <param name="Path">Where the copy is made. It is deleted afterwards, and before if a run that was killed has left one.</param>
-/// <param name="Suffix">That of a set of files that were set aside; empty for the files in use.</param>
+/// <param name="Path">The directory for the copy. It is deleted before and after use.</param>
+/// <param name="Suffix">The suffix of a set of files that were set aside; empty for the current files.</param>
 /// <param name="SalvagesLog">Whether a damaged log is read up to the damage.</param>
 internal sealed record MemberCopy(string Path, string Suffix = "", bool SalvagesLog = false);
 
-/// <summary>Reads what the directory of a stopped member holds, also where the member itself refuses to start.</summary>
+/// <summary>Reads a stopped member's data, even if the member refuses to start.</summary>
 /// <remarks>
-/// A node without network is started on a copy, so that the directory stays as it is. What the log holds counts, committed or not. Checkpoints are never written
-/// again once they are there, and are linked, not copied.
+/// It starts a node without a network on a copy, so that the directory stays unchanged. All log entries are applied, committed or not.
+/// Checkpoints are immutable, so they are linked instead of copied.
 /// </remarks>
 internal static class StoppedMember
 {
-    /// <summary>Reads it.</summary>
-    /// <param name="options">Name the directories.</param>
+    /// <summary>Starts a node on a copy of the data and reads from it.</summary>
+    /// <param name="options">The member's directories.</param>
     /// <param name="copy">The files to read.</param>
     /// <param name="read">Reads the member that has been started on the copy.</param>
     /// <exception cref="IOException">The member runs, has no data, or there is no room for the copy.</exception>
@@ -48,7 +48,7 @@ internal static class StoppedMember
         }
     }
 
-    /// <summary>Keeps a member from being started on the directory meanwhile.</summary>
+    /// <summary>Locks the directory, so that no member can start on it meanwhile.</summary>
     private static IDisposable Lock(string dataDir)
     {
         if (!Directory.Exists(Path.Combine(dataDir, "member")))
@@ -62,7 +62,7 @@ internal static class StoppedMember
         }
         catch (DiskLockedException running)
         {
-            throw new IOException($"{running.Message}; stop the member first. For a snapshot, a member that runs is asked for one: etcdctl snapshot save", running);
+            throw new IOException($"{running.Message}; stop the member first. To snapshot a running member, use etcdctl snapshot save", running);
         }
     }
 

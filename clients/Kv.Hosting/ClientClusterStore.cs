@@ -15,10 +15,10 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
     private readonly Task _following;
     private volatile ClusterView _current = ClusterView.None;
 
-    /// <summary>Begins to watch.</summary>
+    /// <summary>Starts to watch.</summary>
     /// <param name="kv">The client.</param>
-    /// <param name="addresses">Is told of the nodes.</param>
-    /// <param name="ready">Gets this store when it has a first view.</param>
+    /// <param name="addresses">Receives the nodes' addresses.</param>
+    /// <param name="ready">Receives this store once the first view has been read.</param>
     public ClientClusterStore(KvClient kv, NodeAddresses addresses, TaskCompletionSource<IClusterStore> ready)
     {
         (_kv, _addresses) = (kv, addresses);
@@ -93,7 +93,7 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
             }
             catch (Exception failure) when (failure is KvException or OperationCanceledException or ObjectDisposedException)
             {
-                // The client has logged why. A user may be given the permission meanwhile.
+                // The client has logged the reason. Retry, because the user may be granted the permission later.
                 await Task.Delay(_retryAfter, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -131,7 +131,7 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
         _addresses.Set([.. _current.Nodes.Select(static node => node.Address[..node.Address.LastIndexOf(':')]).Distinct()]);
     }
 
-    /// <summary>A lease of the client's.</summary>
+    /// <summary>A lease that is held through the client.</summary>
     private sealed class ClientLease(KvLease lease) : IClusterLease
     {
         public long Id => lease.Id;

@@ -29,7 +29,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     private IOException? _failure;
 
     /// <summary>Reads the options; it neither listens nor connects yet.</summary>
-    /// <exception cref="InvalidDataException">One is invalid; the message names it.</exception>
+    /// <exception cref="InvalidDataException">An option is invalid; the message names it.</exception>
     public ClusterProcess(KvClusterOptions options)
     {
         _options = options;
@@ -49,8 +49,8 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     /// <summary>The application's actor system in the cluster.</summary>
     public EmbeddedCluster Cluster { get; }
 
-    /// <summary>Connects to the store; the node joins when it answers.</summary>
-    /// <param name="client">The application's client; null for one of its own.</param>
+    /// <summary>Connects to the store. The node joins the cluster once the store responds.</summary>
+    /// <param name="client">The application's client; null creates a new one.</param>
     /// <param name="logs">The host's loggers.</param>
     /// <exception cref="IOException">The address cannot be bound; the message names it.</exception>
     public void Start(KvClient? client, ILoggerFactory logs)
@@ -74,7 +74,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         }
         catch (IOException failure)
         {
-            _failure = failure;                                // told at the start: it would come out of Akka.Remote as pages of text
+            _failure = failure;                                // reported at the start; Akka.Remote would print pages of stack traces
         }
 
         return _address.Port == 0 ? new UriBuilder(_address) { Port = _network.Port }.Uri : _address;
@@ -128,7 +128,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         await _network.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>The address to listen on: a name may be one that only others resolve to this machine.</summary>
+    /// <summary>The address to listen on. A host name becomes the wildcard address, because it may resolve to this machine only elsewhere.</summary>
     private string ListenUrl() => _address.HostNameType == UriHostNameType.Dns && _address.Host != "localhost"
         ? $"{_address.Scheme}://{IPAddress.Any}:{_address.Port}"
         : _options.Address;

@@ -8,16 +8,16 @@ using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Kv.Hosting;
 
-/// <summary>Makes an application's actor system a node of the Akka cluster that the store judges.</summary>
+/// <summary>Makes an application's actor system a node of the Akka cluster whose membership the store decides.</summary>
 /// <param name="streams">The streams of its Akka.Remote.</param>
 /// <param name="maxBytes">Size limit of a message.</param>
-/// <param name="lease">Time after its last sign of life at which others take the node for gone.</param>
+/// <param name="lease">How long after its last heartbeat the other nodes consider this node gone.</param>
 internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSpan lease)
 {
-    /// <summary>Gets the store; says why the node had to leave.</summary>
+    /// <summary>Receives the store, and reports why the node had to leave.</summary>
     public JudgeActorSetup Judge { get; } = new(lease, TimeProvider.System) { IsApplication = true };
 
-    /// <summary>Adds the configuration and the parts that Akka asks for by name.</summary>
+    /// <summary>Adds the configuration and the components that Akka creates by name.</summary>
     public void AddTo(AkkaConfigurationBuilder akka)
     {
         akka.AddHocon(ReferenceConfig.ClusterRequirements, HoconAddMode.Prepend)
@@ -27,8 +27,8 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
             .AddSetup(Judge);
     }
 
-    /// <summary>Checks that nothing in the application's own configuration competes with the store.</summary>
-    /// <exception cref="InvalidOperationException">Something does; the message says what to leave out.</exception>
+    /// <summary>Checks that the application's configuration does not conflict with the store's control of the cluster.</summary>
+    /// <exception cref="InvalidOperationException">A setting conflicts; the message names it.</exception>
     public void Check(ActorSystem system, string? name)
     {
         var settings = AkkaCluster.Get(system).Settings;
@@ -47,11 +47,11 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
             throw new MisconfiguredException($"kv.akka.system is {name}, and this actor system is named {system.Name}: all systems of an Akka cluster have one name.");
         }
 
-        // A node that has left the cluster has a new one in a new process: whoever runs this one must see that it did not end in order.
+        // A node can only rejoin as a new process. A failure exit code makes the service manager restart it.
         _ = Judge.Left.Task.ContinueWith(static _ => Environment.ExitCode = 1, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    /// <summary>Waits until the actor system has ended, then tells the others.</summary>
+    /// <summary>Waits until the actor system has terminated, then notifies the other nodes.</summary>
     public async Task LeaveAsync(ActorSystem system)
     {
         await system.WhenTerminated.ConfigureAwait(false);

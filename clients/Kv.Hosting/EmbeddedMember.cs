@@ -27,9 +27,9 @@ namespace Kv.Hosting;
 /// <summary>A member with its listeners, in the application's actor system.</summary>
 internal sealed class EmbeddedMember
 {
-    private readonly KvServerOptions _options;
     private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, EmbeddedMember> _members = [];
 
+    private readonly KvServerOptions _options;
     private readonly IReadOnlyList<ConfigWarning> _warnings;
     private readonly NodeMetrics _metrics = new(new MetricsRegistry());
     private readonly NodeHandle _handle = new();
@@ -69,7 +69,7 @@ internal sealed class EmbeddedMember
                 ? throw new InvalidDataException($"{File}: a member in an application's host {unsupported}")
                 : new EmbeddedMember(run),
             ConfigResult.Refused refused => throw new InvalidDataException(refused.Mistake ?? refused.Text),
-            var other => throw new InvalidOperationException($"HOCON alone came to {other.GetType().Name}"),
+            var other => throw new InvalidOperationException($"Unexpected configuration result: {other.GetType().Name}"),
         };
     }
 
@@ -93,7 +93,7 @@ internal sealed class EmbeddedMember
     {
         if (_endpoints is not null)
         {
-            throw new InvalidOperationException("The member is mapped already: call MapKvServices once.");
+            throw new InvalidOperationException("The member is already mapped: call MapKvServices once.");
         }
 
         var gateway = new MappedGateway(_options, _handle, _metrics, application.ServiceProvider);
@@ -139,7 +139,7 @@ internal sealed class EmbeddedMember
         }
         else
         {
-            // Last, as the actor system leaves the Akka cluster with the store's help.
+            // Last, because the actor system needs the store to leave the Akka cluster.
             Stop(CoordinatedShutdown.PhaseActorSystemTerminate, "kv-node", async () =>
             {
                 await closing.Value.ConfigureAwait(false);
@@ -157,7 +157,7 @@ internal sealed class EmbeddedMember
         });
     }
 
-    /// <summary>Has the node's own actor system, if it is apart from the application's, log to the host's loggers.</summary>
+    /// <summary>Sends the log of the node's separate actor system to the host's loggers.</summary>
     private static readonly string LoggersOfHost = $$"""
         akka {
           loggers = ["{{typeof(LoggerFactoryLogger).AssemblyQualifiedName}}"]
@@ -170,13 +170,13 @@ internal sealed class EmbeddedMember
         _node is not { } node ? HealthCheckResult.Unhealthy("the member has not started yet")
         : node.Ended.IsCompletedSuccessfully ? HealthCheckResult.Unhealthy(node.Ended.Result.Reason)
         : node.Status.Raft.HasLeader ? HealthCheckResult.Healthy()
-        : HealthCheckResult.Degraded("the member knows no leader");
+        : HealthCheckResult.Degraded("the member has no leader");
 
     /// <summary>Finds a setting that only works in the service's own process.</summary>
     private static string? FindUnsupported(KvServerOptions options) =>
-        options.DiscoverySrv.Length > 0 || options.Discovery is not null ? "does not discover others: name them in kv.cluster.initial-members"
-        : options.TakeOver is not null ? "does not take over a running etcd: the service's own process does"
-        : options.Tracing is not null ? "exports no traces: leave kv.tracing out"
+        options.DiscoverySrv.Length > 0 || options.Discovery is not null ? "does not discover other members: list them in kv.cluster.initial-members"
+        : options.TakeOver is not null ? "does not take over a running etcd: use kvactors for that"
+        : options.Tracing is not null ? "does not export traces: remove kv.tracing"
         : null;
 
     /// <summary>Runs the stages of the start. A failure disposes the member.</summary>

@@ -1,6 +1,6 @@
 namespace Kv.Hosting;
 
-/// <summary>Settings of the application that cannot be used. Hosts print exceptions whole, and several times: this one is a line.</summary>
+/// <summary>The application's settings cannot be used. Its text is a single line, because hosts print an exception in full, several times.</summary>
 internal sealed class MisconfiguredException(string message) : InvalidOperationException(message)
 {
     /// <inheritdoc/>

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Kv.Hosting;
 
-/// <summary>The IP addresses of the Akka cluster's registered nodes. Names are resolved again when an unknown address comes. Thread-safe.</summary>
+/// <summary>The IP addresses of the Akka cluster's registered nodes. An unknown address triggers a new DNS lookup. Thread-safe.</summary>
 internal sealed class NodeAddresses
 {
     private static readonly TimeSpan _again = TimeSpan.FromSeconds(1);
@@ -18,7 +18,7 @@ internal sealed class NodeAddresses
         _ = ResolveAsync();
     }
 
-    /// <summary>Whether a node has this address. If not, the next question may be answered otherwise: the names are looked up again.</summary>
+    /// <summary>Whether a node has this address. If not, the names are resolved again, so a later call may return true.</summary>
     public bool Has(IPAddress address)
     {
         var has = _known.Contains(address);
@@ -42,7 +42,7 @@ internal sealed class NodeAddresses
             }
             catch (SocketException)
             {
-                // A node whose name is not known any more connects from nowhere.
+                // A name that no longer resolves allows no address.
             }
         }
 

@@ -1,6 +1,7 @@
 namespace Kv.Hosting;
 
-/// <summary>A start that failed for a reason outside the program, such as a port that is taken. Hosts print exceptions whole, and several times: this one is a line.</summary>
+/// <summary>The start failed for an external reason, such as a port in use.</summary>
+/// <remarks>Its text is a single line, because hosts print an exception in full, several times.</remarks>
 internal sealed class StartException(string message, Exception cause) : IOException(message, cause)
 {
     /// <inheritdoc/>

@@ -23,7 +23,7 @@ public sealed class MappedServicesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_dir, recursive: true);
 
-    private WebApplication Build(bool withNode = true)
+    private WebApplication Build(bool withNode = true, string hocon = "")
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
@@ -41,6 +41,7 @@ public sealed class MappedServicesTests : IDisposable
                     kv.client { listen-urls = ["http://127.0.0.1:{{_unused}}"], advertise-urls = ["http://127.0.0.1:{{_grpc}}"] }
                     kv.peer { listen-urls = ["http://127.0.0.1:{{_peer}}"], advertise-urls = ["http://127.0.0.1:{{_peer}}"] }
                     kv.persistence.journal.first-segment-bytes = 64 KiB
+                    {{hocon}}
                     """);
             }
         });
@@ -89,6 +90,26 @@ public sealed class MappedServicesTests : IDisposable
     {
         await using var app = Build(withNode: false);
         Assert.Contains("WithKvNode", Assert.Throws<InvalidOperationException>(() => app.MapKvServices()).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_protocol_that_is_enabled_is_mapped_too()
+    {
+        await using var app = Build(hocon: "kv.client.enable-v2 = on");
+        app.MapKvServices();
+        await app.StartAsync(TestContext.Current.CancellationToken);
+
+        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_pages}") };
+        Assert.Contains("\"action\":\"get\"", await http.GetStringAsync("/v2/keys/"), StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/debug/vars")).StatusCode);
+        await app.StopAsync(TestContext.Current.CancellationToken).WaitAsync(PatientTestKit.Patience);
+    }
+
+    [Fact]
+    public async Task A_protocol_that_needs_its_own_listener_cannot_be_mapped()
+    {
+        await using var app = Build(hocon: "kv.consul.enabled = on");
+        Assert.Contains("kv.consul.enabled", Assert.Throws<InvalidOperationException>(() => app.MapKvServices()).Message, StringComparison.Ordinal);
     }
 
     private static async Task<string> PostAsync(HttpClient http, string path, string json)

@@ -19,7 +19,7 @@ public sealed class RecoverCommandTests
             var refused = await RecoverAsync("no", $"--data-dir={members[0].DataDir}", "--name=a");
             Assert.Equal(1, refused.ExitCode);
             Assert.Contains($"{members[0].DataDir} holds revision 2, 1 keys.", refused.Output, StringComparison.Ordinal);
-            Assert.Contains("the other members (b, c) are removed for good", refused.Output, StringComparison.Ordinal);
+            Assert.Contains("the other members (b, c) are removed permanently", refused.Output, StringComparison.Ordinal);
             (await RecoverAsync("YES\r", $"--data-dir={members[0].DataDir}", "--name=a")).Succeeded();
             await members[0].LaunchAsync();
             Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", members[0].Endpoint, "get", "kept"));

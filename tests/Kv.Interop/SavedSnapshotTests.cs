@@ -17,14 +17,14 @@ public sealed class SavedSnapshotTests
 
         var file = Path.Combine(member.Scratch, "saved.db");
         var running = await SaveAsync(member, file);
-        Assert.Contains("a member that runs is asked for one: etcdctl snapshot save", running.Output, StringComparison.Ordinal);
+        Assert.Contains("To snapshot a running member, use etcdctl snapshot save", running.Output, StringComparison.Ordinal);
         Assert.Equal(1, running.ExitCode);
 
         await member.KillAsync();
         var before = Content(member.DataDir);
-        Assert.Equal($"{file} holds what is in {member.DataDir}: revision 6, 5 keys\n", (await SaveAsync(member, file)).Succeeded());
+        Assert.Equal($"saved {member.DataDir} to {file}: revision 6, 5 keys\n", (await SaveAsync(member, file)).Succeeded());
         Assert.Equal(before, Content(member.DataDir));
-        Assert.Contains("exists already: name another file", (await SaveAsync(member, file)).Output, StringComparison.Ordinal);
+        Assert.Contains("already exists: choose another file name", (await SaveAsync(member, file)).Output, StringComparison.Ordinal);
 
         var restored = KvServer.Prepare("default");
         await using (restored)

@@ -34,10 +34,10 @@ public sealed class HealthEndpoints
         ];
     }
 
-    /// <summary>Returns the log for one line, or one that drops it: anybody may ask for a page, as often as he likes and with any names of checks.</summary>
+    /// <summary>Returns the logger, or a null logger above the rate limit: these pages need no authentication, so a client could flood the log.</summary>
     private ILogger TakeLine() => _lines.TryTake(out _) ? _log : NullLogger.Instance;
 
-    /// <summary>A check by name, which returns the problem or null.</summary>
+    /// <summary>A named check. It returns the problem, or null.</summary>
     private sealed record Check(string Name, Func<CancellationToken, ValueTask<string?>> Run);
 
     /// <summary>
@@ -102,15 +102,16 @@ public sealed class HealthEndpoints
 
     private async ValueTask<string?> Read(bool serializable, CancellationToken cancelled)
     {
+        // A stalled disk does not fail the serializable check of /livez, because a restart would not help.
         if (!serializable && _probe.DiskStall is { Ticks: > 0 } stall)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"the disk has not answered for {stall.TotalSeconds:0} s");   // livez stays: a restart would not help
+            return string.Create(CultureInfo.InvariantCulture, $"the disk has not answered for {stall.TotalSeconds:0} s");
         }
 
         try
         {
             var error = await _probe.ReadAsync(serializable, cancelled);
-            var isBusyCopying = serializable && error == KvError.TakeoverCopying;                    // livez stays here, too: a restart would copy all over again
+            var isBusyCopying = serializable && error == KvError.TakeoverCopying;      // /livez must pass: a restart would repeat the whole copy
             return error == KvError.None || isBusyCopying ? null : ErrorMap.Text(error);
         }
         catch (OperationCanceledException)
@@ -119,7 +120,7 @@ public sealed class HealthEndpoints
         }
     }
 
-    /// <summary>Runs all checks of a page without the excluded ones, or the one that the path names.</summary>
+    /// <summary>Runs the check that the path names, or else all of a page's checks that are not excluded.</summary>
     private async Task Run(HttpContext context, string page, Check[] checks)
     {
         var check = context.Request.Path.Value![(page.Length + 1)..];       // nothing, or "/" and a name

@@ -28,7 +28,7 @@ public static class HttpEndpoints
     /// <summary>The pages of <c>--listen-metrics-urls</c>: metrics and health, and a 404 for everything else.</summary>
     public static RequestDelegate MetricsOnly(INodeProbe probe, NodeMetrics metrics, ILogger log) => MetricsAnd(probe, metrics, log, TextResponses.UnknownPath);
 
-    /// <summary>Finds pages by their exact path, as Go does: ASP.NET's routes would also take other letters' case and a slash at the end.</summary>
+    /// <summary>Matches paths exactly, as Go does. ASP.NET Core routing would ignore case and a trailing slash.</summary>
     private static RequestDelegate MetricsAnd(INodeProbe probe, NodeMetrics metrics, ILogger log, RequestDelegate others)
     {
         var health = new HealthEndpoints(probe, metrics, log);
@@ -59,7 +59,7 @@ public static class HttpEndpoints
             $"{{\"etcdserver\":\"{HelpFormatter.EtcdVersion}\",\"etcdcluster\":\"{cluster ?? "not_decided"}\",\"storage\":\"{cluster ?? "unknown"}\",\"kvactors\":\"{HelpFormatter.OwnVersion}\"}}");
     };
 
-    /// <summary>Serves the metrics page of Prometheus for any method, as etcd does.</summary>
+    /// <summary>Serves the Prometheus metrics for any HTTP method, as etcd does.</summary>
     private static async Task MetricsPage(HttpContext context, NodeMetrics metrics, CachedResult<byte[]> text)
     {
         metrics.PagesInFlight.Add(1);
@@ -74,7 +74,7 @@ public static class HttpEndpoints
         }
     }
 
-    /// <summary>Serves Go's expvar page, with the values that exist for this process: command line, memory, limit of files.</summary>
+    /// <summary>Serves Go's expvar page with the values that exist in .NET: the command line, memory and the limit of open files.</summary>
     private static async Task Variables(HttpContext context)
     {
         if (!TextResponses.IsGet(context, out var refusal))

@@ -14,22 +14,22 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.AspNetCore;
 
-/// <summary>Serves the gRPC methods by the package Grpc.AspNetCore, on any HTTP/2 server of ASP.NET's, in place of <see cref="GrpcServer"/> and <see cref="Http2Connection"/>.</summary>
+/// <summary>Serves the gRPC methods with the Grpc.AspNetCore package on any ASP.NET Core server, instead of <see cref="Http2Connection"/>.</summary>
 /// <remarks>
-/// Frames, messages, deadlines and statuses are the package's. Metrics, the log of slow calls and what this member's state refuses are those of
-/// <see cref="GrpcServer"/>. The package has a container of its own, so that an application's settings for its own gRPC services do not reach these.
+/// The package handles frames, messages, deadlines and statuses. <see cref="GrpcServer"/> still provides metrics, the slow-call log and the checks
+/// of the member's state. The package gets its own service container, so that an application's gRPC settings do not affect these services.
 /// </remarks>
-/// <param name="server">Knows the methods.</param>
-/// <param name="services">Each binds a service.</param>
-/// <param name="maxReceiveBytes">Longest message that is taken.</param>
+/// <param name="server">Provides the methods.</param>
+/// <param name="services">One binding action for each service.</param>
+/// <param name="maxReceiveBytes">The size limit of a request message.</param>
 /// <param name="logs">Receives the package's log lines.</param>
 internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<ServiceBinderBase>> services, int maxReceiveBytes, ILoggerFactory logs) : IAsyncDisposable
 {
     private readonly Lazy<(ServiceProvider Services, FrozenDictionary<string, RequestDelegate> Methods)> _package = new(() => Build(server, services, maxReceiveBytes, logs));
 
-    /// <summary>The middleware: serves gRPC calls, and leaves all else to <paramref name="next"/>.</summary>
-    /// <param name="next">Serves pages.</param>
-    /// <param name="memory">What all connections hold.</param>
+    /// <summary>Returns middleware that serves gRPC calls.</summary>
+    /// <param name="next">Serves all other requests.</param>
+    /// <param name="memory">Counts the responses that clients have not read.</param>
     public RequestDelegate Use(RequestDelegate next, ResponseMemory memory) => http =>
     {
         http.Features.Set(http.Features.Get<ClientMemory>() ?? new ClientMemory(memory, TimeProvider.System));
@@ -100,7 +100,7 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         headers.GrpcMessage = GrpcText.Encode(refusal.Detail);
     }
 
-    /// <summary>Reads the status as it was sent: in the trailers, or in the headers when there was nothing else.</summary>
+    /// <summary>Reads the status that was sent: from the trailers, or from the headers of a trailers-only response.</summary>
     private static StatusCode CodeOf(HttpContext http)
     {
         var trailers = http.Features.Get<IHttpResponseTrailersFeature>()?.Trailers;

@@ -2,9 +2,9 @@ using Grpc.Core;
 
 namespace Kv.Gateway.AspNetCore;
 
-/// <summary>The requests of a stream. They end when the client cancels, as with <see cref="Http2.Calls.GrpcServer"/>: services need no exception to learn that nobody waits.</summary>
+/// <summary>The requests of a stream. As with <see cref="Http2.Calls.GrpcServer"/>, they end without an exception when the client cancels.</summary>
 /// <param name="requests">The package's stream.</param>
-/// <param name="gone">Cancelled when the client has gone or the deadline has passed.</param>
+/// <param name="gone">Cancelled when the client has disconnected or the deadline has passed.</param>
 internal sealed class RequestStream<T>(IAsyncStreamReader<T> requests, CancellationToken gone) : IAsyncStreamReader<T>
 {
     /// <inheritdoc/>
@@ -24,9 +24,9 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> requests, Cancellat
     }
 }
 
-/// <summary>The responses of a stream. A write to a client that has gone is cancelled.</summary>
+/// <summary>The responses of a stream. A write to a disconnected client is cancelled.</summary>
 /// <param name="responses">The package's stream.</param>
-/// <param name="gone">Cancelled when the client has gone or the deadline has passed.</param>
+/// <param name="gone">Cancelled when the client has disconnected or the deadline has passed.</param>
 internal sealed class ResponseStream<T>(IServerStreamWriter<T> responses, CancellationToken gone) : IServerStreamWriter<T>
 {
     /// <inheritdoc/>

@@ -4,9 +4,7 @@ using Kv.Gateway.Http2.Calls;
 
 namespace Kv.Gateway.AspNetCore;
 
-/// <summary>Counts a response while it is written.</summary>
-/// <param name="message">Takes the bytes.</param>
-/// <param name="calls">Counts them.</param>
+/// <summary>Reports the size of a response message to the call's observer while the message is serialized.</summary>
 internal sealed class CountedMessage(SerializationContext message, ICallObserver calls) : SerializationContext
 {
     /// <inheritdoc/>

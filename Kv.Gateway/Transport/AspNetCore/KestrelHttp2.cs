@@ -7,10 +7,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Kv.Gateway.AspNetCore;
 
-/// <summary>Has Kestrel itself serve a connection's HTTP/2.</summary>
+/// <summary>Lets Kestrel serve HTTP/2 on a connection, instead of the built-in server.</summary>
 /// <remarks>
-/// Without TLS Kestrel serves either HTTP/1.1 or HTTP/2 on a port. It chooses by TLS's protocol negotiation, so the choice that
-/// <see cref="Gateway.Kestrel.ProtocolSniffer"/> has made is stated in the features which TLS would have set.
+/// Without TLS, Kestrel serves either HTTP/1.1 or HTTP/2 on a port; it can only choose through ALPN. So this class passes on the choice of
+/// <see cref="Gateway.Kestrel.ProtocolSniffer"/> in the features that a TLS handshake would have set.
 /// </remarks>
 internal static class KestrelHttp2
 {
@@ -26,16 +26,16 @@ internal static class KestrelHttp2
         return kestrel(connection);
     };
 
-    /// <summary>Sets Kestrel's limits by the flags. It has none for <c>--grpc-keepalive-min-time</c>.</summary>
+    /// <summary>Sets Kestrel's limits from the flags. Kestrel has no equivalent of <c>--grpc-keepalive-min-time</c>.</summary>
     public static void Configure(KestrelServerOptions kestrel, KvServerOptions options)
     {
         var http2 = kestrel.Limits.Http2;
         http2.MaxStreamsPerConnection = (int)Math.Min(options.MaxConcurrentStreams, int.MaxValue);
         http2.KeepAlivePingDelay = OrNever(options.KeepAliveInterval);
         http2.KeepAlivePingTimeout = OrNever(options.KeepAliveTimeout);
-        kestrel.AllowAlternateSchemes = true;                  // grpc-go sends https or http by its own settings, not by the connection
+        kestrel.AllowAlternateSchemes = true;                  // grpc-go takes the scheme from its settings, not from the connection
 
-        // Kestrel's shortest time is a second.
+        // Kestrel's minimum is one second.
         static TimeSpan OrNever(TimeSpan time) => time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time < TimeSpan.FromSeconds(1) ? TimeSpan.FromSeconds(1) : time;
     }
 

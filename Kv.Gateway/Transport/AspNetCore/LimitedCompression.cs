@@ -5,9 +5,8 @@ using Kv.Gateway.Http2.Calls;
 
 namespace Kv.Gateway.AspNetCore;
 
-/// <summary>A compression that refuses messages which unpack to more than the limit, for a few kilobytes may unpack to gigabytes, and messages
-/// which do not unpack.</summary>
-/// <remarks>The gRPC library compares the packed length alone, and takes what does not unpack for a failure of the service.</remarks>
+/// <summary>Rejects compressed messages that are corrupt or that exceed the size limit once decompressed: kilobytes can expand to gigabytes.</summary>
+/// <remarks>The gRPC library checks only the compressed length, and reports a corrupt message as a failure of the service.</remarks>
 internal sealed class LimitedCompression(ICompressionProvider inner, int maxReceiveBytes) : ICompressionProvider
 {
     /// <inheritdoc/>

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.AspNetCore;
 
-/// <summary>Stands for all services, which are bound as methods and need no class that the package makes for each call.</summary>
+/// <summary>A placeholder service class. The methods are bound as delegates, so the package needs no instance for each call.</summary>
 internal sealed class AllServices : IGrpcServiceActivator<AllServices>
 {
     /// <inheritdoc/>
@@ -18,16 +18,16 @@ internal sealed class AllServices : IGrpcServiceActivator<AllServices>
     public ValueTask ReleaseAsync(GrpcActivatorHandle<AllServices> service) => ValueTask.CompletedTask;
 }
 
-/// <summary>When the parts of a call were there: a feature of its request.</summary>
+/// <summary>A request feature with the timestamps of a call.</summary>
 internal sealed class CallTimes
 {
-    /// <summary>Timestamp at which the only request had been read; 0 for never.</summary>
+    /// <summary>When the request of a unary call had been read; 0 if it never was.</summary>
     public long Requested { get; set; }
 }
 
-/// <summary>Hands the methods that services bind to the package.</summary>
+/// <summary>Registers the services' methods with Grpc.AspNetCore.</summary>
 /// <param name="server">Reads and counts messages.</param>
-/// <param name="services">Each binds a service.</param>
+/// <param name="services">One binding action for each service.</param>
 internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<ServiceBinderBase>> services) : IServiceMethodProvider<AllServices>
 {
     /// <inheritdoc/>
@@ -56,7 +56,7 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
             package.AddDuplexStreamingMethod(Counted(method), [], (_, requests, responses, context) =>
                 handler!(new RequestStream<TRequest>(requests, context.CancellationToken), new ResponseStream<TResponse>(responses, context.CancellationToken), context.With(context.GetHttpContext().Features)));
 
-        /// <summary>The method with marshallers that count messages and refuse what is none with the texts of <see cref="GrpcServer"/>.</summary>
+        /// <summary>Wraps a method's marshallers so that they count messages and reject malformed ones with <see cref="GrpcServer"/>'s texts.</summary>
         private Method<TRequest, TResponse> Counted<TRequest, TResponse>(Method<TRequest, TResponse> method)
             where TRequest : class
             where TResponse : class

@@ -13,8 +13,8 @@ namespace Kv.Gateway.Http;
 
 /// <summary>An HTTP/2 request that is not a gRPC call: it is served by the same ASP.NET pipeline as HTTP/1.1 requests.</summary>
 /// <remarks>
-/// As much of the request's body waits as the client's window allows, and as much of the response's as the client has not read. A client that
-/// has left much unread while memory is short waits for its next request, as for a call.
+/// Flow control limits the buffered request body, and the response body stays buffered until the client reads it. When memory is short,
+/// a client with many unread responses has its next request delayed, as for gRPC calls.
 /// </remarks>
 internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, IHttpResponseBodyFeature, IHttpRequestLifetimeFeature, IHttpRequestBodyDetectionFeature
 {
@@ -22,11 +22,11 @@ internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, 
     private readonly PooledBuffer _body = new();
     private readonly CancellationTokenSource _aborted = new();
     private readonly Stack<(Func<object, Task> Callback, object State)> _starting = new(), _completed = new();
-    private TaskCompletionSource? _reading;                    // who waits for more of the body
+    private TaskCompletionSource? _reading;                    // completes when more of the body arrives
     private bool _isBodyOver;
     private bool _hasLeft;                                     // the pipeline has returned
     private bool _isHead;
-    private int _headBytes;                                    // as they are counted
+    private int _headBytes;                                    // as counted in the memory limit
 
     /// <param name="connection">The connection.</param>
     /// <param name="id">Number of the stream.</param>
@@ -113,7 +113,7 @@ internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, 
         Abort();
     }
 
-    /// <summary>Serves the request on another thread than the connection's reader.</summary>
+    /// <summary>Serves the request off the connection's reading thread.</summary>
     public void Begin(RequestHead head, RequestDelegate pipeline, ILogger log)
     {
         Connection.Memory.HoldHead(_headBytes = head.HeldBytes);
@@ -229,7 +229,7 @@ internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, 
     {
         if (_aborted.IsCancellationRequested)
         {
-            Output.SendReset(this, Http2Error.Cancel);     // nobody waits for it any more
+            Output.SendReset(this, Http2Error.Cancel);     // the handler no longer reads the body
         }
         else if (await Connection.Memory.WaitAsync(_aborted.Token).ConfigureAwait(false))
         {
@@ -237,13 +237,13 @@ internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, 
         }
         else
         {
-            Output.SendLast(this, new HpackWriter().Status(StatusCodes.Status503ServiceUnavailable).ToArray());    // a text would wait as well
+            Output.SendLast(this, new HpackWriter().Status(StatusCodes.Status503ServiceUnavailable).ToArray());    // no body: it would need memory too
         }
 
         lock (_gate)
         {
             (_isBodyOver, _hasLeft) = (true, true);
-            Connection.Consume(this, _body.Length);            // what nobody read: the connection's window is for others too
+            Connection.Consume(this, _body.Length);            // the unread body must not block the connection's shared window
             _body.Dispose();
         }
 
@@ -310,7 +310,7 @@ internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, 
         var data = new DataWriter();
         data.Begin(part.Length);
         data.Write(part.Span);
-        part = default;                                        // the copy is counted, this is not: it may go while the client reads
+        part = default;                                        // only the copy is counted, so release the original while the client reads
         var sent = Output.SendData(this, data);
         Output.FlushSoon();
         await sent.ConfigureAwait(false);

@@ -2,18 +2,18 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Http;
 
-/// <summary>Guard of all that is served over HTTP beside gRPC: the names by which the server may be called, and the pages from which browsers may call it.</summary>
+/// <summary>Checks the host name and the origin of HTTP requests other than gRPC calls.</summary>
 /// <remarks>
-/// A browser enforces <c>--cors</c> itself, by not showing a page the answer; it does so for no WebSocket, and a call has its effect all the same. So foreign pages are
-/// refused here for WebSockets, and wherever the browser has shown the certificate of its owner, who knows nothing of the call.
+/// A browser enforces <c>--cors</c> only by hiding the response from the page: the request still takes effect, and WebSockets are exempt.
+/// So this class rejects cross-origin WebSocket requests, and cross-origin requests to which the browser has added the user's client certificate.
 /// </remarks>
 /// <param name="origins"><c>--cors</c>: origins such as <c>http://app.example:80</c>; <c>*</c> for all.</param>
-/// <param name="hosts"><c>--host-whitelist</c>: names without port; <c>*</c> for all. With TLS the certificate's name holds, and this does not.</param>
+/// <param name="hosts"><c>--host-whitelist</c>: names without a port; <c>*</c> for all. Ignored with TLS, where the certificate fixes the name.</param>
 public sealed class HttpAccess(IReadOnlyList<string> origins, IReadOnlyList<string> hosts)
 {
     private readonly bool _isForAllOrigins = origins.Contains("*"), _isForAllHosts = hosts.Contains("*");
 
-    /// <summary>The request step: answers OPTIONS, and requests to other names, itself.</summary>
+    /// <summary>Returns middleware that rejects forbidden hosts and origins, sets the CORS headers, and answers OPTIONS requests.</summary>
     public RequestDelegate Guard(RequestDelegate next) => context =>
     {
         var host = context.Request.Host.Host;
@@ -21,8 +21,8 @@ public sealed class HttpAccess(IReadOnlyList<string> origins, IReadOnlyList<stri
         {
             return TextResponses.Write(
                 context, StatusCodes.Status421MisdirectedRequest, TextResponses.Text,
-                $"This server does not go by the name \"{host}\". A page that a browser shows may have sent the request to it under a name of its own (DNS rebinding, CVE-2018-5702).\n"
-                + $"Call it by a name of --host-whitelist, add \"{host}\" there, or use https, where the name is not looked at.\n",
+                $"The host name \"{host}\" is not allowed. This check protects against DNS rebinding (CVE-2018-5702).\n"
+                + $"Use a name from --host-whitelist, add \"{host}\" to that flag, or use https, where the name is not checked.\n",
                 noSniff: true);
         }
 
@@ -30,7 +30,7 @@ public sealed class HttpAccess(IReadOnlyList<string> origins, IReadOnlyList<stri
         {
             return TextResponses.Write(
                 context, StatusCodes.Status403Forbidden, TextResponses.Text,
-                "Pages of this origin may not call this server by a WebSocket, or with a client certificate. Name the origin in --cors to let them; * does not count for certificates.\n",
+                "This origin may not use a WebSocket or a client certificate. To allow it, add it to --cors; * does not cover client certificates.\n",
                 noSniff: true);
         }
 
@@ -45,7 +45,7 @@ public sealed class HttpAccess(IReadOnlyList<string> origins, IReadOnlyList<stri
         return HttpMethods.IsOptions(context.Request.Method) ? Task.CompletedTask : next(context);
     };
 
-    /// <summary>Whether a page of somebody else sends the request, in a way in which only <c>--cors</c> may let it.</summary>
+    /// <summary>Whether this is a cross-origin request that needs an entry in <c>--cors</c> and has none.</summary>
     private bool IsForeignPage(HttpContext context)
     {
         var origin = context.Request.Headers.Origin.ToString();
@@ -56,7 +56,7 @@ public sealed class HttpAccess(IReadOnlyList<string> origins, IReadOnlyList<stri
             && !origins.Any(allowed => IsSame(origin, allowed));
     }
 
-    /// <summary>Compares origins; browsers leave out the port that belongs to the scheme.</summary>
+    /// <summary>Compares origins. Browsers omit the scheme's default port.</summary>
     private static bool IsSame(string origin, string other) =>
         Uri.TryCreate(origin, UriKind.Absolute, out var one) && Uri.TryCreate(other, UriKind.Absolute, out var two)
         && Uri.Compare(one, two, UriComponents.SchemeAndServer, UriFormat.SafeUnescaped, StringComparison.OrdinalIgnoreCase) == 0;

@@ -1,7 +1,7 @@
 namespace Kv.Gateway.Http;
 
-/// <summary>The bodies of a request and its response as one stream, in the form that ASP.NET's handlers read and write.</summary>
-/// <remarks>What was read the client may send again; what the client does not read holds up who writes.</remarks>
+/// <summary>A stream that reads a request's body and writes its response's body, as ASP.NET Core handlers expect.</summary>
+/// <remarks>Reading opens the client's flow-control window. Writing waits while the client does not read.</remarks>
 /// <param name="read">Reads from the request's body.</param>
 /// <param name="write">Sends a part of the response.</param>
 internal sealed class HttpBodyStream(Func<Memory<byte>, CancellationToken, ValueTask<int>> read, Func<ReadOnlyMemory<byte>, Task> write) : SequentialStream

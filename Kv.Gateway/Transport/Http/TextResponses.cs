@@ -29,17 +29,17 @@ internal static partial class TextResponses
         return response.Body.WriteAsync(body, context.RequestAborted).AsTask();
     }
 
-    /// <summary>Responds to a path that nothing serves as Go does: with a 404, or with the path that has single slashes.</summary>
+    /// <summary>Responds to an unknown path as Go does: with a redirect if it has repeated slashes, otherwise with 404.</summary>
     public static Task UnknownPath(HttpContext context) =>
         HasDoubledSlash(context.Request.Path.Value!) ? RedirectAsync(context, Slashes.Replace(context.Request.Path.Value!, "/")) : NotFound(context);
 
     /// <summary>Responds with Go's 404.</summary>
     public static Task NotFound(HttpContext context) => Write(context, 404, Text, "404 page not found\n", noSniff: true);
 
-    /// <summary>Whether Go's server would send a client from this path to another.</summary>
+    /// <summary>Whether the path has repeated slashes, which Go's server removes with a redirect.</summary>
     public static bool HasDoubledSlash(string path) => path.Contains("//", StringComparison.Ordinal);
 
-    /// <summary>Sends a client to another path of this server, with its query.</summary>
+    /// <summary>Redirects to another path on this server and keeps the query.</summary>
     public static Task RedirectAsync(HttpContext context, PathString path)
     {
         var location = path.ToUriComponent() + context.Request.QueryString.ToUriComponent();

@@ -8,21 +8,22 @@ using Microsoft.Extensions.Options;
 namespace Kv.Gateway.Kestrel;
 
 /// <summary>
-/// Creates Kestrel's listeners and binds those for clients only when the node is ready, so that the rest of the server's start, which
-/// takes longer, can be done before. Those for metrics are bound at once: they say what a member waits for.
+/// Creates Kestrel's listeners, but binds those for clients only when the node is ready, so that the slower parts of the server's start
+/// can run earlier. Metrics listeners are bound at once, because they show why a member is not ready.
 /// </summary>
 /// <param name="open">Completes when the node can serve.</param>
 /// <param name="server">Names the flag that an address comes from.</param>
-/// <param name="options">Kestrel's.</param>
-/// <param name="logs">Kestrel's.</param>
+/// <param name="options">The socket options.</param>
+/// <param name="logs">Receives the socket transport's log lines.</param>
 internal sealed class DeferredListenerFactory(Task open, KvServerOptions server, IOptions<SocketTransportOptions> options, ILoggerFactory logs) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const string AddressInUse = "address already in use";
 
     private readonly SocketTransportFactory _sockets = new(options, logs);
 
-    /// <summary>Checks that no other process listens on this member's ports for clients and metrics: a new member whose start fails later leaves an identity, which the next start would keep.</summary>
-    /// <exception cref="IOException">One does.</exception>
+    /// <summary>Checks that the ports for clients and metrics are free.</summary>
+    /// <remarks>A new member that failed on them later would already have written an identity, which its next start would keep.</remarks>
+    /// <exception cref="IOException">Another process listens on one of the ports.</exception>
     public static void RequireFreePorts(KvServerOptions server)
     {
         var sockets = ListenSockets.Of(server);
@@ -56,7 +57,7 @@ internal sealed class DeferredListenerFactory(Task open, KvServerOptions server,
         }
         catch (Exception failure) when (failure is SocketException or IOException or UnauthorizedAccessException)
         {
-            // No IOException: where localhost has one of its two addresses only, Kestrel goes on with that.
+            // Not an IOException: Kestrel then continues if only one of localhost's two addresses can be bound.
             throw new InvalidOperationException(Describe(server, endpoint, failure.Message), failure);
         }
     }

@@ -4,10 +4,10 @@ using Microsoft.AspNetCore.Connections.Features;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Accepts connections, and closes those at once that take a handle of the reserve: their clients go to another member.</summary>
-/// <param name="inner">Accepts them.</param>
-/// <param name="reserve">The handles that are kept.</param>
-/// <param name="turnedAway">Is told of each that is closed.</param>
+/// <summary>Accepts connections, and immediately closes any that uses a reserved file handle. Its client then tries another member.</summary>
+/// <param name="inner">The underlying listener.</param>
+/// <param name="reserve">The reserved handles.</param>
+/// <param name="turnedAway">Called for each closed connection.</param>
 internal sealed class GuardedListener(IConnectionListener inner, HandleReserve reserve, Action<EndPoint?> turnedAway) : IConnectionListener
 {
     /// <inheritdoc/>
@@ -26,7 +26,7 @@ internal sealed class GuardedListener(IConnectionListener inner, HandleReserve r
             }
 
             turnedAway(connection.RemoteEndPoint);
-            _ = connection.DisposeAsync().AsTask();            // closes it; the next one need not wait for that
+            _ = connection.DisposeAsync().AsTask();            // not awaited, so that the next connection is not delayed
         }
 
         return null;

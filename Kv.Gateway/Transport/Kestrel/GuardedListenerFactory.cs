@@ -4,9 +4,9 @@ using Microsoft.AspNetCore.Connections;
 namespace Kv.Gateway.Kestrel;
 
 /// <summary>Creates listeners that keep a reserve of file handles.</summary>
-/// <param name="inner">Creates those that accept.</param>
-/// <param name="reserve">Gets the handles that clients of an address may not take.</param>
-/// <param name="turnedAway">Is told of each connection that is closed for it, by its address.</param>
+/// <param name="inner">Creates the underlying listeners.</param>
+/// <param name="reserve">Returns the handles that connections to an address may not use.</param>
+/// <param name="turnedAway">Called with the remote address of each connection that is closed to keep the reserve.</param>
 internal sealed class GuardedListenerFactory(IConnectionListenerFactory inner, Func<EndPoint, HandleReserve> reserve, Action<EndPoint?> turnedAway) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     /// <inheritdoc/>

@@ -4,13 +4,13 @@ using Microsoft.AspNetCore.Connections.Features;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Counts what the client of an HTTP/1.1 connection holds, as <see cref="Http2Connection"/> does for its own.</summary>
+/// <summary>Counts the unread responses of an HTTP/1.1 connection, as <see cref="Http2Connection"/> does for HTTP/2.</summary>
 internal static class Http1Memory
 {
     /// <summary>The connection middleware.</summary>
     /// <param name="next">Serves HTTP/1.1.</param>
-    /// <param name="all">What all connections hold.</param>
-    /// <param name="clock">Tells how long a client has read next to nothing.</param>
+    /// <param name="all">The total over all connections.</param>
+    /// <param name="clock">Measures how long a client has stalled.</param>
     public static ConnectionDelegate Use(ConnectionDelegate next, ResponseMemory all, TimeProvider clock) => connection =>
     {
         var memory = new ClientMemory(all, clock);

@@ -6,12 +6,12 @@ using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Dispatches HTTP/2 requests to gRPC methods and, all others, to the pipeline of HTTP/1.1's.</summary>
+/// <summary>Dispatches HTTP/2 requests: gRPC calls to their methods, and all others to the pipeline that also serves HTTP/1.1.</summary>
 /// <param name="server">The gRPC methods.</param>
 /// <param name="log">Receives unexpected failures.</param>
 internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Application
 {
-    /// <summary>Longest path, with its query: Kestrel's limit for HTTP/1.1.</summary>
+    /// <summary>The longest path, including its query. This is Kestrel's limit for HTTP/1.1.</summary>
     private const int MaxPathBytes = 8 * 1024;
 
     private static readonly byte[][] _knownFields =
@@ -20,7 +20,7 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
     /// <inheritdoc/>
     public byte[][] KnownFields => _knownFields;
 
-    /// <summary>Serves what is no gRPC call; set before the first connection.</summary>
+    /// <summary>Serves the requests that are not gRPC calls.</summary>
     public required RequestDelegate Pipeline { get; init; }
 
     /// <inheritdoc/>
@@ -78,7 +78,7 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
         return call;
     }
 
-    /// <summary>Found once for a path that stands in the connection's table.</summary>
+    /// <summary>Finds a path's method. The result is cached on the header field, which the connection's HPACK table reuses.</summary>
     private GrpcMethod? MethodOf(HeaderField? path)
     {
         if (path is { Route: null, Value.Length: <= MaxPathBytes })

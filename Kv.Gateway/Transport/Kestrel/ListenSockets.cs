@@ -5,12 +5,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Creates the sockets of listeners, Unix sockets too, with <c>--socket-reuse-port</c> and <c>--socket-reuse-address</c>.</summary>
-/// <param name="ReusesPort">Whether other processes with the same setting may listen on the port too; the system then spreads connections over them.</param>
-/// <param name="ReusesAddress">Whether an address may be bound that connections in TIME_WAIT still have.</param>
+/// <summary>Creates TCP and Unix listening sockets, and applies <c>--socket-reuse-port</c> and <c>--socket-reuse-address</c>.</summary>
+/// <param name="ReusesPort">Whether other processes with this setting may listen on the same port and share its connections.</param>
+/// <param name="ReusesAddress">Whether an address may be bound while it still has connections in TIME_WAIT.</param>
 internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
 {
-    /// <summary>Silence after which the system asks whether a client is there, and the time between questions: etcd's. Nine without an answer end the connection.</summary>
+    /// <summary>The TCP keep-alive idle time and probe interval, as in etcd. Nine unanswered probes close the connection.</summary>
     private const int KeepAliveSeconds = 30;
 
     /// <summary>Whether the machine has IPv6.</summary>
@@ -30,13 +30,13 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
         ],
     };
 
-    /// <summary>Creates a bound socket. Its connections end when the other side has vanished: accepted sockets inherit the system's keep-alive.</summary>
+    /// <summary>Creates a bound socket. Accepted sockets inherit its TCP keep-alive, which detects clients that have vanished.</summary>
     /// <exception cref="SocketException">It cannot be bound, or the system has no such option.</exception>
     public Socket Bind(EndPoint endpoint)
     {
         if (endpoint is UnixDomainSocketEndPoint file)
         {
-            File.Delete(file.ToString());                      // what an earlier run left, as etcd does; the data directory is this run's alone by now
+            File.Delete(file.ToString());                      // a stale socket file, as in etcd; this process already holds the data directory's lock
         }
 
         if (endpoint is IPEndPoint asked && !(asked.AddressFamily == AddressFamily.InterNetwork && IPv6Ports.Contains(asked.Port)))
@@ -55,7 +55,7 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
         return socket;
     }
 
-    /// <summary>Checks whether another process listens on the address; it is not kept.</summary>
+    /// <summary>Checks whether another process listens on the address, by binding and releasing it.</summary>
     public bool IsTaken(IPEndPoint endpoint)
     {
         try
@@ -74,7 +74,7 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
         var socket = DualStack.CreateSocket(address, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // .NET's own ReuseAddress sets neither of the two alone.
+            // .NET's ReuseAddress option cannot set just one of the two.
             var (level, port, reuse) = OperatingSystem.IsLinux() ? (1, 15, 2) : (0xffff, 0x200, 4);
             if (ReusesPort)
             {

@@ -5,20 +5,20 @@ using Microsoft.AspNetCore.Connections.Features;
 
 namespace Kv.Gateway.Kestrel;
 
-/// <summary>Serves HTTP/2 and HTTP/1.1 on one port, with or without TLS below, as etcd does.</summary>
+/// <summary>Serves HTTP/2 and HTTP/1.1 on one port, with or without TLS, as etcd does.</summary>
 /// <remarks>
-/// It reads a connection's first bytes without consuming them (RFC 9113, section 3.4: the client's preface). HTTP/2 is served by
-/// the given delegate, all else by Kestrel's HTTP/1.1. A connection that is silent for <see cref="FirstBytesTimeout"/> is dropped, and when the process is to stop, at once.
+/// It peeks at a connection's first bytes for the HTTP/2 client preface (RFC 9113, section 3.4). Without the preface, Kestrel serves HTTP/1.1.
+/// A connection that has sent nothing is closed after <see cref="FirstBytesTimeout"/>, or at once when the server stops.
 /// </remarks>
 internal static class ProtocolSniffer
 {
-    /// <summary>Longest silence of a connection before its first bytes.</summary>
+    /// <summary>How long a connection may take to send its first bytes.</summary>
     public static readonly TimeSpan FirstBytesTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The middleware.</summary>
     /// <param name="next">Serves HTTP/1.1.</param>
     /// <param name="http2">Serves HTTP/2.</param>
-    /// <param name="clock">For all waits.</param>
+    /// <param name="clock">Measures the timeout.</param>
     public static ConnectionDelegate Use(ConnectionDelegate next, ConnectionDelegate http2, TimeProvider clock) => async connection =>
     {
         bool isHttp2;
@@ -32,7 +32,7 @@ internal static class ProtocolSniffer
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
-                return;                                        // nothing was asked, so there is nothing to wait for
+                return;                                        // there is no request to finish
             }
             catch (OperationCanceledException)
             {
@@ -41,7 +41,7 @@ internal static class ProtocolSniffer
             }
             catch (IOException)
             {
-                return;                                        // gone before it said anything: nobody is left to tell
+                return;                                        // the client disconnected before it sent anything
             }
         }
 

@@ -6,13 +6,13 @@ namespace Kv.Gateway.Kestrel;
 /// <summary>Serves one port with TLS and without, as etcd does for <c>--listen-client-urls http://HOST:PORT,https://HOST:PORT</c>.</summary>
 internal static class TlsSniffer
 {
-    /// <summary>First byte of a TLS handshake; no request in plain text begins with it.</summary>
+    /// <summary>The first byte of a TLS handshake. No plain-text request starts with it.</summary>
     private const byte Handshake = 22;
 
-    /// <summary>The connection middleware. It looks at the first byte, which stays unread.</summary>
+    /// <summary>Returns connection middleware that peeks at the first byte.</summary>
     /// <param name="secure">Serves connections with TLS.</param>
     /// <param name="plain">Serves the others.</param>
-    /// <param name="clock">For the wait, which is as long as that of <see cref="ProtocolSniffer"/>.</param>
+    /// <param name="clock">Measures <see cref="ProtocolSniffer.FirstBytesTimeout"/>.</param>
     public static ConnectionDelegate Use(ConnectionDelegate secure, ConnectionDelegate plain, TimeProvider clock) => async connection =>
     {
         bool isSecure;
@@ -28,7 +28,7 @@ internal static class TlsSniffer
             }
             catch (Exception gone) when (gone is OperationCanceledException or IOException)
             {
-                return;                                        // silent, or left: there is nothing to serve
+                return;                                        // the client sent nothing, or disconnected
             }
         }
 

@@ -38,8 +38,8 @@ public sealed partial class LocalClusterRunnerTests : IDisposable
             await kv.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") });
 
             Assert.True(Signals.Send(int.Parse(b.Groups["pid"].Value, CultureInfo.InvariantCulture), Signals.Kill));
-            await SaysAsync(@"b has ended \(exit code 137\); it is started again in 5 s");
-            await SaysAsync("b is started again, pid [0-9]+");
+            await SaysAsync(@"b exited with code 137; restarting it in 5 s");
+            await SaysAsync("b restarted, pid [0-9]+");
             await SaysAsync("the cluster is healthy; . leads");
             Assert.Equal("v", (await kv.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("k") })).Kvs.Single().Value.ToStringUtf8());
 
@@ -82,7 +82,7 @@ public sealed partial class LocalClusterRunnerTests : IDisposable
         var folder = Path.Combine(_scratch, "kv-cluster");
         var result = await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "--try-cluster=3", $"--try-cluster-port={port}", "--data-dir", folder]);
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains($"listens on 127.0.0.1:{port + 11}: --try-cluster-port puts all members on other ports", result.Output, StringComparison.Ordinal);
+        Assert.Contains($"127.0.0.1:{port + 11} is in use, perhaps by another trial cluster: choose other ports with --try-cluster-port", result.Output, StringComparison.Ordinal);
         Assert.False(Directory.Exists(folder));
     }
 
