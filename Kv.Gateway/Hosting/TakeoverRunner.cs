@@ -149,7 +149,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         }
         catch (Exception unforeseen) when (unforeseen is not OperationCanceledException)
         {
-            log.CallFailed(nameof(Takeover), unforeseen);      // the state is unchanged, so the next attempt resumes from it
+            log.CallFailed("Takeover", unforeseen);      // the state is unchanged, so the next attempt resumes from it
         }
     }
 

@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Gateway.Config;
-using Kv.Gateway.Tls;
 using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Logging;
@@ -298,12 +297,12 @@ public static partial class Log
     /// <summary>Returns etcd's fields, plus the subject and serial number that identify the certificate.</summary>
     private static (string, object?)[] Rejection(string remote, string error, string serverName, X509Certificate2? certificate, long unlogged)
     {
-        if (certificate is null || TlsCertificates.WhyNotReadable(certificate) is not null)
+        if (certificate is null || CertificateIdentity.WhyNotReadable(certificate) is not null)
         {
             return [("remote-addr", remote), ("server-name", serverName), ("error", error), ("not-logged-before", unlogged)];
         }
 
-        var (addresses, names) = TlsCertificates.HostsOf(certificate);
+        var (addresses, names) = CertificateIdentity.HostsOf(certificate);
         return
         [
             ("remote-addr", remote), ("server-name", serverName), ("certificate", certificate.Subject), ("serial", certificate.SerialNumber.ToLowerInvariant()),

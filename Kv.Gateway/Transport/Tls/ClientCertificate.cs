@@ -9,7 +9,7 @@ namespace Kv.Gateway.Tls;
 internal sealed class ClientCertificate(X509Certificate2? certificate, bool isIdentity) : ITlsConnectionFeature
 {
     /// <summary>The user that the certificate identifies: its common name, which may be empty. Null when certificates identify no users.</summary>
-    public string? CommonName { get; } = isIdentity && certificate is not null ? TlsCertificates.CommonNameOf(certificate) : null;
+    public string? CommonName { get; } = isIdentity && certificate is not null ? CertificateIdentity.CommonNameOf(certificate) : null;
 
     X509Certificate2? ITlsConnectionFeature.ClientCertificate
     {

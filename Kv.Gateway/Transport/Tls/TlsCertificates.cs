@@ -1,11 +1,8 @@
-using System.Buffers;
-using System.Formats.Asn1;
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Kv.Actors.Settings;
 using Kv.Gateway.Tls.Chains;
 
@@ -18,8 +15,6 @@ namespace Kv.Gateway.Tls;
 /// </remarks>
 internal sealed class TlsCertificates
 {
-    private const string CommonName = "2.5.4.3";
-    private static readonly SearchValues<byte> _printable = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 '()+,-./:=?*&"u8);
     private readonly TlsSettings _settings;
     private readonly TimeProvider _clock;
     private readonly ReloadingCertificate? _own;
@@ -121,7 +116,7 @@ internal sealed class TlsCertificates
         }
 
         return certificate is not X509Certificate2 shown ? "tls: client didn't provide a certificate"
-            : WhyNotReadable(shown) is { } damaged ? $"tls: failed to parse client certificate: x509: {damaged}"
+            : CertificateIdentity.WhyNotReadable(shown) is { } damaged ? $"tls: failed to parse client certificate: x509: {damaged}"
             : Verify(shown, sent, CertificateChains.ClientAuth, out var serialNumbers)
                 ?? WhyNotAllowed(shown, serialNumbers)
                 ?? (_settings.SkipClientSanVerification || _settings.AllowedHostNames.Length > 0 ? null : WhyNotFrom(shown, from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from));
@@ -139,7 +134,7 @@ internal sealed class TlsCertificates
         }
 
         return certificate is not X509Certificate2 shown ? "tls: server didn't provide a certificate"
-            : WhyNotReadable(shown) is { } damaged ? $"tls: failed to parse certificate from server: x509: {damaged}"
+            : CertificateIdentity.WhyNotReadable(shown) is { } damaged ? $"tls: failed to parse certificate from server: x509: {damaged}"
             : Verify(shown, sent, CertificateChains.ServerAuth, out var serialNumbers)
                 ?? WhyNotAllowed(shown, serialNumbers)
                 ?? (_settings.AllowedHostNames.Length > 0 || ServerCertificate.WhyNotOf(shown, host) is not { } other ? null : $"tls: failed to verify certificate: {other}");
@@ -149,59 +144,6 @@ internal sealed class TlsCertificates
     /// Whether a client's certificate identifies its user. False when any certificate is accepted, because a client could then claim any name.
     /// </summary>
     public bool IdentifiesClients => _settings.ClientCertAuth && !AcceptsAny;
-
-    /// <summary>Checks the encoding of a certificate's names, which .NET parses lazily; returns the error, or null.</summary>
-    public static string? WhyNotReadable(X509Certificate2 certificate)
-    {
-        try
-        {
-            _ = (CommonNameOf(certificate), HostsOf(certificate));
-            return null;
-        }
-        catch (Exception damaged) when (damaged is AsnContentException or CryptographicException or ArgumentException)
-        {
-            return damaged.Message;
-        }
-    }
-
-    /// <summary>The last common name in a certificate's subject, which is the name that Go uses; empty if there is none.</summary>
-    public static string CommonNameOf(X509Certificate2 certificate)
-    {
-        var name = "";
-        foreach (var part in certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: false))
-        {
-            var elements = new AsnReader(part.RawData, AsnEncodingRules.DER).ReadSetOf(skipSortOrderValidation: true);
-            while (elements.HasData)
-            {
-                var element = elements.ReadSequence();
-                if (element.ReadObjectIdentifier() == CommonName)
-                {
-                    name = ReadText(element);
-                }
-            }
-        }
-
-        return name;
-    }
-
-    /// <summary>Reads a string as Go does: a PrintableString may contain * and &amp;, which the standard forbids but old CAs use.</summary>
-    private static string ReadText(AsnReader element)
-    {
-        var tag = element.PeekTag();
-        if (tag != new Asn1Tag(UniversalTagNumber.PrintableString) || !element.TryReadPrimitiveCharacterStringBytes(tag, out var bytes))
-        {
-            return element.ReadCharacterString((UniversalTagNumber)tag.TagValue);
-        }
-
-        return bytes.Span.ContainsAnyExcept(_printable) ? throw new AsnContentException("invalid PrintableString") : Encoding.ASCII.GetString(bytes.Span);
-    }
-
-    /// <summary>The addresses and DNS names that a certificate is valid for.</summary>
-    public static (IReadOnlyList<IPAddress> Addresses, IReadOnlyList<string> Names) HostsOf(X509Certificate2 certificate)
-    {
-        var hosts = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().ToList();
-        return ([.. hosts.SelectMany(static names => names.EnumerateIPAddresses())], [.. hosts.SelectMany(static names => names.EnumerateDnsNames())]);
-    }
 
     /// <summary>Whether any certificate is accepted, because self-signed certificates cannot be verified.</summary>
     private bool AcceptsAny => _settings.AutoTls && _settings.IsEmpty;
@@ -261,9 +203,9 @@ internal sealed class TlsCertificates
             return revoked;
         }
 
-        if (_settings.AllowedCommonNames.Length > 0 && !_settings.AllowedCommonNames.Contains(CommonNameOf(certificate)))
+        if (_settings.AllowedCommonNames.Length > 0 && !_settings.AllowedCommonNames.Contains(CertificateIdentity.CommonNameOf(certificate)))
         {
-            return $"client certificate authentication failed: common name {CommonNameOf(certificate)} is not allowed";
+            return $"client certificate authentication failed: common name {CertificateIdentity.CommonNameOf(certificate)} is not allowed";
         }
 
         return _settings.AllowedHostNames.Length == 0 || _settings.AllowedHostNames.Any(name => certificate.MatchesHostname(name, allowWildcards: true, allowCommonName: false))
@@ -301,7 +243,7 @@ internal sealed class TlsCertificates
     /// <summary>Checks the connection's source address against a certificate's addresses and names; null if one matches, or if there are none.</summary>
     private static string? WhyNotFrom(X509Certificate2 certificate, IPAddress from)
     {
-        var (addresses, names) = HostsOf(certificate);
+        var (addresses, names) = CertificateIdentity.HostsOf(certificate);
         return (addresses.Count == 0 && names.Count == 0) || addresses.Contains(from) || names.Any(name => IsNameOf(name, from)) ? null
             : names.Count == 0 ? $"x509: certificate is valid for {string.Join(", ", addresses)}, not {from}"
             : $"tls: \"{from}\" does not match any of DNSNames [{string.Join(' ', names.Select(static name => $"\"{name}\""))}]";

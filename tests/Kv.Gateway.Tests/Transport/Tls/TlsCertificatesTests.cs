@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Kv.Actors.Settings;
+using Kv.Gateway.Common;
 using Kv.Gateway.Tls;
 using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
@@ -93,7 +94,7 @@ public sealed class TlsCertificatesTests : IDisposable
         using var secret = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(new X500DistinguishedName(name.Encode()), secret, HashAlgorithmName.SHA256);
         using var certificate = request.CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
-        Assert.Equal(expected, TlsCertificates.CommonNameOf(certificate));
+        Assert.Equal(expected, CertificateIdentity.CommonNameOf(certificate));
     }
 
     [Fact]
