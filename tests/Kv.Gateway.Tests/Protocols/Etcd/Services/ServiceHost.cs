@@ -7,6 +7,7 @@ using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Replication;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Http2.Calls;
 using Kv.Gateway.Kestrel;
@@ -62,7 +63,7 @@ public sealed class ServiceHost : IAsyncDisposable
         var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.Zero, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, memory);
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Use(next => ProtocolSniffer.Use(next, connection => new Http2Connection(connection, gateway!, limits, TimeProvider.System).RunAsync(), TimeProvider.System))));
         var app = builder.Build();
-        gateway = new Http2Dispatcher(ServerOf(bind, maxReceiveBytes), NullLogger.Instance) { Pipeline = pages };
+        gateway = new Http2Dispatcher(ServerOf(bind, maxReceiveBytes), NullLogger.Instance) { Pipeline = pages ?? TextResponses.NotFound };
         await app.StartAsync();
         return new ServiceHost(app, memory);
     }
