@@ -8,15 +8,15 @@ namespace Kv.Testing;
 
 /// <summary>The model of the key-value store: a full copy of all keys for every revision, searched by plain loops.</summary>
 /// <remarks>
-/// Speaks the client API's messages, so any implementation can be held against it; headers hold the revision only. Keys are kept
-/// as Latin-1 strings compared by ordinal, which is the order of their bytes.
+/// Uses the client API's messages, so any implementation can be compared with it. Headers contain only the revision. Keys are stored as Latin-1
+/// strings and compared by ordinal, which equals their byte order.
 /// </remarks>
 public sealed class NaiveStore
 {
     private readonly List<SortedDictionary<string, KeyValue>> _states = [Empty(), Empty()];      // by main revision
     private readonly List<NaiveRecord> _records = [];
 
-    /// <summary>Leases that exist; tests add and remove.</summary>
+    /// <summary>The existing leases. Tests add and remove them directly.</summary>
     public HashSet<long> Leases { get; } = [];
 
     /// <summary>Newest main revision.</summary>
@@ -31,7 +31,7 @@ public sealed class NaiveStore
     /// <summary>The keys attached to a lease now, in order.</summary>
     public IEnumerable<string> KeysOf(long lease) => _states[^1].Values.Where(kv => kv.Lease == lease).Select(kv => Text(kv.Key));
 
-    /// <summary>All live keys at a revision, whatever was compacted.</summary>
+    /// <summary>All live keys at a revision, ignoring compaction.</summary>
     public IReadOnlyDictionary<string, KeyValue> At(long revision) => _states[(int)revision];
 
     /// <summary>Reads a range.</summary>
@@ -97,7 +97,7 @@ public sealed class NaiveStore
     public IEnumerable<NaiveRecord> KeptRecords() => _records.Where(r => r.Main > CompactRevision
         || (IsNewest(r, CompactRevision) && (!r.IsTombstone || r.Main == CompactRevision)));
 
-    /// <summary>etcd's HashKV, by its definition.</summary>
+    /// <summary>Computes etcd's HashKV directly from its definition.</summary>
     public uint HashKv(long revision)
     {
         var keep = _records.Where(r => IsNewest(r, revision) && !r.IsTombstone).ToHashSet();
@@ -365,7 +365,7 @@ public sealed class NaiveStore
 /// <summary>One change in the model's history.</summary>
 /// <param name="Key">The key, as Latin-1.</param>
 /// <param name="Main">Main revision.</param>
-/// <param name="Sub">Position inside the transaction.</param>
+/// <param name="Sub">The value that was put; null for a delete.</param>
 /// <param name="Put">What was put; null for a delete.</param>
 public sealed record NaiveRecord(string Key, long Main, int Sub, KeyValue? Put)
 {

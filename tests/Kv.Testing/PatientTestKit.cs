@@ -4,8 +4,8 @@ namespace Kv.Testing;
 
 /// <summary>Akka's test kit with time-outs that are long enough for a busy machine.</summary>
 /// <remarks>
-/// Akka's own default of 3 seconds is shorter than a busy machine's pauses. It costs nothing where a test passes: only what never
-/// comes is waited for so long. <c>ExpectNoMsg</c> has to be given its time here, else it waits all of <see cref="Patience"/>.
+/// Akka's default of 3 seconds is shorter than the pauses of a busy machine. The long time-out delays only failing tests. Always pass a duration to
+/// <c>ExpectNoMsg</c>; otherwise it waits for the whole <see cref="Patience"/>.
 /// </remarks>
 public abstract class PatientTestKit : Akka.TestKit.Xunit.TestKit
 {
@@ -15,19 +15,19 @@ public abstract class PatientTestKit : Akka.TestKit.Xunit.TestKit
     private static readonly Config s_patience =
         ConfigurationFactory.ParseString($"akka.test {{ single-expect-default = {Patience.TotalSeconds}s, filter-leeway = {Patience.TotalSeconds}s }}");
 
-    /// <summary>A system with more configuration than the default.</summary>
+    /// <summary>Creates an actor system with additional configuration.</summary>
     protected PatientTestKit(string config = "")
         : this(ConfigurationFactory.ParseString(config))
     {
     }
 
-    /// <summary>A system with more configuration than the default. Its log is part of the test's output, which is shown when the test fails.</summary>
+    /// <summary>Creates an actor system with additional configuration. Its log goes to the test's output, which is shown if the test fails.</summary>
     protected PatientTestKit(Config config)
         : base(s_patience.WithFallback(config), null, Xunit.TestContext.Current.TestOutputHelper)
     {
     }
 
-    /// <summary>Waits until a condition holds, and checks it every 10 ms. Akka's method checks ten times within its time-out: here, every 6 seconds.</summary>
+    /// <summary>Waits until a condition holds, polling every 10 ms. Akka's own method would poll only every 6 seconds with this time-out.</summary>
     protected Task UntilAsync(Func<bool> condition) =>
         AwaitConditionAsync(() => Task.FromResult(condition()), Patience, TimeSpan.FromMilliseconds(10), null, Xunit.TestContext.Current.CancellationToken);
 }

@@ -9,10 +9,10 @@ public sealed class RandomKv(int seed)
 {
     private static readonly byte[] Alphabet = [0, (byte)'a', (byte)'b', (byte)'c', 255];
 
-    /// <summary>The source, for choices of the test itself.</summary>
+    /// <summary>The random number generator, for the test's own choices.</summary>
     public Random Random { get; } = new(seed);
 
-    /// <summary>Lease ids drawn from, 1 to this.</summary>
+    /// <summary>The highest lease id; ids are drawn from 1 to this value.</summary>
     public int Leases { get; init; } = 3;
 
     /// <summary>Bytes of the longest key; each byte is one of five.</summary>
@@ -21,7 +21,7 @@ public sealed class RandomKv(int seed)
     /// <summary>A key of one to <see cref="MaxKeyLength"/> bytes.</summary>
     public ByteString Key() => Bytes(1, MaxKeyLength);
 
-    /// <summary>No end, an end, or the from-key mark.</summary>
+    /// <summary>Returns a range end: empty, a key, or the zero byte that selects all following keys.</summary>
     public ByteString RangeEnd() => Random.Next(4) switch
     {
         0 => ByteString.Empty,
@@ -29,7 +29,7 @@ public sealed class RandomKv(int seed)
         _ => Bytes(1, 3),
     };
 
-    /// <summary>A put with any combination of options, valid or not as to state.</summary>
+    /// <summary>A put with any combination of options, which the current state may refuse.</summary>
     public PutRequest Put()
     {
         var request = new PutRequest

@@ -102,7 +102,7 @@ public sealed partial class SimDisk
 
         public void DropCache()
         {
-            // Nothing to let go of: what is read is what was written.
+            // There is no cache to drop: reads always return the written data.
         }
 
         public void Allocate(long bytes)

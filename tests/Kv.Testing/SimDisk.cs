@@ -7,12 +7,10 @@ public sealed class SimCrashException() : IOException("the simulated machine has
 
 /// <summary>A disk in memory that loses unsynced data in a crash, tears writes, and fails on demand. Its random numbers come from the seed.</summary>
 /// <remarks>
-/// Each file is its durable bytes plus the writes since its last sync; each directory is its durable names plus the
-/// renames, creations and removals since its last sync. <see cref="Crash"/> keeps a random part of both: of the writes
-/// any set of whole sectors (512 bytes or 4 KiB), of the name changes of a directory the first few, as a journaling file
-/// system does. Operations that change something are counted, so that a test can crash or fail at each of them in turn.
-/// Directories can be copied aside and put back (<see cref="Copy"/>), as images of disks and backups are.
-/// Safe for use from several threads.
+/// A file consists of its durable bytes and the writes since its last sync. A directory consists of its durable names and the renames, creations and
+/// removals since its last sync. <see cref="Crash"/> keeps a random part of both, as a journaling file system does: any set of whole sectors (512
+/// bytes or 4 KiB) of the writes, and a prefix of each directory's changes. Modifying operations are counted, so that a test can inject a crash or a
+/// failure at each in turn. <see cref="Copy"/> simulates disk images and backups. The class is thread-safe.
 /// </remarks>
 public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
 {
@@ -35,16 +33,16 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     /// <summary>Syncs of files so far.</summary>
     public long Syncs { get; private set; }
 
-    /// <summary>The machine crashes when this many operations have been done; the operation then under way may half happen.</summary>
+    /// <summary>The machine crashes after this many operations. The operation in progress may take partial effect.</summary>
     public long CrashAfter { get; set; } = long.MaxValue;
 
-    /// <summary>The operation with this number fails with EIO. A failed sync drops the writes it was for, as Linux does.</summary>
+    /// <summary>The operation with this number fails with EIO. A failed sync drops the pending writes, as Linux does.</summary>
     public long FailAt { get; set; } = long.MaxValue;
 
-    /// <summary>Only syncs of files count for <see cref="FailAt"/> when set: the n-th sync fails.</summary>
+    /// <summary>If set, <see cref="FailAt"/> counts only file syncs.</summary>
     public bool FailSyncsOnly { get; set; }
 
-    /// <summary>Bytes that fit on the disk; more is ENOSPC.</summary>
+    /// <summary>Capacity in bytes. Writes beyond it fail with ENOSPC.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 
     /// <summary>Syncs of files succeed and do nothing: a disk that lies.</summary>
@@ -53,8 +51,8 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     /// <summary>Whether a file has an identity that its copies do not have.</summary>
     public bool TellsCopies { get; set; } = true;
 
-    /// <summary>While it is false, whoever changes something or syncs waits: a frozen file system, storage that is being failed over.</summary>
-    /// <remarks>Reads go on, as from the system's memory. It blocks threads: not for a simulation on one.</remarks>
+    /// <summary>While this is false, writes and syncs block, as on a frozen file system or during a storage failover.</summary>
+    /// <remarks>Reads still succeed, as if from the page cache. This blocks threads, so it does not suit a single-threaded simulation.</remarks>
     public bool Answers
     {
         get => _answers.IsSet;
@@ -71,13 +69,13 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         }
     }
 
-    /// <summary>Sees every change before it is made: path, what it is, offset, bytes.</summary>
+    /// <summary>Called before every change with the path, the kind of change, the offset and the bytes.</summary>
     public Action<string, string, long, long>? Observer { get; init; }
 
-    /// <summary>Operations that failed because a test wanted them to, or because the disk was full.</summary>
+    /// <summary>Number of operations that failed because of an injected fault or a full disk.</summary>
     public long Failures { get; private set; }
 
-    /// <summary>Whether the machine has gone away during an operation, and has not come back by <see cref="Crash"/> yet.</summary>
+    /// <summary>Whether the machine crashed during an operation and has not yet been restarted by <see cref="Crash"/>.</summary>
     public bool HasCrashed
     {
         get
@@ -101,7 +99,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         }
     }
 
-    /// <summary>The machine goes away and comes back: unsynced changes are lost in part, handles and locks are gone.</summary>
+    /// <summary>Simulates a power failure and a reboot: some unsynced changes are lost, and handles and locks are released.</summary>
     /// <param name="keepNothing">Lose everything that was not synced, instead of a random part.</param>
     public void Crash(bool keepNothing = false)
     {
@@ -126,7 +124,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         }
     }
 
-    /// <summary>The process goes away, the machine stays: nothing is lost, handles and locks are gone (kill -9).</summary>
+    /// <summary>Simulates kill -9 of the process: no data is lost, and handles and locks are released.</summary>
     public void Kill()
     {
         lock (_lock)
@@ -172,7 +170,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         }
     }
 
-    /// <summary>Has every later read of a byte of a file fail with EIO, as of a sector that the device has lost.</summary>
+    /// <summary>Makes every later read of one byte of a file fail with EIO, like a bad sector.</summary>
     public void MakeUnreadable(string path, long offset)
     {
         lock (_lock)
@@ -196,9 +194,11 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     }
 
     /// <summary>Replaces a directory durably by a copy. No process may be running on it.</summary>
-    /// <param name="copy">What will be there.</param>
-    /// <param name="directory">The place; need not be that of the copy.</param>
-    /// <param name="asFiles">Files are written anew and keep their dates, as by <c>cp -a</c>; otherwise everything is as it was, as in an image of the disk.</param>
+    /// <param name="copy">The new contents.</param>
+    /// <param name="directory">The target directory, which may differ from the copy's source.</param>
+    /// <param name="asFiles">
+    /// Whether to create new files with the old dates, like <c>cp -a</c>. Otherwise files keep their identity, as in a disk image.
+    /// </param>
     public void PutBack(SimDiskCopy copy, string directory, bool asFiles)
     {
         ArgumentNullException.ThrowIfNull(copy);
@@ -222,7 +222,10 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         }
     }
 
-    /// <summary>Writes a copy over a directory durably, as <c>cp -a</c> onto the old files does: these stay the same files, and those that the copy lacks stay. No process may be running on it.</summary>
+    /// <summary>
+    /// Durably writes a copy over a directory, like <c>cp -a</c> onto existing files: they keep their identity, and files that the copy lacks remain.
+    /// No process may be using the directory.
+    /// </summary>
     public void PutOver(SimDiskCopy copy, string directory)
     {
         ArgumentNullException.ThrowIfNull(copy);
@@ -420,7 +423,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     /// <inheritdoc/>
     public DiskSpace Space(string path) => new(CapacityBytes, CapacityBytes - UsedBytes);
 
-    /// <summary>Notices the copies that <see cref="Copy"/> makes of the directory that a file is in.</summary>
+    /// <summary>Detects when <see cref="Copy"/> copies the directory that contains a file.</summary>
     private sealed class CopyWatch(SimDisk disk, string path) : IOpenWatch
     {
         private int _seen = disk._copied.Count;
@@ -437,7 +440,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
 
         public void Dispose()
         {
-            // It holds nothing.
+            // There is nothing to release.
         }
     }
 
@@ -460,7 +463,7 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         }
     }
 
-    /// <summary>Counts an operation; true if it is the one during which the machine crashes.</summary>
+    /// <summary>Counts an operation; returns true if the machine crashes during it.</summary>
     private bool Counted(string path, bool isSync, string what, long offset, long bytes)
     {
         Alive();

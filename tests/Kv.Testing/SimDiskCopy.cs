@@ -1,7 +1,7 @@
 namespace Kv.Testing;
 
 /// <summary>A copy of a directory of a <see cref="SimDisk"/> at one moment.</summary>
-/// <param name="Directories">Those below it, itself among them as "", each beginning with '/'.</param>
+/// <param name="Directories">Relative paths of all directories, each beginning with '/'; the copied directory itself is "".</param>
 /// <param name="Files">All files below it.</param>
 public sealed record SimDiskCopy(IReadOnlyList<string> Directories, IReadOnlyList<SimDiskCopy.File> Files)
 {
@@ -12,7 +12,7 @@ public sealed record SimDiskCopy(IReadOnlyList<string> Directories, IReadOnlyLis
     /// <param name="Directory">Relative to the directory copied: "" or beginning with '/'.</param>
     /// <param name="Name">Its name.</param>
     /// <param name="Content">Its bytes.</param>
-    /// <param name="Born">When it was made.</param>
-    /// <param name="Dated">When its content was written.</param>
+    /// <param name="Born">Creation time.</param>
+    /// <param name="Dated">Modification time.</param>
     public sealed record File(string Directory, string Name, byte[] Content, long Born, long Dated);
 }

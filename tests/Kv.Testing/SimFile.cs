@@ -1,14 +1,14 @@
 namespace Kv.Testing;
 
 /// <summary>A file of a <see cref="SimDisk"/>: its durable bytes, and the writes since its last sync.</summary>
-/// <param name="born">When it was made; later is higher.</param>
-/// <param name="dated">When its content was written, which a copy may keep.</param>
+/// <param name="born">Creation time, as a counter.</param>
+/// <param name="dated">Modification time, which a copy may keep.</param>
 internal sealed class SimFile(long born, long dated)
 {
-    /// <summary>Counts files instead of ticks: later is higher. No copy has it.</summary>
+    /// <summary>Creation time, as a counter of files. A copy never has the same value.</summary>
     public long Born { get; } = born;
 
-    /// <summary>Counted like <see cref="Born"/>.</summary>
+    /// <summary>Modification time, on the same counter as <see cref="Born"/>.</summary>
     public long Dated { get; set; } = dated;
 
     private byte[] _durable = [];
@@ -37,11 +37,11 @@ internal sealed class SimFile(long born, long dated)
         Array.Resize(ref content, (int)bytes);
         Content = content;
         var durable = _durable;
-        Array.Resize(ref durable, (int)bytes);   // as journaled metadata; what was cut is gone either way
+        Array.Resize(ref durable, (int)bytes);   // like journaled metadata: the truncated bytes are lost with or without a sync
         _durable = durable;
     }
 
-    /// <summary>Only what was written since the last sync is copied: a big file that is synced often costs little.</summary>
+    /// <summary>Makes the file durable. Copies only the writes since the last sync, so frequent syncs of a large file are cheap.</summary>
     public void Sync()
     {
         foreach (var (offset, data) in _pending)
@@ -64,7 +64,7 @@ internal sealed class SimFile(long born, long dated)
                 break;
             }
 
-            var how = random.Next(4);   // nothing, everything, any sectors, a first part
+            var how = random.Next(4);   // keep nothing, everything, random sectors, or a prefix
             var firstPart = random.Next(data.Length + 1);
             for (var at = 0; at < data.Length;)
             {

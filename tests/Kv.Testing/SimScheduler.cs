@@ -6,7 +6,7 @@ public sealed class SimScheduler
     private readonly PriorityQueue<Action, (long At, long Order)> _queue = new();
     private long _order;
 
-    /// <summary>The moment, in units that only the simulation gives a meaning.</summary>
+    /// <summary>The current time, in units that the simulation defines.</summary>
     public long Now { get; private set; }
 
     /// <summary>Runs an action <paramref name="delay"/> units from now.</summary>

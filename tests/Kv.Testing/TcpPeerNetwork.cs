@@ -7,7 +7,7 @@ using Kv.Actors.Remoting;
 namespace Kv.Testing;
 
 /// <summary>An <see cref="IPeerNetwork"/> over plain TCP on loopback, for nodes without a web server.</summary>
-/// <remarks>A stream begins with a line of seven numbers, its head; the answer is an empty line, or why it is not taken.</remarks>
+/// <remarks>A stream begins with a header line of seven numbers. The answer is an empty line, or the reason for refusing the stream.</remarks>
 public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
 {
     private readonly CancellationTokenSource _stop = new();

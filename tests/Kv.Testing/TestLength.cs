@@ -16,7 +16,7 @@ public static class TestLength
     /// <summary>Whether the slow tests run too: costly variants of a capability that also has a test in the default run.</summary>
     public static bool IncludesSlow => _level != "short";
 
-    /// <summary>Chooses between the length of a push and that of a full run.</summary>
+    /// <summary>Chooses between the length for an ordinary run and the length for a full run.</summary>
     public static int Of(int brief, int full) => IsLong ? full : brief;
 
     /// <summary>Chooses a length for each level.</summary>

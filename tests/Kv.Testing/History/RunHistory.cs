@@ -15,16 +15,16 @@ public sealed record RunHistory
     /// <summary>All members after the run; empty to leave them out.</summary>
     public IReadOnlyList<MemberState> Members { get; init; } = [];
 
-    /// <summary>The store when the run began; empty when left out.</summary>
+    /// <summary>The state at the start of the run; an empty store by default.</summary>
     public KvState? Initial { get; init; }
 
-    /// <summary>Watchers must have been told of everything by the end: the cluster was whole, and they were given the time.</summary>
+    /// <summary>Whether watchers must have received every event by the end, because the cluster was healthy and they had enough time.</summary>
     public bool WatchersCaughtUp { get; init; }
 
-    /// <summary>The highest revision that anybody compacted at: states before it are gone, and watchers may not be shown them.</summary>
+    /// <summary>The highest compaction revision. Earlier states are deleted, so watchers may not receive them.</summary>
     public long CompactedTo { get; init; }
 
-    /// <summary>By then every lease that nobody keeps must have ended; nothing is asked when left out.</summary>
+    /// <summary>The time by which every abandoned lease must have expired; null skips this check.</summary>
     public Moment? LeasesEndedBy { get; init; }
 
     /// <summary>Time for which a lease may outlive its TTL.</summary>
@@ -33,10 +33,10 @@ public sealed record RunHistory
     /// <summary>Number of steps after which the checker gives up.</summary>
     public long MaxSteps { get; init; } = LinearizabilityChecker.DefaultMaxSteps;
 
-    /// <summary>Checks it by all rules. The later rules need the order of writes, so they wait until the history is linearizable.</summary>
+    /// <summary>Runs all checks. Most of them need the order of writes, so they run only if the history is linearizable.</summary>
     /// <remarks>
-    /// What a revision did that nobody saw may have two explanations, such as a write without an answer and the end of a lease. When the members have not what the first
-    /// one leads to, the order is searched once more with their state as the last read.
+    /// An unobserved revision may have two explanations, such as an unanswered write or the expiry of a lease. If the members' final state
+    /// contradicts the first explanation, the search is repeated with that state as a last read.
     /// </remarks>
     public CheckResult Check()
     {
@@ -54,7 +54,7 @@ public sealed record RunHistory
     }
 
     /// <param name="history">All operations.</param>
-    /// <param name="lastRead">One more for the order alone: when it was made says nothing about when a lease ended.</param>
+    /// <param name="lastRead">An additional read that is used only to find the order; its time says nothing about when a lease expired.</param>
     private CheckResult CheckAll(Operation[] history, Operation? lastRead = null)
     {
         var checkedOrder = LinearizabilityChecker.Check(lastRead is null ? history : [.. history, lastRead], Watches, Initial, MaxSteps);
@@ -78,11 +78,11 @@ public sealed record RunHistory
 
 /// <summary>The result of <see cref="RunHistory.Check"/>.</summary>
 /// <param name="Order">The checker's verdict.</param>
-/// <param name="Writes">What every revision did; none when there is no order.</param>
-/// <param name="Violations">Everything that must not have happened.</param>
+/// <param name="Writes">The changes of each revision; null if there is no valid order.</param>
+/// <param name="Violations">The violations found.</param>
 public sealed record CheckResult(LinearizabilityResult Order, WriteOrder? Writes, IReadOnlyList<Violation> Violations)
 {
-    /// <summary>Whether nothing was found.</summary>
+    /// <summary>Whether no violation was found.</summary>
     public bool Ok => Violations.Count == 0;
 
     /// <inheritdoc/>

@@ -1,8 +1,8 @@
 namespace Kv.Testing.History;
 
 /// <summary>A broken rule that a checker has found.</summary>
-/// <param name="Rule">Which rule, in a word or two.</param>
-/// <param name="Text">What happened, with revisions and times.</param>
+/// <param name="Rule">A short name of the rule.</param>
+/// <param name="Text">A description with revisions and times.</param>
 public sealed record Violation(string Rule, string Text)
 {
     /// <inheritdoc/>

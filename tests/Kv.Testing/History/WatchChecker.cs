@@ -2,19 +2,19 @@ namespace Kv.Testing.History;
 
 /// <summary>Compares a watcher's events with the order of writes.</summary>
 /// <remarks>
-/// Ordered, unique, atomic (a revision is never split over two answers), complete (nothing left out), resumable (a new watch goes on
-/// where the old one ended, on any member), right in every field (previous state, creation, version), never before its start, never
-/// above the header's revision, and a progress notice only when all up to its revision was sent.
+/// Events must be ordered, unique, complete, atomic (a revision is never split between responses) and resumable (a new watch on any member continues
+/// where the old one ended). Every field must be correct: previous state, create revision and version. No event may precede the start revision or
+/// exceed the header's revision, and a progress notification must follow all events up to its revision.
 /// </remarks>
 public static class WatchChecker
 {
     private const int MaxViolations = 5;
 
     /// <summary>Checks one watcher.</summary>
-    /// <param name="watch">What it saw.</param>
-    /// <param name="writes">What happened.</param>
-    /// <param name="mustReach">It must have been sent everything up to here; 0 when it was ended early.</param>
-    /// <param name="compactedTo">A change at or below it may lack its previous state, as in etcd: that may be gone.</param>
+    /// <param name="watch">The watcher's responses.</param>
+    /// <param name="writes">The changes of each revision.</param>
+    /// <param name="mustReach">The revision up to which the watcher must have all events; 0 if it was stopped early.</param>
+    /// <param name="compactedTo">An event at or below this revision may lack its previous state, which may be compacted, as in etcd.</param>
     public static IReadOnlyList<Violation> Check(WatchLog watch, WriteOrder writes, long mustReach, long compactedTo = 0)
     {
         var found = new List<Violation>();
@@ -42,7 +42,7 @@ public static class WatchChecker
         return found;
     }
 
-    /// <summary>Returns the highest revision up to which the session proved that it had everything.</summary>
+    /// <summary>Returns the highest revision up to which the session is known to have received all events.</summary>
     private static long CheckSession(WatchLog watch, WatchSession session, WriteOrder writes, long compactedTo, List<Violation> found)
     {
         var (sent, split) = (session.Start - 1, false);

@@ -10,8 +10,8 @@ public sealed record WatchEvent(bool IsDelete, KeyRecord Now, KeyRecord? Previou
 /// <summary>One response on a watch: events, or a progress notification when there are none.</summary>
 /// <param name="At">When it reached the client.</param>
 /// <param name="HeaderRevision">The header's revision.</param>
-/// <param name="Events">What happened.</param>
-/// <param name="Fragment">More of the same revision follow in the next answer.</param>
+/// <param name="Events">The events.</param>
+/// <param name="Fragment">Whether more events of the same revision follow in the next response.</param>
 public sealed record WatchBatch(Moment At, long HeaderRevision, IReadOnlyList<WatchEvent> Events, bool Fragment = false);
 
 /// <summary>One watch on one member, from its creation to its end.</summary>
@@ -19,7 +19,7 @@ public sealed class WatchSession(string connection, long start)
 {
     private readonly List<WatchBatch> _batches = [];
 
-    /// <summary>Which start of which member it was on.</summary>
+    /// <summary>Identifies the member's process that served the watch.</summary>
     public string Connection { get; } = connection;
 
     /// <summary>First revision it asked for.</summary>
@@ -28,15 +28,15 @@ public sealed class WatchSession(string connection, long start)
     /// <summary>The responses in order.</summary>
     public IReadOnlyList<WatchBatch> Batches => _batches;
 
-    /// <summary>The revision of the compaction that ended it because its start had been compacted away; 0 otherwise.</summary>
+    /// <summary>The compact revision, if the watch was cancelled because its start revision was compacted; otherwise 0.</summary>
     public long CompactRevision { get; set; }
 
-    /// <summary>Keeps an answer.</summary>
+    /// <summary>Records a response.</summary>
     public void Add(WatchBatch batch) => _batches.Add(batch);
 }
 
-/// <summary>The events of one client's range, over any number of watches. Filled by one thread; read when that has ended.</summary>
-/// <param name="name">Who: for reading only.</param>
+/// <summary>The events that one client received for a range, over any number of watches. One thread fills it; read it after that thread ends.</summary>
+/// <param name="name">The client, for messages only.</param>
 /// <param name="key">Start of the range.</param>
 /// <param name="end">End of the range, as in <see cref="KvRequest.Range"/>.</param>
 /// <param name="prevKv">Whether it asked for previous states.</param>
@@ -62,7 +62,7 @@ public sealed class WatchLog(string name, string key, string? end = null, bool p
     /// <summary>All events of all its watches.</summary>
     public IEnumerable<WatchEvent> Events => _sessions.SelectMany(static s => s.Batches).SelectMany(static b => b.Events);
 
-    /// <summary>The next revision to ask for: behind all that was seen, and behind what was compacted.</summary>
+    /// <summary>The next revision to request: after all events received, and after the compact revision.</summary>
     public long Next { get; private set; } = 1;
 
     /// <summary>Starts at a later revision than the first; earlier events are not expected.</summary>
@@ -77,7 +77,7 @@ public sealed class WatchLog(string name, string key, string? end = null, bool p
         return session;
     }
 
-    /// <summary>An answer reached it on its newest watch.</summary>
+    /// <summary>Records a response on the newest watch.</summary>
     public void Add(WatchBatch batch)
     {
         _sessions[^1].Add(batch);
@@ -92,8 +92,8 @@ public sealed class WatchLog(string name, string key, string? end = null, bool p
     }
 
     /// <summary>
-    /// Records that a compaction ended the newest watch. The next one starts behind it, as a delete at the compacted revision
-    /// leaves nothing behind.
+    /// Records that a compaction cancelled the newest watch. The next watch starts after the compact revision, because a delete at that revision
+    /// leaves no record.
     /// </summary>
     public void Compacted(long revision)
     {

@@ -10,7 +10,7 @@ public sealed record KeyChange(long Revision, KeyRecord? Now, KeyRecord? Previou
     public override string ToString() => $"{(Now is { } now ? $"put {now}" : $"delete {Key}")} @{Revision} by [{By}]";
 }
 
-/// <summary>The changes of every revision, as the checker's order of operations has them: the reference for watches, leases and reads of the past.</summary>
+/// <summary>The changes of each revision in the order that the checker found. Watches, leases and reads of earlier states are checked against it.</summary>
 public sealed class WriteOrder
 {
     private readonly Dictionary<long, IReadOnlyList<KeyChange>> _changes = [];
@@ -27,7 +27,7 @@ public sealed class WriteOrder
     /// <summary>The store at <see cref="Last"/>.</summary>
     public KvState Final { get; private set; }
 
-    /// <summary>Runs the operations once more, in the order that was found.</summary>
+    /// <summary>Replays the operations in the order that was found.</summary>
     public static WriteOrder From(IEnumerable<Operation> order, KvState? initial = null)
     {
         var (writes, model) = (new WriteOrder(initial ?? KvState.Empty), new KvModel());
@@ -65,7 +65,7 @@ public sealed class WriteOrder
         }
     }
 
-    /// <summary>The store at each of the revisions, which must ascend: one pass over the history.</summary>
+    /// <summary>Returns the state at each of the revisions, which must be ascending, in one pass over the history.</summary>
     public IEnumerable<KvState> StatesAt(IEnumerable<long> ascending)
     {
         var state = _initial;

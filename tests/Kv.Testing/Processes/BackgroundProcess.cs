@@ -3,13 +3,13 @@ using System.Diagnostics;
 
 namespace Kv.Testing.Processes;
 
-/// <summary>A program that runs beside a test or a measurement. It ends with this process, at the latest.</summary>
+/// <summary>A child process that runs during a test or a measurement. It is killed when this process exits.</summary>
 public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
 {
     private static readonly ConcurrentDictionary<int, Process> s_running = new();
     private readonly Process _process;
 
-    /// <summary>Servers do not outlive a harness that is told to end in the middle of a run.</summary>
+    /// <summary>Ensures that servers do not outlive a harness that is terminated during a run.</summary>
     static BackgroundProcess() => AppDomain.CurrentDomain.ProcessExit += static (_, _) =>
     {
         foreach (var id in s_running.Keys)
@@ -24,20 +24,20 @@ public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
         Ended = EndAsync();
     }
 
-    /// <summary>Its id, also after its end.</summary>
+    /// <summary>The process id, which remains available after the process exits.</summary>
     public int Id => _process.Id;
 
-    /// <summary>Whether it runs, or is stopped by a signal.</summary>
+    /// <summary>Whether the process has not exited. A paused process counts as running.</summary>
     public bool IsRunning => !_process.HasExited;
 
-    /// <summary>Its exit code, once it has ended and all its output was handed on.</summary>
+    /// <summary>Completes with the exit code once the process has exited and all its output is delivered.</summary>
     public Task<int> Ended { get; }
 
-    /// <summary>Starts one.</summary>
+    /// <summary>Starts a process.</summary>
     /// <param name="program">Name or path.</param>
-    /// <param name="arguments">One by one, not quoted.</param>
-    /// <param name="output">Gets each line of output and errors, from any thread.</param>
-    /// <param name="folder">Where it runs; null for here.</param>
+    /// <param name="arguments">The arguments, unquoted.</param>
+    /// <param name="output">Receives each line of standard output and standard error, on any thread.</param>
+    /// <param name="folder">The working directory; null for the current directory.</param>
     public static BackgroundProcess Start(string program, IEnumerable<string> arguments, Action<string> output, string? folder = null)
     {
         var process = Command.Start(program, arguments, folder: folder);
@@ -57,10 +57,10 @@ public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
         return new BackgroundProcess(process);
     }
 
-    /// <summary>Sends a signal of <see cref="Signals"/>; false when it has ended.</summary>
+    /// <summary>Sends one of the <see cref="Signals"/>; returns false if the process has exited.</summary>
     public bool Signal(int signal) => IsRunning && Signals.Send(Id, signal);
 
-    /// <summary>kill -9, and waits until it is gone; nothing when it has ended.</summary>
+    /// <summary>Kills the process and waits for its exit. Does nothing if it has already exited.</summary>
     public async Task KillAsync()
     {
         _process.Kill();
@@ -74,7 +74,7 @@ public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
         _process.Dispose();
     }
 
-    /// <summary>The same for whoever cannot wait.</summary>
+    /// <summary>Kills the process, for callers that cannot await.</summary>
     public void Dispose()
     {
         _process.Kill();

@@ -5,7 +5,7 @@ namespace Kv.Testing.Processes;
 /// <summary>The output and exit code of a program.</summary>
 public sealed record CommandResult(int ExitCode, string Output, string Error)
 {
-    /// <summary>Standard output, with the whole result as the failure message when it did not end with 0.</summary>
+    /// <summary>Returns standard output, or throws with the whole result if the exit code is not 0.</summary>
     public string Succeeded() => ExitCode == 0
         ? Output
         : throw new InvalidOperationException($"exit code {ExitCode}\n--- output\n{Output}\n--- error\n{Error}");
@@ -14,8 +14,8 @@ public sealed record CommandResult(int ExitCode, string Output, string Error)
 /// <summary>Runs a program until it ends.</summary>
 public static class Command
 {
-    /// <summary>Runs it with arguments, text for its input, and variables on top of this process's own.</summary>
-    /// <exception cref="TimeoutException">It did not end within the limit, which is a minute unless given.</exception>
+    /// <summary>Runs a program with arguments, text for standard input, and additional environment variables.</summary>
+    /// <exception cref="TimeoutException">The program did not exit within the limit, which is one minute by default.</exception>
     public static async Task<CommandResult> RunAsync(
         string program, IEnumerable<string> arguments, string? input = null, IReadOnlyDictionary<string, string>? variables = null, TimeSpan? limit = null)
     {
@@ -46,7 +46,7 @@ public static class Command
         }
     }
 
-    /// <summary>Starts it with all three streams in hand, in a folder or here.</summary>
+    /// <summary>Starts a program with all three standard streams redirected, in the given folder or the current directory.</summary>
     public static Process Start(string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? variables = null, string? folder = null)
     {
         var start = new ProcessStartInfo(program)

@@ -1,6 +1,6 @@
 namespace Kv.Testing.Processes;
 
-/// <summary>The etcd of the path as a process on free loopback ports, for comparison.</summary>
+/// <summary>Runs the etcd found on the path on free loopback ports, for comparison.</summary>
 public sealed class EtcdServer : IAsyncDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-interop-etcd-").FullName;
@@ -23,7 +23,7 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <summary><c>127.0.0.1:port</c>.</summary>
     public string Endpoint { get; }
 
-    /// <summary>Starts one and waits until it says that it is healthy.</summary>
+    /// <summary>Starts etcd and waits until it reports that it is healthy.</summary>
     public static async Task<EtcdServer> StartAsync(params string[] flags)
     {
         var server = new EtcdServer(flags);
@@ -31,7 +31,7 @@ public sealed class EtcdServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>kill -9.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public Task KillAsync() => _process.KillAsync();
 
     /// <summary>Starts it again on the same data and ports, after <see cref="KillAsync"/>.</summary>

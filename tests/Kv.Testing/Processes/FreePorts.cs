@@ -5,9 +5,9 @@ namespace Kv.Testing.Processes;
 
 /// <summary>Finds free loopback ports for servers of tests and measurements.</summary>
 /// <remarks>
-/// Below the range that the kernel takes the ports of outgoing connections from: one of that range may be a client's by the time the
-/// server is started, or started again after a kill. Test programs that run at the same time share these ports by the hundred: who
-/// listens on the first of a hundred has the rest, until it ends. Each port is given out once.
+/// The ports are below the kernel's ephemeral range, because an outgoing connection could take an ephemeral port before the server starts or
+/// restarts. Concurrent test programs divide the ports into blocks of a hundred: a program owns a block while it listens on the block's first port.
+/// Each port is returned only once.
 /// </remarks>
 public static class FreePorts
 {
@@ -19,12 +19,12 @@ public static class FreePorts
     private static int s_next;
     private static int s_end;
 
-    /// <summary>A port that nobody listens on now, on no address.</summary>
-    /// <exception cref="InvalidOperationException">None of them is free.</exception>
+    /// <summary>Returns a port that is currently free on all addresses.</summary>
+    /// <exception cref="InvalidOperationException">No port is free.</exception>
     public static int Next() => Next(inARow: 1);
 
-    /// <summary>The first of several ports in a row that nobody listens on now. None of the row is given out again.</summary>
-    /// <exception cref="InvalidOperationException">There is no such row.</exception>
+    /// <summary>Reserves several consecutive free ports and returns the first.</summary>
+    /// <exception cref="InvalidOperationException">There are not enough consecutive free ports.</exception>
     public static int Next(int inARow)
     {
         lock (s_lock)
@@ -45,7 +45,7 @@ public static class FreePorts
         }
     }
 
-    /// <summary>Whether a server could listen there now.</summary>
+    /// <summary>Whether a server could listen on the port now.</summary>
     public static bool IsFree(int port) => Listen(port) is { } probe && Close(probe);
 
     private static void TakeHundred()

@@ -1,7 +1,7 @@
 namespace Kv.Testing.Processes;
 
 /// <summary>A file system in a file that can be frozen: writers wait, as during a failover of network storage.</summary>
-/// <remarks>Takes root, a loop device and <c>fsfreeze</c>.</remarks>
+/// <remarks>Requires root, a loop device and <c>fsfreeze</c>.</remarks>
 public sealed class FreezableDisk : IAsyncDisposable
 {
     private FreezableDisk(string folder) => Folder = folder;
@@ -9,7 +9,7 @@ public sealed class FreezableDisk : IAsyncDisposable
     /// <summary>The directory at which it is mounted.</summary>
     public string Folder { get; }
 
-    /// <summary>Why there can be none on this machine; null if there can.</summary>
+    /// <summary>Returns the reason why this machine cannot provide such a disk; null if it can.</summary>
     public static async Task<string?> ObstacleAsync()
     {
         foreach (var program in (string[])["fsfreeze", "mkfs.ext4", "mount", "umount"])
@@ -36,14 +36,14 @@ public sealed class FreezableDisk : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes one and mounts it on a new folder; its bytes lie in a file beside that.</summary>
+    /// <summary>Creates the file system and mounts it on a new folder. The backing file is next to that folder.</summary>
     public static async Task<FreezableDisk> MountAsync(string folder, int megabytes)
     {
         var made = await Command.RunAsync("sh", ["-c", $"mkdir \"$0\" && truncate -s {megabytes}M \"$0.image\" && mkfs.ext4 -q \"$0.image\" && mount -o loop \"$0.image\" \"$0\"", folder]);
         return made.ExitCode == 0 ? new FreezableDisk(folder) : throw new InvalidOperationException($"no disk could be mounted at {folder}: {made.Error.Trim()}");
     }
 
-    /// <summary>From now on it answers nobody.</summary>
+    /// <summary>Freezes the file system, so that writes block.</summary>
     public async Task FreezeAsync() => (await Command.RunAsync("fsfreeze", ["--freeze", Folder])).Succeeded();
 
     /// <summary>Ends the freeze; operations that have been waiting continue.</summary>

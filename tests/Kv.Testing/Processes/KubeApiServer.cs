@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Testing.Processes;
 
-/// <summary>A Kubernetes API server on a free loopback port, whose objects lie in a store that speaks etcd's protocol, and its controller manager.</summary>
+/// <summary>A Kubernetes API server on a free loopback port, backed by an etcd-compatible store, with an optional controller manager.</summary>
 public sealed class KubeApiServer : IAsyncDisposable
 {
     private const string Token = "administrator";
@@ -50,10 +50,10 @@ public sealed class KubeApiServer : IAsyncDisposable
     /// <summary>Address and port that the API server listens on.</summary>
     public Uri Url { get; }
 
-    /// <summary>The authority of its certificate, PEM.</summary>
+    /// <summary>The CA of the server's certificate, PEM.</summary>
     public string Authority => File.ReadAllText(_certificates.AuthorityFile);
 
-    /// <summary>File with which kubectl has all rights.</summary>
+    /// <summary>Path of a kubeconfig file with administrator rights.</summary>
     public string KubeConfig => In("kubeconfig");
 
     /// <summary>A client with all rights.</summary>
@@ -73,8 +73,8 @@ public sealed class KubeApiServer : IAsyncDisposable
 
     private string[] Flags { get; }
 
-    /// <summary>Starts one and waits until it is ready.</summary>
-    /// <param name="store">Its flags about the store: <c>--etcd-servers</c> and those of certificates.</param>
+    /// <summary>Starts an API server and waits until it is ready.</summary>
+    /// <param name="store">The flags that select the store: <c>--etcd-servers</c> and the certificate flags.</param>
     public static async Task<KubeApiServer> StartAsync(params string[] store)
     {
         var server = new KubeApiServer(store);
@@ -82,15 +82,15 @@ public sealed class KubeApiServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Ends it with kill -9 and starts it again. SIGTERM would have it wait a minute for open watches.</summary>
-    /// <param name="flags">Added to those it had.</param>
+    /// <summary>Kills the API server and starts it again. After SIGTERM it would wait a minute for open watches.</summary>
+    /// <param name="flags">Flags to add to the previous flags.</param>
     public async Task RestartAsync(params string[] flags)
     {
         await _server!.DisposeAsync();
         await LaunchAsync(flags);
     }
 
-    /// <summary>Starts the controller manager, which makes pods for deployments and removes what is in a deleted namespace.</summary>
+    /// <summary>Starts the controller manager, which creates the pods of deployments and empties deleted namespaces.</summary>
     public void StartControllers() => _controllers = BackgroundProcess.Start(
         "kube-controller-manager",
         [
@@ -99,9 +99,9 @@ public sealed class KubeApiServer : IAsyncDisposable
         ],
         static _ => { });
 
-    /// <summary>Sends a request; the answer's status code and JSON.</summary>
+    /// <summary>Sends a request and returns the status code and JSON of the response.</summary>
     /// <param name="method">GET, POST and so on.</param>
-    /// <param name="path">With its query.</param>
+    /// <param name="path">The path with its query string.</param>
     /// <param name="body">An object, or null.</param>
     /// <param name="type">The body's media type.</param>
     public async Task<(int Status, JsonNode Answer)> SendAsync(

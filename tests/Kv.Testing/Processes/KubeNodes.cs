@@ -8,12 +8,12 @@ namespace Kv.Testing.Processes;
 /// <summary>Stands in for Kubernetes' scheduler and kubelets: each pod is a process with its own address, name, volumes and read-only root.</summary>
 /// <remarks>
 /// <code>
-///  pod without a node      bound to one that takes pods, if possible to one without its like
-///  pod on a node           started by bubblewrap, as the user that it names and as process 1; asked by its probes
+///  pod without a node      bound to a schedulable node, preferably an empty one
+///  pod on a node           started by bubblewrap as process 1, under the pod's user; its probes are run
 ///  pod to be deleted       gets SIGTERM, then SIGKILL after its grace period, and is removed once it has ended
 /// </code>
-/// All pods share this machine's loopback: a pod has an address of 127.77.0.0/16, a new one at each start, and where it says 0.0.0.0 that address is meant. Names are
-/// looked up in <c>/etc/hosts</c>, which has what the services publish.
+/// All pods share this machine's loopback interface. At each start, a pod gets a new address in 127.77.0.0/16, which replaces 0.0.0.0 in its
+/// configuration. Names are resolved through <c>/etc/hosts</c>, which lists the names that the services publish.
 /// </remarks>
 public sealed partial class KubeNodes : IAsyncDisposable
 {
@@ -33,7 +33,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
     private KubeNodes(KubeApiServer kube, IReadOnlyDictionary<string, string[]> programs, string[] folders)
     {
         (_kube, _programs, _folders) = (kube, programs, folders);
-        // Linux kills a process that is to die with its parent as soon as the thread ends that started it, and a thread of the pool ends when it had nothing to do for some seconds.
+        // Linux sends the parent-death signal when the thread that started a process exits, and pool threads exit after a few idle seconds. So pods
+        // are started from a dedicated thread.
         new Thread(() =>
         {
             foreach (var launch in _launches.GetConsumingEnumerable())
@@ -44,10 +45,10 @@ public sealed partial class KubeNodes : IAsyncDisposable
         { IsBackground = true, Name = "pods" }.Start();
     }
 
-    /// <summary>Pods that were killed because their liveness probe failed, or that ended by themselves.</summary>
+    /// <summary>Number of pods that exited unexpectedly or were killed because their liveness probe failed.</summary>
     public int Restarts { get; private set; }
 
-    /// <summary>A folder with a program <c>kubectl</c> that also knows <c>exec</c> here.</summary>
+    /// <summary>A folder with a <c>kubectl</c> wrapper that also supports <c>exec</c> for these pods.</summary>
     public string Tools => Path.Combine(_folder, "bin");
 
     /// <summary>Addresses of the ready pods of a namespace, by name.</summary>
@@ -73,7 +74,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
 
     private readonly List<string> _log = [];
 
-    /// <summary>Why pods cannot be started on this machine; null if they can.</summary>
+    /// <summary>Returns the reason why pods cannot be started on this machine; null if they can.</summary>
     public static async Task<string?> ObstacleAsync()
     {
         if (!Command.Exists("bwrap"))
@@ -87,9 +88,9 @@ public sealed partial class KubeNodes : IAsyncDisposable
 
     /// <summary>Adds nodes to a control plane.</summary>
     /// <param name="kube">The control plane.</param>
-    /// <param name="count">How many.</param>
-    /// <param name="programs">Programs that the pods' images would have, with what starts them here.</param>
-    /// <param name="folders">Folders of this machine that those need, besides <c>/usr</c>.</param>
+    /// <param name="count">Number of nodes.</param>
+    /// <param name="programs">The programs in the pods' images, each with the local command that replaces it.</param>
+    /// <param name="folders">Local folders that these commands need in addition to <c>/usr</c>.</param>
     public static async Task<KubeNodes> StartAsync(KubeApiServer kube, int count, IReadOnlyDictionary<string, string[]> programs, params string[] folders)
     {
         var nodes = new KubeNodes(kube, programs, folders);
@@ -146,7 +147,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             }
             catch (HttpRequestException)
             {
-                // The API server is busy: the next turn asks again.
+                // The API server is busy; the next iteration retries.
             }
 
             await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100)), Task.Delay(Timeout.Infinite, _over.Token));
@@ -243,7 +244,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             }
             else if (DateTime.UtcNow > pod.KillAt)
             {
-                Restarts++;                                    // it has not stopped in its time
+                Restarts++;                                    // it exceeded its grace period
                 await process.KillAsync();
             }
 
@@ -268,7 +269,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             """), MergePatch);
     }
 
-    /// <summary>Writes the names of pods as DNS has them: of a pod that is not ready only if its service says so.</summary>
+    /// <summary>Publishes the pods' DNS names. A pod that is not ready is published only if its service allows that.</summary>
     private async Task PublishNamesAsync()
     {
         List<Pod> pods;
@@ -288,7 +289,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             }
         }
 
-        await File.WriteAllLinesAsync(Path.Combine(_folder, "hosts"), lines);       // in place: the pods have this very file
+        await File.WriteAllLinesAsync(Path.Combine(_folder, "hosts"), lines);       // in place, because the pods have this file mounted
     }
 
     private async Task StartAsync(Pod pod)
@@ -323,7 +324,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
         }
 
         place.AddRange(["--remount-ro", "/"]);
-        // For kubectl exec: localhost is not this pod's alone here.
+        // For kubectl exec: all pods share localhost here.
         var local = $"{pod.Name}.{pod.Spec["subdomain"]}.{pod.Space}.svc";
         WriteScript($"exec-{pod.Name}", $"exec bwrap {string.Join(' ', place.Select(part => Quote(part.Replace("localhost", local, StringComparison.Ordinal))))} \\\n  --setenv ETCDCTL_ENDPOINTS {variables["SCHEME"]}://{local}:2379 --setenv ETCDCTL_API 3 \"$@\"");
         pod.Process = await LaunchAsync([.. place, .. _programs.GetValueOrDefault(command[0]) ?? [command[0]], .. command[1..]], line =>
@@ -336,7 +337,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
         (pod.HasStarted, pod.Failures) = (false, 0);
     }
 
-    /// <summary>Starts a process on the thread for that.</summary>
+    /// <summary>Starts a process on the dedicated launcher thread.</summary>
     private Task<BackgroundProcess> LaunchAsync(string[] arguments, Action<string> output)
     {
         var started = new TaskCompletionSource<BackgroundProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -412,7 +413,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
         return folder;
     }
 
-    /// <summary>Writes what a pod needs to call the API server: its account's token, the authority and the namespace.</summary>
+    /// <summary>Writes the files that a pod needs to call the API server: the service account's token, the CA and the namespace.</summary>
     private async Task WriteServiceAccountAsync(Pod pod, string folder)
     {
         var (_, issued) = await _kube.SendAsync(
@@ -435,7 +436,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
 
     private static string Quote(string text) => $"'{text.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 
-    /// <summary>Finds the process that bubblewrap has started: signals are meant for that.</summary>
+    /// <summary>Finds the process that bubblewrap started, which is the target of signals.</summary>
     private static int ChildOf(int process) => int.Parse(File.ReadAllText($"/proc/{process}/task/{process}/children").Trim(), CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"\$\((\w+)\)")]

@@ -3,7 +3,7 @@ namespace Kv.Testing.Processes;
 /// <summary>The gateway as a real process on free loopback ports, with a temporary data directory.</summary>
 public sealed class KvServer : IAsyncDisposable
 {
-    /// <summary>Exit code of a process that SIGTERM ended, as shells have it: 128 and the signal's number.</summary>
+    /// <summary>Exit code of a process that was terminated by SIGTERM, in the shell's convention: 128 plus the signal number.</summary>
     public const int EndedByTerm = 143;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-interop-").FullName;
@@ -58,8 +58,8 @@ public sealed class KvServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until the log has a text.</summary>
-    /// <exception cref="TimeoutException">It did not come within a minute; the message ends with the log.</exception>
+    /// <summary>Waits until the log contains a text.</summary>
+    /// <exception cref="TimeoutException">The text did not appear within a minute. The message includes the log.</exception>
     public async Task LogHasAsync(string text)
     {
         var found = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -79,13 +79,13 @@ public sealed class KvServer : IAsyncDisposable
         }
     }
 
-    /// <summary>The process.</summary>
+    /// <summary>The process id.</summary>
     public int Id => Running.Id;
 
-    /// <summary>Starts one and waits until it says that it is ready, which it says at level info.</summary>
+    /// <summary>Starts a server and waits until it logs that it is ready, which requires the log level info.</summary>
     public static Task<KvServer> StartAsync(params string[] flags) => StartUnderAsync([], flags);
 
-    /// <summary>Starts a server through a command that runs it in its own place, such as <c>nsenter</c>.</summary>
+    /// <summary>Starts a server through a launcher that replaces itself with the server, such as <c>nsenter</c>.</summary>
     public static async Task<KvServer> StartUnderAsync(string[] launcher, params string[] flags)
     {
         var server = new KvServer(launcher, flags);
@@ -93,7 +93,7 @@ public sealed class KvServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Starts the members of a new cluster, named a, b, c and so on, and waits until each says that it is ready.</summary>
+    /// <summary>Starts the members of a new cluster, named a, b, c and so on, and waits until all are ready.</summary>
     public static async Task<IReadOnlyList<KvServer>> StartClusterAsync(int members, params string[] flags)
     {
         var servers = Enumerable.Range(0, members).Select(i => new KvServer([], []) { Name = ((char)('a' + i)).ToString() }).ToList();
@@ -106,10 +106,13 @@ public sealed class KvServer : IAsyncDisposable
     /// <summary>Creates a server without starting it, for instance to join a cluster: its URLs are known before it runs.</summary>
     public static KvServer Prepare(string name, params string[] flags) => new([], flags) { Name = name };
 
-    /// <summary>Sets the flags of later starts, besides name, data directory and URLs.</summary>
+    /// <summary>Sets the flags for later starts, in addition to the name, the data directory and the URLs.</summary>
     public void UseFlags(params string[] flags) => _flags = flags;
 
-    /// <summary>Path of the program under test: what <c>KV_SERVER</c> names, a Kv.Gateway.dll or a native program, or else the gateway's assembly in the configuration these tests were built in.</summary>
+    /// <summary>
+    /// Path of the program under test: the Kv.Gateway.dll or native program in <c>KV_SERVER</c>, or else the gateway built in the same configuration
+    /// as the tests.
+    /// </summary>
     public static string Assembly()
     {
         if (Environment.GetEnvironmentVariable("KV_SERVER") is { Length: > 0 } given)
@@ -124,7 +127,7 @@ public sealed class KvServer : IAsyncDisposable
     /// <summary>The command that runs <see cref="Assembly"/>, with its path as the first argument.</summary>
     public static string Host => HostOf(Assembly());
 
-    /// <summary>The command that runs a build: <c>dotnet</c> for a Kv.Gateway.dll, and for a native program <c>env</c>, which becomes that program.</summary>
+    /// <summary>Returns the command that runs a build: <c>dotnet</c> for Kv.Gateway.dll, and <c>env</c> for a native program.</summary>
     public static string HostOf(string build) => Path.GetExtension(build) == ".dll" ? "dotnet" : "env";
 
     /// <summary>Path of the repository that these tests are in.</summary>
@@ -139,10 +142,10 @@ public sealed class KvServer : IAsyncDisposable
         return root.FullName;
     }
 
-    /// <summary>kill -9.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public Task KillAsync() => Running.KillAsync();
 
-    /// <summary>SIGTERM; returns the exit code, <see cref="EndedByTerm"/> if all went well.</summary>
+    /// <summary>Sends SIGTERM and returns the exit code, which is <see cref="EndedByTerm"/> after a clean shutdown.</summary>
     public async Task<int> TerminateAsync()
     {
         await SignalAsync("TERM");
@@ -152,7 +155,7 @@ public sealed class KvServer : IAsyncDisposable
     /// <summary>Sends a signal by its short name.</summary>
     public async Task SignalAsync(string name) => (await Command.RunAsync("bash", ["-c", $"kill -{name} {Running.Id}"])).Succeeded();
 
-    /// <summary>Waits until it ends on its own; returns the exit code.</summary>
+    /// <summary>Waits until the process exits, and returns its exit code.</summary>
     public Task<int> EndAsync() => Running.Ended.WaitAsync(TimeSpan.FromSeconds(30));
 
     /// <summary>Starts it again on the same data and ports.</summary>

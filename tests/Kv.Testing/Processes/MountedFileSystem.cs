@@ -1,10 +1,10 @@
 namespace Kv.Testing.Processes;
 
 /// <summary>A file system of a chosen kind, mounted on a folder until it is disposed.</summary>
-/// <remarks>Takes root; those that need a device also take a loop device and the program that makes them.</remarks>
+/// <remarks>Requires root. File systems on a block device also require a loop device and their <c>mkfs</c> program.</remarks>
 public sealed class MountedFileSystem : IAsyncDisposable
 {
-    /// <summary>Shell commands, by kind, that make one for the folder <c>$0</c>, and that mount it there.</summary>
+    /// <summary>For each kind, the shell commands that create the file system and mount it on the folder <c>$0</c>.</summary>
     private static readonly Dictionary<string, (string Make, string Mount)> _kinds = new()
     {
         ["ext4"] = ("truncate -s 64M $0.image && mkfs.ext4 -q $0.image", "mount -o loop $0.image $0"),
@@ -22,10 +22,10 @@ public sealed class MountedFileSystem : IAsyncDisposable
     /// <summary>The directory at which it is mounted.</summary>
     public string Folder { get; }
 
-    /// <summary>Makes a file system and mounts it on a new folder; what it is made of lies beside that.</summary>
+    /// <summary>Creates a file system and mounts it on a new folder. Its backing files are next to that folder.</summary>
     /// <param name="kind">One of: ext4, ext4 without birth times, xfs, btrfs, overlay, tmpfs.</param>
     /// <param name="folder">The new folder; its path has no spaces.</param>
-    /// <returns>The file system, or why this machine cannot have one.</returns>
+    /// <returns>The file system, or the reason why this machine cannot provide it.</returns>
     public static async Task<(MountedFileSystem? Disk, string Obstacle)> MountAsync(string kind, string folder)
     {
         var (make, mount) = _kinds[kind];
@@ -33,7 +33,7 @@ public sealed class MountedFileSystem : IAsyncDisposable
         return made.ExitCode == 0 ? (new MountedFileSystem(folder, mount), "") : (null, $"no {kind} can be mounted here: {made.Error.Trim()}");
     }
 
-    /// <summary>Unmounts it and mounts it again, as after a start of the machine.</summary>
+    /// <summary>Unmounts the file system and mounts it again, as a reboot does.</summary>
     public async Task RemountAsync() => (await Command.RunAsync("sh", ["-c", $"umount $0 && {_mount}", Folder])).Succeeded();
 
     /// <inheritdoc/>

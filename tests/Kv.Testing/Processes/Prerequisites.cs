@@ -17,7 +17,7 @@ public static class Prerequisites
     /// <summary>The Python that has the client libraries: <c>KV_INTEROP_PYTHON</c>, or the system's.</summary>
     public static string Python => Environment.GetEnvironmentVariable("KV_INTEROP_PYTHON") is { Length: > 0 } given ? given : "/usr/bin/python3";
 
-    /// <summary>The folder with the server programs of the newest PostgreSQL; null if only its client is installed, or nothing.</summary>
+    /// <summary>The folder with the server programs of the newest PostgreSQL; null if no server is installed.</summary>
     public static string? PostgresPrograms => !Directory.Exists(PostgresFolder) ? null : Directory.GetDirectories(PostgresFolder)
         .Order(StringComparer.Ordinal)
         .Select(static version => Path.Combine(version, "bin"))
@@ -33,7 +33,7 @@ public static class Prerequisites
             : null;
     }
 
-    /// <summary>Ends the calling test at once if a need is not met: as not run, or as failed if the need is required.</summary>
+    /// <summary>Skips the calling test if a need is not met, or fails it if the need is required.</summary>
     public static void Require(params string[] needs)
     {
         if (SkipReason(needs) is { } reason)
@@ -47,13 +47,13 @@ public static class Prerequisites
         }
     }
 
-    /// <summary>Says why the first unmet need is not met; null if all are.</summary>
+    /// <summary>Describes the first unmet need; null if all are met.</summary>
     public static string? Obstacle(params string[] needs) => needs
         .Select(static need => _obstacles.GetOrAdd(need, static need => new Lazy<string?>(() => ProbesOf(need).OfType<string>().FirstOrDefault())).Value)
         .OfType<string>()
         .FirstOrDefault();
 
-    /// <summary>Runs the checks of a need lazily, so that each may rely on the earlier ones. Null is a check that passed.</summary>
+    /// <summary>Runs the checks of a need lazily, so that each may rely on the earlier checks. A check that passes yields null.</summary>
     private static IEnumerable<string?> ProbesOf(string need)
     {
         switch (need.Split(':', 2))
@@ -89,7 +89,7 @@ public static class Prerequisites
                 yield return OnPath("patroni");
                 yield return Obstacle("psql", "curl", "unshare", "setpriv");
                 yield return PostgresPrograms is null ? "the PostgreSQL server is not installed" : null;
-                // Debian's package is content with python3-consul in place of python3-etcd. The first line of the script names its Python.
+                // Debian's package accepts python3-consul instead of python3-etcd. The script's first line names its Python interpreter.
                 yield return Try(
                     "Patroni lacks its modules for etcd or PostgreSQL",
                     "$(sed -n '1s/^#!//p' \"$(command -v patroni)\") -c 'import patroni.dcs.etcd3, patroni.psycopg'");
@@ -108,7 +108,7 @@ public static class Prerequisites
     /// <summary>Runs a shell command with arguments from <c>$0</c> on. If it fails, returns the problem and the command's own error.</summary>
     private static string? Try(string problem, string command, params string[] arguments)
     {
-        // Test attributes ask from their constructors, which cannot await.
+        // Test attributes call this from their constructors, which cannot await.
         var result = Task.Run(() => Command.RunAsync("sh", ["-c", command, .. arguments])).GetAwaiter().GetResult();
         var lines = result.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var detail = lines.LastOrDefault(static line => line.Contains("Error: ", StringComparison.Ordinal)) ?? lines.LastOrDefault();

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Testing.Processes;
 
-/// <summary>A Prometheus that reads metrics each second and keeps in mind which alerts have fired.</summary>
+/// <summary>A Prometheus server that scrapes metrics every second and records which alerts have fired.</summary>
 public sealed class PrometheusServer : IAsyncDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-prometheus-").FullName;
@@ -28,9 +28,9 @@ public sealed class PrometheusServer : IAsyncDisposable
             "prometheus", [$"--config.file={_folder}/prometheus.yaml", $"--storage.tsdb.path={_folder}/data", $"--web.listen-address={endpoint}"], _log.Enqueue);
     }
 
-    /// <summary>Starts one and waits until it answers.</summary>
-    /// <param name="rules">The rules of its alerts, as YAML.</param>
-    /// <param name="targets">Where it reads metrics, as HOST:PORT.</param>
+    /// <summary>Starts Prometheus and waits until it responds.</summary>
+    /// <param name="rules">The alerting rules, as YAML.</param>
+    /// <param name="targets">The scrape targets, as HOST:PORT.</param>
     public static async Task<PrometheusServer> StartAsync(string rules, IEnumerable<string> targets)
     {
         var server = new PrometheusServer(rules, targets);

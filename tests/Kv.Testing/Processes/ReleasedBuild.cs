@@ -1,6 +1,6 @@
 namespace Kv.Testing.Processes;
 
-/// <summary>The server as it was released. Every later build understands its data and its members.</summary>
+/// <summary>Provides released builds of the server. Every later build must read their data and work in a cluster with them.</summary>
 /// <remarks>
 /// Each release is built once from the repository's history, into <c>artifacts</c>.
 /// <c>KV_RELEASED_GATEWAY</c> names the Kv.Gateway.dll of an existing build to use instead.
@@ -42,7 +42,7 @@ public static class ReleasedBuild
         Directory.CreateDirectory(half);
         try
         {
-            // Without the variables by which a build passes itself on to its children. The properties skip analyzers, nullable analysis and docs.
+            // Clears the variables that MSBuild passes to its child processes. The properties skip analyzers, nullable analysis and docs.
             (await Command.RunAsync(
                 "bash",
                 ["-c", """

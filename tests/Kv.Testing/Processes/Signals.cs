@@ -3,22 +3,22 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Testing.Processes;
 
-/// <summary>Sends signals that .NET has no call for.</summary>
+/// <summary>Sends POSIX signals for which .NET has no API.</summary>
 public static partial class Signals
 {
-    /// <summary>Ends a process at once.</summary>
+    /// <summary>SIGKILL: ends a process immediately.</summary>
     public const int Kill = 9;
 
-    /// <summary>Asks a process to end.</summary>
+    /// <summary>SIGTERM: asks a process to exit.</summary>
     public const int Terminate = 15;
 
-    /// <summary>Lets a stopped process go on.</summary>
+    /// <summary>SIGCONT: resumes a paused process.</summary>
     public const int Continue = 18;
 
-    /// <summary>Holds a process where it is.</summary>
+    /// <summary>SIGSTOP: pauses a process.</summary>
     public const int Stop = 19;
 
-    /// <summary>Sends one; false when there is no such process any more.</summary>
+    /// <summary>Sends a signal; returns false if the process no longer exists.</summary>
     public static bool Send(int processId, int signal)
     {
         const int NoSuchProcess = 3;

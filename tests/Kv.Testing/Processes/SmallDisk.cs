@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace Kv.Testing.Processes;
 
-/// <summary>A file system of its own with little room, in memory, that only processes started through <see cref="Launcher"/> see.</summary>
+/// <summary>A small in-memory file system that is visible only to processes started through <see cref="Launcher"/>.</summary>
 /// <remarks>
-/// It lives in a user and mount namespace, which needs no root where unprivileged namespaces are allowed. A process that does
-/// nothing keeps it; it is gone when that one ends.
+/// It exists in a user and mount namespace, which needs no root if unprivileged namespaces are allowed. An idle process keeps the namespace alive;
+/// the disk disappears when that process exits.
 /// </remarks>
 public sealed class SmallDisk : IAsyncDisposable
 {
@@ -21,15 +21,15 @@ public sealed class SmallDisk : IAsyncDisposable
     /// <summary>The directory at which it is mounted, for processes that see it.</summary>
     public string Folder { get; }
 
-    /// <summary>The same folder for this process, which does not see it there.</summary>
+    /// <summary>The path through which this process, which is outside the namespace, reaches the same folder.</summary>
     public string FolderFromOutside => $"/proc/{_keeper.Id}/root{Folder}";
 
     private string Filler => Path.Combine(FolderFromOutside, "filler");
 
-    /// <summary>The command that runs another one where the disk is.</summary>
+    /// <summary>The command prefix that runs a program inside the disk's namespace.</summary>
     public string[] Launcher => ["nsenter", "--preserve-credentials", "--user", "--mount", "--target", $"{_keeper.Id}"];
 
-    /// <summary>Why there can be none on this machine; null if there can.</summary>
+    /// <summary>The reason why this machine cannot provide such a disk; null if it can.</summary>
     public static string? Obstacle()
     {
         foreach (var program in (string[])["unshare", "nsenter", "mount"])
@@ -46,7 +46,7 @@ public sealed class SmallDisk : IAsyncDisposable
         return probe.ExitCode == 0 ? null : $"user namespaces or mounts in them are not allowed here: {probe.StandardError.ReadToEnd().Trim()}";
     }
 
-    /// <summary>Mounts one over an empty folder.</summary>
+    /// <summary>Mounts a new disk on an empty folder.</summary>
     public static async Task<SmallDisk> MountAsync(string folder, int megabytes)
     {
         var keeper = Command.Start("unshare",
@@ -59,11 +59,11 @@ public sealed class SmallDisk : IAsyncDisposable
         return new SmallDisk(keeper, folder);
     }
 
-    /// <summary>Runs a shell command where the disk is.</summary>
+    /// <summary>Runs a shell command inside the disk's namespace.</summary>
     public async Task<string> ShellAsync(string command) =>
         (await Command.RunAsync(Launcher[0], [.. Launcher[1..], "sh", "-c", command])).Succeeded();
 
-    /// <summary>Leaves no byte free.</summary>
+    /// <summary>Fills the disk completely.</summary>
     public void Fill()
     {
         using var file = new FileStream(Filler, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, bufferSize: 0);
@@ -76,12 +76,12 @@ public sealed class SmallDisk : IAsyncDisposable
             }
             catch (IOException)
             {
-                piece = piece[..(piece.Length / 16)];           // full for this size: the rest in smaller pieces
+                piece = piece[..(piece.Length / 16)];           // no room for this size: continue with smaller pieces
             }
         }
     }
 
-    /// <summary>Gives the space back that <see cref="Fill"/> took.</summary>
+    /// <summary>Frees the space that <see cref="Fill"/> used.</summary>
     public void Free() => File.Delete(Filler);
 
     /// <inheritdoc/>

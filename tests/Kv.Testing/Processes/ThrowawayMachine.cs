@@ -1,8 +1,9 @@
 namespace Kv.Testing.Processes;
 
-/// <summary>This machine's system once more, started by systemd for some commands: what they install, write and listen on is gone afterwards.</summary>
+/// <summary>A disposable copy of this machine's system, booted by systemd. The commands that run in it leave no files or listeners behind.</summary>
 /// <remarks>
-/// Its files are a layer of memory over this machine's, its network is a loopback of its own, and its first process is systemd. Takes root, and namespaces.
+/// Its file system is an in-memory overlay over this machine's, it has its own loopback network, and its first process is systemd. Requires root and
+/// namespaces.
 /// </remarks>
 public static class ThrowawayMachine
 {
@@ -30,7 +31,7 @@ public static class ThrowawayMachine
         exec chroot . /bin/sh -c 'umount -l /old; exec /lib/systemd/systemd --system --unit=judge.service --log-target=journal --show-status=no'
         """;
 
-    /// <summary>Why there can be none here; null if there can.</summary>
+    /// <summary>Returns the reason why this machine cannot provide such a copy; null if it can.</summary>
     public static async Task<string?> ObstacleAsync()
     {
         if (!File.Exists("/lib/systemd/systemd"))
@@ -49,9 +50,9 @@ public static class ThrowawayMachine
         }
     }
 
-    /// <summary>Runs commands there, the first that fails ends them; their output, and all files that they left in their folder are gone.</summary>
-    /// <param name="commands">For bash.</param>
-    /// <param name="files">Files that they find beside them: names, with the paths to copy them from.</param>
+    /// <summary>Runs commands in a new machine until one fails, and returns their output. Files that they create are discarded.</summary>
+    /// <param name="commands">The commands, for Bash.</param>
+    /// <param name="files">Files to copy into the working directory: each name with its source path.</param>
     /// <exception cref="InvalidOperationException">The machine did not start.</exception>
     public static async Task<CommandResult> RunAsync(string commands, IReadOnlyDictionary<string, string> files)
     {

@@ -8,9 +8,8 @@ namespace Kv.Testing.Raft;
 /// which report every step.
 /// </summary>
 /// <remarks>
-/// It remembers what it has seen of all nodes for as long as it lives, so it sees contradictions between moments and across
-/// restarts. Each check looks at what is new only: cost grows with the events, not with the length of the logs. The five safety
-/// properties are those of the Raft paper's figure 3.
+/// Keeps all observations of all nodes, so it detects contradictions over time and across restarts. Each check examines only new state, so the cost
+/// grows with the number of events and not with the length of the logs. The five safety properties are those in figure 3 of the Raft paper.
 /// </remarks>
 /// <param name="origin">The index of a snapshot that all nodes begin with, 0 for none.</param>
 public sealed class RaftInvariants(ulong origin = 0)
@@ -32,7 +31,7 @@ public sealed class RaftInvariants(ulong origin = 0)
     public Entry CommittedAt(ulong index) => Known(index).Entry;
 
     /// <summary>Checks a node after any change.</summary>
-    /// <exception cref="RaftBugException">A rule is broken; the message says which, where and with what numbers.</exception>
+    /// <exception cref="RaftBugException">An invariant is violated. The message names it, with the node and the values.</exception>
     public void Check(RaftCore node)
     {
         if (!_seen.TryGetValue(node.Id, out var seen))
@@ -55,8 +54,8 @@ public sealed class RaftInvariants(ulong origin = 0)
     public void Restarted(ulong id) => _seen.Remove(id);
 
     /// <summary>
-    /// Forgets what followed a committed entry, and all votes, as a majority of disks lost them: other entries may follow, also
-    /// under terms used before.
+    /// Forgets all votes and everything after a committed entry, because a majority of disks lost them. Different entries may follow, even in terms
+    /// that were used before.
     /// </summary>
     public void Forget(ulong after)
     {
@@ -71,7 +70,7 @@ public sealed class RaftInvariants(ulong origin = 0)
         }
     }
 
-    /// <summary>Records a message that a node has sent: a vote is given for ever.</summary>
+    /// <summary>Records a message that a node has sent. A vote is binding forever.</summary>
     /// <exception cref="RaftBugException">The node voted for two candidates in one term.</exception>
     public void Sent(RaftMessage message)
     {
@@ -90,7 +89,7 @@ public sealed class RaftInvariants(ulong origin = 0)
     }
 
     /// <summary>Records that a node applied a membership change: all nodes must arrive at the same membership at its index.</summary>
-    /// <exception cref="RaftBugException">Another node came to a different one, or the change skipped the rules of joint consensus.</exception>
+    /// <exception cref="RaftBugException">Another node computed a different membership, or the change violated the rules of joint consensus.</exception>
     public void ConfApplied(ulong id, ulong index, ConfState before, ConfState after)
     {
         if (!_confs.TryAdd(index, after))
@@ -155,7 +154,7 @@ public sealed class RaftInvariants(ulong origin = 0)
         }
     }
 
-    /// <summary>Checks state machine safety: a committed entry is the same on every node and for ever.</summary>
+    /// <summary>Checks state machine safety: a committed entry is the same on every node and never changes.</summary>
     private void CheckCommitted(RaftCore node, Seen seen)
     {
         var log = node.Log;
@@ -206,7 +205,7 @@ public sealed class RaftInvariants(ulong origin = 0)
             return;
         }
 
-        // Leader completeness: whatever was committed in an earlier term is in a new leader's log.
+        // Leader completeness: a new leader's log has every entry committed in an earlier term.
         for (var index = Committed; index > node.Log.BaseIndex; index--)
         {
             var (entry, inTerm) = Known(index);

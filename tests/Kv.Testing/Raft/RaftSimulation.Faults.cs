@@ -81,7 +81,7 @@ public sealed partial class RaftSimulation
         var ids = _nodes.Keys.ToArray();
         switch (_faults.NextInt(4))
         {
-            case 0:                                    // mended for a while
+            case 0:                                    // no partition for a while
                 break;
             case 1:                                    // one direction between two nodes
                 Network.Cut(ids[_faults.NextInt(ids.Length)], ids[_faults.NextInt(ids.Length)]);
@@ -103,7 +103,7 @@ public sealed partial class RaftSimulation
         {
             return;
         }
-        // Now and then all at once: only what is durable counts then.
+        // Occasionally all nodes crash at once, so that only durable state survives.
         if (_faults.NextBool(0.1))
         {
             foreach (var node in _nodes.Values)
@@ -113,7 +113,7 @@ public sealed partial class RaftSimulation
         }
         else if (AnyInMidWrite() is { } writing && _faults.NextBool(0.7))
         {
-            Crash(writing);                            // where it hurts: promises may have left that the disk does not hold
+            Crash(writing);                            // the worst moment: the node may have sent messages about state that is not on disk
         }
         else if (AnyRunning() is { } node)
         {
@@ -138,7 +138,7 @@ public sealed partial class RaftSimulation
         var written = 0;
         if (node.Writing is { } ready)
         {
-            // The write may have been finished without anyone hearing of it, or be torn between its records.
+            // The write may have completed without being acknowledged, or be torn between its records.
             written = _faults.NextInt(ready.Events.Count + 1);
             for (var i = 0; i < written; i++)
             {

@@ -4,11 +4,11 @@ using Kv.Actors.Raft;
 
 namespace Kv.Testing.Raft;
 
-/// <summary>A cluster of Raft cores under virtual time, with an unreliable network and disks. Everything follows from the seed.</summary>
+/// <summary>A cluster of Raft cores under virtual time, with an unreliable network and disks. The seed determines the whole run.</summary>
 /// <remarks>
-/// Every node runs as <c>RaftActor</c> would: one write at a time, early messages before it, late ones after. After each event the
-/// node it happened to is checked by <see cref="RaftInvariants"/>; beyond those, that what is committed is durable on a quorum, that a
-/// read never returns an index older than what was committed when it was asked, and that equal indexes mean equal state machines.
+/// Every node runs as in <c>RaftActor</c>: one write at a time, with early messages sent before it and late messages after it. After each event, <see
+/// cref="RaftInvariants"/> checks the affected node. The simulation also checks that committed entries are durable on a quorum, that a read never
+/// returns an index below the commit index at the time of the request, and that state machines are equal at equal indexes.
 /// </remarks>
 public sealed partial class RaftSimulation
 {
@@ -28,7 +28,7 @@ public sealed partial class RaftSimulation
     private bool _healed;
 
     /// <summary>Sets up the nodes; nothing runs yet.</summary>
-    /// <param name="seed">Everything follows from it, the nodes' knobs included.</param>
+    /// <param name="seed">Determines the whole run, including the nodes' settings.</param>
     /// <param name="options">The faults.</param>
     /// <param name="trace">Keep the last events as text, for <see cref="Trace"/>.</param>
     public RaftSimulation(ulong seed, RaftSimulationOptions options, bool trace = false)
@@ -70,7 +70,7 @@ public sealed partial class RaftSimulation
     /// <summary>The seed, for failure messages.</summary>
     public ulong Seed { get; }
 
-    /// <summary>The network, to be tuned.</summary>
+    /// <summary>The network, whose fault rates tests may change.</summary>
     public SimRaftNetwork Network { get; }
 
     /// <summary>The invariants, which see every node.</summary>
@@ -88,7 +88,7 @@ public sealed partial class RaftSimulation
     /// <summary>Membership changes that took effect, counted once each.</summary>
     public int ConfChanges { get; private set; }
 
-    /// <summary>Snapshots that followers took in.</summary>
+    /// <summary>Number of snapshots that followers installed.</summary>
     public int InstalledSnapshots { get; private set; }
 
     /// <summary>Crashes so far.</summary>
@@ -108,7 +108,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Ends all faults, restarts whoever is down, and leaves a joint configuration that waits for someone to end it.</summary>
+    /// <summary>Ends all faults, restarts crashed nodes, and leaves any joint configuration that needs an explicit transition.</summary>
     public void Heal()
     {
         _healed = true;
@@ -123,7 +123,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Runs until there is a leader that everyone in the membership has caught up with, and new proposals commit.</summary>
+    /// <summary>Runs until there is a leader, all members have caught up with it, and new proposals commit.</summary>
     /// <returns>False if that does not happen in time.</returns>
     public bool RunUntilConverged(int withinTicks)
     {
@@ -215,7 +215,7 @@ public sealed partial class RaftSimulation
         TickLater(node, life);
     });
 
-    /// <summary>Does what the actor does after every input: see the picture of a batch in the README.</summary>
+    /// <summary>Processes the core's pending output, as the actor does after every input. The Raft README has a diagram of a batch.</summary>
     private void Drain(SimRaftNode node)
     {
         var core = node.Core!;
@@ -352,7 +352,7 @@ public sealed partial class RaftSimulation
         core.Applied(slice.LastIndex);
     }
 
-    /// <summary>A leader that does not step down when it is removed takes no proposals any more: its application ends it.</summary>
+    /// <summary>Stops a removed leader that does not step down, as its application would; it accepts no more proposals.</summary>
     private void StopRemovedLeader(SimRaftNode node)
     {
         var life = node.Life;
@@ -386,7 +386,7 @@ public sealed partial class RaftSimulation
             Fingerprint = (Fingerprint ^ ((ulong)_time.Now * 31) ^ (message.From << 8) ^ message.To ^ (message.Term << 16)) * 0x100000001B3;
             var copies = Network.Fate(message.From, message.To, delays);
             Note(node, copies == 0 ? $"loses {message}" : $"sends {message}");
-            // Half of the messages go through their bytes, so that the format is held to account as well.
+            // Half of the messages are encoded and decoded, to test the wire format too.
             var carried = _random.NextBool(0.5) ? RaftWire.DecodeMessage(RaftWire.Encode(message)) : message;
             for (var i = 0; i < copies; i++)
             {
@@ -441,7 +441,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Commit means durable on a quorum, by the membership of the node that says so first.</summary>
+    /// <summary>Checks that a committed entry is durable on a quorum, using the membership of the first node that reports the commit.</summary>
     private void CheckDurableCommit(SimRaftNode node)
     {
         if (node.Core!.Role != Role.Leader || node.Core.Log.Committed <= _checkedCommit)

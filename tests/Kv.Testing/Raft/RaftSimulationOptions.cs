@@ -3,7 +3,7 @@ namespace Kv.Testing.Raft;
 /// <summary>The kinds and rates of a simulation's faults. Times are in ticks of the nodes' clocks.</summary>
 public sealed record RaftSimulationOptions
 {
-    /// <summary>First voters.</summary>
+    /// <summary>Number of initial voters.</summary>
     public int Nodes { get; init; } = 3;
 
     /// <summary>Nodes that may be added later.</summary>

@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Testing.Raft;
 
-/// <summary>Decides the fate of each message between numbered nodes: lost, repeated, late, reordered, or cut off.</summary>
+/// <summary>Decides whether each message between numbered nodes is lost, duplicated, delayed, reordered or blocked by a partition.</summary>
 /// <remarks>It only decides; the simulation delivers. Delays are in the simulation's units.</remarks>
 public sealed class SimRaftNetwork(Prng random)
 {
@@ -14,7 +14,7 @@ public sealed class SimRaftNetwork(Prng random)
     /// <summary>Probability that a message arrives twice.</summary>
     public double Duplicate { get; set; }
 
-    /// <summary>Probability that a message takes up to ten times as long: long enough to meet a later term.</summary>
+    /// <summary>Probability that a message takes up to ten times as long, which is long enough to arrive in a later term.</summary>
     public double Late { get; set; }
 
     /// <summary>Shortest delay.</summary>
@@ -23,7 +23,7 @@ public sealed class SimRaftNetwork(Prng random)
     /// <summary>Longest usual delay. Messages overtake each other whenever it exceeds <see cref="MinDelay"/>.</summary>
     public int MaxDelay { get; set; } = 10;
 
-    /// <summary>Whether a message sent now would be cut off; one on its way still arrives.</summary>
+    /// <summary>Whether a message sent now would be blocked. Messages already in flight still arrive.</summary>
     public bool IsCut(ulong from, ulong to) => _cut.Contains((from, to));
 
     /// <summary>Cuts one direction.</summary>
@@ -42,10 +42,10 @@ public sealed class SimRaftNetwork(Prng random)
         }
     }
 
-    /// <summary>Mends all cuts.</summary>
+    /// <summary>Restores all links.</summary>
     public void Mend() => _cut.Clear();
 
-    /// <summary>No faults from here on.</summary>
+    /// <summary>Turns off all faults.</summary>
     public void Heal()
     {
         Mend();
@@ -56,7 +56,7 @@ public sealed class SimRaftNetwork(Prng random)
     /// <param name="from">Sender.</param>
     /// <param name="to">Receiver.</param>
     /// <param name="delays">Room for two delays.</param>
-    /// <returns>How many were written.</returns>
+    /// <returns>The number of delays written.</returns>
     public int Fate(ulong from, ulong to, Span<int> delays)
     {
         if (IsCut(from, to) || random.NextBool(Drop))

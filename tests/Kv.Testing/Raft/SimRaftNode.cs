@@ -5,8 +5,8 @@ namespace Kv.Testing.Raft;
 
 /// <summary>A node of the simulation: the content of its disk and, while it runs, its core and state machine.</summary>
 /// <remarks>
-/// The disk keeps encoded events and snapshots; everything else is lost in a crash. The state machine is a running hash over all
-/// applied entries, which is enough to tell whether two nodes applied the same.
+/// The disk keeps encoded events and snapshots; everything else is lost in a crash. The state machine is a running hash over all applied entries,
+/// which is enough to tell whether two nodes applied the same entries.
 /// </remarks>
 public sealed class SimRaftNode(RaftConfig config)
 {
@@ -19,7 +19,7 @@ public sealed class SimRaftNode(RaftConfig config)
     /// <summary>Null while it is down.</summary>
     public RaftCore? Core { get; set; }
 
-    /// <summary>Counts starts, so that what belongs to an earlier life can be told apart.</summary>
+    /// <summary>Number of starts, used to recognize events from before a restart.</summary>
     public int Life { get; set; }
 
     /// <summary>Durable events, as bytes.</summary>
@@ -28,10 +28,10 @@ public sealed class SimRaftNode(RaftConfig config)
     /// <summary>Durable snapshots by index, with the state machine's hash.</summary>
     public Dictionary<ulong, (SnapshotMeta Meta, ulong State)> Snapshots { get; } = [];
 
-    /// <summary>The batch whose write is going on.</summary>
+    /// <summary>The batch that is being written.</summary>
     public Ready? Writing { get; set; }
 
-    /// <summary>The write has to wait until then: another batch is being applied too.</summary>
+    /// <summary>Committed entries that wait to be applied.</summary>
     public Queue<LogSlice> ToApply { get; } = new();
 
     /// <summary>Whether an apply step is scheduled.</summary>
@@ -46,10 +46,10 @@ public sealed class SimRaftNode(RaftConfig config)
     /// <summary>The last index of that log.</summary>
     public ulong DurableLast { get; private set; }
 
-    /// <summary>The index of the snapshot that log begins at.</summary>
+    /// <summary>The index of the snapshot at which that log begins.</summary>
     public ulong DurableBase { get; private set; }
 
-    /// <summary>Units between ticks: clocks differ a little.</summary>
+    /// <summary>Time units between ticks; the nodes' clocks differ slightly.</summary>
     public int TickEvery { get; set; } = 10;
 
     /// <summary>Makes an event durable.</summary>
@@ -92,7 +92,7 @@ public sealed class SimRaftNode(RaftConfig config)
     public bool HasDurably(ulong index, ulong term) =>
         index <= DurableBase || (DurableTerms.TryGetValue(index, out var own) && own == term);
 
-    /// <summary>Starts a new life from what the disk holds.</summary>
+    /// <summary>Starts the node from the contents of its disk.</summary>
     public void Start(Prng random, IReadOnlyList<(ulong Id, ReadOnlyMemory<byte> Context)>? bootstrap)
     {
         Life++;

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Testing.Scheduling;
 
-/// <summary>The right of a test class to run. All test projects of a checkout share one set of slots, so together they cannot overload the machine.</summary>
+/// <summary>Permission for a test class to run. All test projects of a checkout share one set of slots, so together they cannot overload the machine.</summary>
 /// <remarks>
 /// A slot is an exclusive lock on a file in <c>artifacts/test-slots</c>, which the system releases even if the test process is killed.
 /// The class waits before its fixtures and tests begin, so the wait counts against no timeout.
@@ -18,19 +18,19 @@ public class TestSlot : IAsyncLifetime
     private readonly int _wanted;
     private readonly List<FileStream> _held = [];
 
-    /// <summary>One of the checkout's slots.</summary>
+    /// <summary>Requests one of the checkout's slots.</summary>
     public TestSlot()
         : this(1)
     {
     }
 
-    /// <summary>Some of the checkout's slots.</summary>
+    /// <summary>Requests several of the checkout's slots.</summary>
     protected TestSlot(int wanted)
         : this(Path.Combine(KvServer.Repository(), "artifacts", "test-slots"), Total, wanted)
     {
     }
 
-    /// <summary>Some of the slots in a folder; all of them if there are fewer than wanted.</summary>
+    /// <summary>Requests several slots in a folder, or all of them if there are fewer.</summary>
     protected TestSlot(string folder, int total, int wanted) => (_folder, _total, _wanted) = (folder, total, Math.Min(wanted, total));
 
     /// <summary><c>KV_TEST_SLOTS</c>, or two per processor: most tests wait for about half of their time.</summary>
@@ -46,7 +46,7 @@ public class TestSlot : IAsyncLifetime
     {
         Directory.CreateDirectory(_folder);
 
-        // Only the holder of the queue collects slots: two classes that each had some of theirs would wait for each other for ever.
+        // Only the holder of the queue lock acquires slots. Otherwise two classes that each hold some slots could deadlock.
         await using var queue = await LockAnyAsync(["queue"]);
         string[] slots = [.. Enumerable.Range(0, _total).Select(static slot => $"slot-{slot}")];
         while (_held.Count < _wanted)
