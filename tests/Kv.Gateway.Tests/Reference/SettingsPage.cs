@@ -1,0 +1,76 @@
+using System.Text.RegularExpressions;
+using Kv.Gateway.Config;
+using static Kv.Gateway.Tests.Reference.ReferencePage;
+
+namespace Kv.Gateway.Tests.Reference;
+
+/// <summary>Generates <c>docs/reference/settings.md</c> from the files of defaults in <c>hocon</c>.</summary>
+internal static partial class SettingsPage
+{
+    private const string Introduction = """
+        This page lists every HOCON setting with its default. Put the settings that you want to change into a file, and pass the file with
+        `--hocon FILE` or `KV_HOCON=FILE`:
+
+        ```hocon
+        kv.compaction.auto-retention = "24h"
+        kv.store.quota-bytes = 4GiB
+        ```
+
+        Durations have a unit (`100ms`, `2h`). Sizes are bytes, or have a unit (`2GiB`). If a setting has a [flag](flags.md), the flag and its
+        environment variable take precedence over the file. There are complete examples for [a single member](../../hocon/single.conf),
+        [three members on one machine](../../hocon/cluster.conf) and [production](../../hocon/production.conf).
+        """;
+
+    private const string Source = "[reference.conf](../../hocon/reference.conf) and [wal-journal.conf](../../hocon/wal-journal.conf)";
+
+    /// <summary>The contents of the files of defaults.</summary>
+    public static IEnumerable<string> Files =>
+        ((string[])["reference.conf", "wal-journal.conf"]).Select(static name => File.ReadAllText(Path.Combine(Repository.Root, "hocon", name)));
+
+    public static string Generate()
+    {
+        var sections = Files.SelectMany(CommentedHocon.Read).OrderBy(static section => section.Name, StringComparer.Ordinal).ToList();
+        var page = new ReferencePage("Settings", Introduction, Source);
+        page.Contents(sections.Select(static section => section.Name));
+        foreach (var section in sections)
+        {
+            page.Section(section.Name, Prose(section.Comment));
+            page.Table(["Key", "Default", "Description", "Flag"], Rows(section.Settings).Select(static row => new[]
+            {
+                string.Join("<br>", row.Select(static setting => Code(setting.Key))),
+                string.Join("<br>", row.Select(static setting => Code(setting.Value))),
+                Prose(FeatureGate.Replace(FlagNote.Replace(row[0].Comment, ""), "Feature gate: ${name}.")),
+                string.Join("<br>", row.SelectMany(static setting => Flags(setting.Key))),
+            }));
+        }
+
+        return page.ToString();
+    }
+
+    /// <summary>Groups the settings into rows. A setting without a comment shares the row of the preceding comment.</summary>
+    private static List<List<CommentedSetting>> Rows(List<CommentedSetting> settings)
+    {
+        var rows = new List<List<CommentedSetting>>();
+        foreach (var setting in settings)
+        {
+            if (setting.Comment.Length > 0 || rows.Count == 0 || rows[^1][0].Comment.Length == 0)
+            {
+                rows.Add([]);
+            }
+
+            rows[^1].Add(setting);
+        }
+
+        return rows;
+    }
+
+    private static IEnumerable<string> Flags(string key) => EtcdFlags.All
+        .Where(flag => flag.HoconKey == key && flag.AliasOf is null)
+        .Select(static flag => Code($"--{flag.Name}") + (flag.Kind == FlagKind.Milliseconds ? " (in milliseconds)" : ""));
+
+    [GeneratedRegex(@"\s*\[flag [^\]]*\]")]
+    private static partial Regex FlagNote { get; }
+
+    [GeneratedRegex(@"\[feature gate (?<name>\w+)\]")]
+    private static partial Regex FeatureGate { get; }
+}
