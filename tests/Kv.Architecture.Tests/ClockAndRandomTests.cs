@@ -9,7 +9,7 @@ public partial class ClockAndRandomTests
     private static readonly string[] _shellEndings =
         ["Actor.cs", "ActorSetup.cs", "Flow.cs", "Journal.cs", "SnapshotStore.cs", "Serializer.cs", "Extension.cs"];
 
-    /// <summary>Files that are plain but stand at an edge, what each may use, and why.</summary>
+    /// <summary>Files that are exempt because they interact with the environment, with the APIs that each may use and the reason.</summary>
     private static readonly Dictionary<string, (string[] Allowed, string Why)> _edges = new()
     {
         ["Kv.Persistence/Io/PhysicalDisk.cs"] = (["File", "FileStream"], "the one place where files are opened"),
@@ -41,7 +41,7 @@ public partial class ClockAndRandomTests
     private static partial Regex Forbidden { get; }
 
     [Fact]
-    public void Plain_files_reach_for_no_clock_chance_thread_or_file()
+    public void Core_files_use_no_clock_randomness_threads_or_files()
     {
         var used = new HashSet<(string, string)>();
         var findings = new List<string>();
@@ -63,7 +63,7 @@ public partial class ClockAndRandomTests
             "Hand in what is needed instead: MonotonicTime or a TimeProvider for time, Prng for chance, a shell for threads and tasks, "
             + "IDisk for files. If the file is an edge by nature, list it in ClockAndRandomTests with the reason:", findings));
         var stale = _edges.SelectMany(static edge => edge.Value.Allowed.Select(word => (edge.Key, word))).Where(allowed => !used.Contains(allowed)).ToList();
-        Assert.True(stale.Count == 0, $"Exceptions that nothing needs any more, remove them: {string.Join(", ", stale)}");
+        Assert.True(stale.Count == 0, $"Remove these unused exceptions: {string.Join(", ", stale)}");
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Architecture.Tests;
 
-/// <summary>Holds the edge of the HTTP/2 and gRPC server in <c>Kv.Gateway/Transport/Http2</c>: a library that could serve any program.</summary>
+/// <summary>Checks that the HTTP/2 and gRPC server in <c>Kv.Gateway/Transport/Http2</c> stays a library that any program could use.</summary>
 public sealed class Http2LibraryTests
 {
     private const string Folder = "Kv.Gateway/Transport/Http2";
@@ -24,13 +24,13 @@ public sealed class Http2LibraryTests
             "Http2", sources, references, new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, allowUnsafe: true, nullableContextOptions: NullableContextOptions.Enable));
         var errors = compiled.GetDiagnostics().Where(static found => found.Severity == DiagnosticSeverity.Error)
             .Select(static found => $"{found.Location.GetLineSpan().Path}:{found.Location.GetLineSpan().StartLinePosition.Line + 1} {found.GetMessage(System.Globalization.CultureInfo.InvariantCulture)}").ToList();
-        Assert.True(errors.Count == 0, SourceTree.Report($"{Folder} uses .NET, ASP.NET and gRPC's interfaces only. Hand in what it needs of the gateway, as ICallMonitor is:", errors));
+        Assert.True(errors.Count == 0, SourceTree.Report($"{Folder} may use only .NET, ASP.NET and gRPC's interfaces. Pass in gateway code through an interface such as ICallMonitor:", errors));
     }
 
     [Fact]
-    public void The_library_does_not_speak_of_etcd()
+    public void The_library_does_not_mention_etcd()
     {
         var findings = SourceTree.Of(Folder).Where(static file => file.Text.Contains("etcd", StringComparison.OrdinalIgnoreCase)).Select(static file => file.Path).ToList();
-        Assert.True(findings.Count == 0, SourceTree.Report($"What is etcd's belongs into Kv.Gateway/Protocols/Etcd/Grpc, not into {Folder}:", findings));
+        Assert.True(findings.Count == 0, SourceTree.Report($"Code specific to etcd belongs in Kv.Gateway/Protocols/Etcd/Grpc, not in {Folder}:", findings));
     }
 }

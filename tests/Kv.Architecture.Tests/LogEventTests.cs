@@ -22,11 +22,11 @@ public partial class LogEventTests
         Assert.True(lines.Count > 20, "the log methods were not found: has their shape changed?");
         var shared = lines.GroupBy(static line => line.Id).Where(static group => group.Count() > 1)
             .Select(static group => $"{group.Key}: {string.Join(" | ", group.Select(static line => line.Text))}").ToList();
-        Assert.True(shared.Count == 0, SourceTree.Report("Ids that stand for two lines; give the newer one the next free id of its block:", shared));
+        Assert.True(shared.Count == 0, SourceTree.Report("These ids are used twice; give the newer log line the next free id of its block:", shared));
     }
 
     [Fact]
-    public void Metric_names_are_unique_and_every_metric_says_what_it_counts()
+    public void Metric_names_are_unique_and_every_metric_has_a_help_text()
     {
         var metrics = SourceTree.Products.SelectMany(SourceTree.Of)
             .SelectMany(static file => Metric.Matches(file.Text).Select(found => (file.Path, Name: found.Groups["name"].Value, Help: found.Groups["help"].Value)))
@@ -36,13 +36,13 @@ public partial class LogEventTests
             .Concat(metrics.Where(static metric => metric.Help.Length < 10).Select(static metric => $"{metric.Name} says too little of what it counts"))
             .Concat(metrics.Where(static metric => !MetricName.IsMatch(metric.Name)).Select(static metric => $"{metric.Name} is no name in Prometheus's style"))
             .ToList();
-        Assert.True(findings.Count == 0, SourceTree.Report("Every metric has one name, and a sentence with its unit:", findings));
+        Assert.True(findings.Count == 0, SourceTree.Report("Every metric needs a unique name and a help text with its unit:", findings));
     }
 
     [GeneratedRegex(@"^[a-z][a-z0-9_]*$")]
     private static partial Regex MetricName { get; }
 
-    /// <summary>The names above are read from the sources; those at run time may be put together differently.</summary>
+    /// <summary>The test above reads the sources, so it misses names that are composed at run time.</summary>
     [Fact]
     public void A_running_node_s_metrics_all_have_help()
     {

@@ -8,7 +8,7 @@ namespace Kv.Architecture.Tests;
 public class MetricsFedTests
 {
     [Fact]
-    public void Every_registered_meter_is_fed_somewhere_in_the_product()
+    public void Every_registered_metric_is_updated_somewhere_in_the_product()
     {
         var product = string.Join('\n', SourceTree.Products.SelectMany(SourceTree.Of).Where(static file => file.Name != "Metrics.cs").Select(static file => file.Code));
         var unfed = typeof(NodeMetrics).GetProperties()
@@ -16,6 +16,6 @@ public class MetricsFedTests
             .Where(property => !Regex.IsMatch(product, $@"metrics\??\s*\.\s*{property.Name}\b", RegexOptions.IgnoreCase))
             .Select(static property => property.Name)
             .ToList();
-        Assert.True(unfed.Count == 0, SourceTree.Report("Meters that nothing feeds: feed them where the thing happens, or take them out of Metrics.cs:", unfed));
+        Assert.True(unfed.Count == 0, SourceTree.Report("These metrics are never updated; update or remove them:", unfed));
     }
 }

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Kv.Architecture.Tests;
 
-/// <summary>Checks the precautions of the manual and the systemd unit against other programs' behaviour, which a test cannot always run.</summary>
+/// <summary>Checks that the manual and the systemd unit guard against the behaviour of other programs, which the tests cannot always run.</summary>
 public sealed class PlatformHazardsTests
 {
     [Theory]

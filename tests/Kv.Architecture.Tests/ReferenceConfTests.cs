@@ -40,7 +40,7 @@ public partial class ReferenceConfTests
             {
                 continue;
             }
-            // A comment may stand over two keys that belong together.
+            // One comment may describe two keys that belong together.
             var above = lines[i - 1].Trim();
             if (!above.StartsWith('#') && !(Line.IsMatch(lines[i - 1]) && lines[i - 2].Trim().StartsWith('#')))
             {
@@ -96,7 +96,7 @@ public partial class ReferenceConfTests
         }
     }
 
-    /// <summary>A setting that is read into a record and then forgotten does as little as one that is not read.</summary>
+    /// <summary>A setting that is read into a record but never used has no effect.</summary>
     [Fact]
     public void Every_setting_is_used_by_something()
     {
@@ -107,7 +107,7 @@ public partial class ReferenceConfTests
             .Where(property => !Regex.IsMatch(users, $@"\b_?settings\.{property.Name}\b", RegexOptions.IgnoreCase) && Regex.Count(own, $@"\b{property.Name}\b") <= 2)
             .Select(static property => property.Name)
             .ToList();
-        Assert.True(unused.Count == 0, SourceTree.Report("Settings that change nothing: give them their effect, or refuse the key:", unused));
+        Assert.True(unused.Count == 0, SourceTree.Report("These settings have no effect; implement them or refuse the key:", unused));
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public partial class ReferenceConfTests
     private static HashSet<string> ReadBySettings() =>
         [.. KeyLiteral.Matches(SourceTree.Read("Kv.Actors/Settings/KvSettings.cs") + SourceTree.Read("Kv.Actors/Settings/AkkaSettings.cs")).Select(static found => found.Groups["key"].Value)];
 
-    /// <summary>HOCON key to flag, from the table of flags.</summary>
+    /// <summary>Maps HOCON keys to flags, using the flag table.</summary>
     private static Dictionary<string, string> FlagKeys() =>
         FlagLine.Matches(SourceTree.Read("Kv.Gateway/Config/EtcdFlags.cs"))
             .ToDictionary(static found => found.Groups["key"].Value, static found => found.Groups["flag"].Value);
@@ -129,7 +129,7 @@ public partial class ReferenceConfTests
     [GeneratedRegex(@"Yes\(""(?<flag>[\w\-]+)"",[^\n]*?""(?<key>kv\.[\w.\-]+)""")]
     private static partial Regex FlagLine { get; }
 
-    /// <summary>Full keys of a file that has one key a line and sections in braces; a dispatcher's block is Akka's to read.</summary>
+    /// <summary>Returns the full keys of a file with one key per line and sections in braces. Skips dispatcher blocks, which Akka reads.</summary>
     private static IEnumerable<string> Keys(string path)
     {
         var sections = new Stack<string>();

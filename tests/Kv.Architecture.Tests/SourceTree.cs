@@ -3,8 +3,8 @@ using System.Text;
 namespace Kv.Architecture.Tests;
 
 /// <summary>A source file of the repository: its path from the root, and its text with and without comments and strings.</summary>
-/// <param name="Path">With '/' between folders, from the folder with <c>KvActors.sln</c>.</param>
-/// <param name="Text">As it is on disk.</param>
+/// <param name="Path">The path relative to the folder with <c>KvActors.sln</c>, separated by '/'.</param>
+/// <param name="Text">The contents of the file.</param>
 internal sealed record SourceFile(string Path, string Text)
 {
     private string? _code;
@@ -18,13 +18,13 @@ internal sealed record SourceFile(string Path, string Text)
     /// <summary>Folder inside the project, empty for its root.</summary>
     public string Folder => string.Join('/', Segments[1..^1]);
 
-    /// <summary>The text with comments and the insides of strings blanked out, line breaks kept: what the compiler acts on.</summary>
+    /// <summary>The text with comments and the contents of strings replaced by spaces. Line breaks are kept.</summary>
     public string Code => _code ??= WithoutCommentsAndStrings(Text);
 
     /// <summary>Line number, from 1, of a place in <see cref="Text"/> or <see cref="Code"/>.</summary>
     public int LineOf(int offset) => 1 + Text.AsSpan(0, offset).Count('\n');
 
-    /// <summary>The path from the project on: those for clients have a folder of their own.</summary>
+    /// <summary>The segments of the path, starting at the project. Client projects are one folder deeper.</summary>
     private string[] Segments => (Path.StartsWith(SourceTree.Clients, StringComparison.Ordinal) ? Path[SourceTree.Clients.Length..] : Path).Split('/');
 
     private static string WithoutCommentsAndStrings(string text)
@@ -86,7 +86,7 @@ internal static class SourceTree
     /// <summary>The folder with <c>KvActors.sln</c>.</summary>
     public static string Root { get; } = FindRoot();
 
-    /// <summary>The C# files of a project, in order of their path; what the build makes is left out.</summary>
+    /// <summary>Returns the C# files of a project, ordered by path, without build output.</summary>
     public static IReadOnlyList<SourceFile> Of(string project) =>
         [.. Directory.EnumerateFiles(Path.Combine(Root, project), "*.cs", SearchOption.AllDirectories)
             .Select(static file => Path.GetRelativePath(Root, file).Replace('\\', '/'))

@@ -13,11 +13,11 @@ namespace Kv.Client.Tests;
 public sealed class AccessTests
 {
     [Theory, EachServer]
-    public async Task A_user_gets_a_token_and_another_when_the_server_has_forgotten_it(ServerKind kind)
+    public async Task A_user_gets_a_token_and_logs_in_again_when_the_server_no_longer_knows_it(ServerKind kind)
     {
         await using var server = await Server.StartAsync(kind, "--bcrypt-cost=4");
         await using var alice = Connect(server, "alice", "secret");
-        await alice.PutAsync("own/1", "before");                 // authentication is off: a user does no harm
+        await alice.PutAsync("own/1", "before");                 // credentials are harmless while auth is off
         await using (var anybody = new KvClient(server.Url))
         {
             Assert.False((await anybody.Auth.GetStatusAsync()).IsEnabled);
@@ -37,7 +37,7 @@ public sealed class AccessTests
         for (var i = 0; i < 2; i++)
         {
             await server.KillAsync();
-            await server.LaunchAsync();                          // tokens are not kept: this one is unknown now
+            await server.LaunchAsync();                          // a restart invalidates the token
             var next = ExpectAsync(watch, KvEventKind.Put);
             await alice.PutAsync("own/1", "again");
             await next;
@@ -57,7 +57,7 @@ public sealed class AccessTests
         await AdministerAsync(server);
     }
 
-    /// <summary>Undoes what was granted, as root.</summary>
+    /// <summary>Revokes the granted permissions, as root.</summary>
     private static async Task AdministerAsync(Server server)
     {
         await using var root = Connect(server, "root", "root");
@@ -85,7 +85,7 @@ public sealed class AccessTests
         Assert.False((await root.Auth.GetStatusAsync()).IsEnabled);
     }
 
-    /// <summary>Needs the rights that the client's README names, and no others: to the keys under the name, and to the client's markers.</summary>
+    /// <summary>Needs only the permissions that the client's README lists: for the keys under the recipe's name, and for the client's markers.</summary>
     private static async Task UseRecipesAsync(KvClient alice)
     {
         var queue = new KvQueue(alice, "own/queue");
@@ -100,9 +100,9 @@ public sealed class AccessTests
         Assert.Single(await new KvGroup(alice, "own/group").ListAsync());
     }
 
-    /// <summary>The server trusts the root, and its own certificate and the client's come from an authority below it.</summary>
+    /// <summary>The server trusts the root CA. Its certificate and the client's are issued by an intermediate CA.</summary>
     [Fact]
-    public async Task Certificates_are_shown_and_checked()
+    public async Task Certificates_are_presented_and_verified()
     {
         using var root = new Certificates();
         using var known = new Certificates(root);

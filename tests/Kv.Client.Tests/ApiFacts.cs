@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Kv.Client.Tests;
 
-/// <summary>What a program can rely on in a public API, fact by fact: a later API that has them all breaks no program.</summary>
+/// <summary>Lists the facts about a public API that a program can rely on. A later API that has all of them breaks no program.</summary>
 /// <remarks><code>
 /// public class Lock : IDisposable { public int Waiting { get; } }
 ///   class Lock
@@ -13,7 +13,7 @@ namespace Kv.Client.Tests;
 ///   Lock is not sealed
 ///   Lock: public int Waiting get
 /// </code>
-/// Attributes and the values of constants are none: programs have neither need of the first, nor read the second after they are built.</remarks>
+/// Attributes and the values of constants are not facts: a compiled program does not need the former or read the latter.</remarks>
 internal static class ApiFacts
 {
     /// <param name="api">C# declarations without bodies, as PublicApiGenerator writes them.</param>
@@ -26,7 +26,7 @@ internal static class ApiFacts
         var isVirtual = member.Modifiers.FirstOrDefault(static one => one.IsKind(SyntaxKind.VirtualKeyword));
         return isVirtual.IsKind(SyntaxKind.None)
             ? Of(owner, member)
-            : Of(owner, member.WithModifiers(member.Modifiers.Remove(isVirtual))).SelectMany(static fact => new[] { fact, $"{fact} virtual" });       // called as before
+            : Of(owner, member.WithModifiers(member.Modifiers.Remove(isVirtual))).SelectMany(static fact => new[] { fact, $"{fact} virtual" });       // callers are unaffected
     }
 
     private static IEnumerable<string> Of(string owner, MemberDeclarationSyntax member) => member switch

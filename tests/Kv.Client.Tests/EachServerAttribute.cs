@@ -12,11 +12,11 @@ public enum ServerKind
     /// <summary>The service of this repository.</summary>
     KvActors,
 
-    /// <summary>The etcd of the path.</summary>
+    /// <summary>The etcd found on the path.</summary>
     Etcd,
 }
 
-/// <summary>Runs a theory against each kind of server. Without etcd that row says that it was not run; with <c>KV_INTEROP=required</c> it fails.</summary>
+/// <summary>Runs a theory against each kind of server. Without etcd, its row is skipped, or fails with <c>KV_INTEROP=required</c>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class EachServerAttribute : DataAttribute
 {

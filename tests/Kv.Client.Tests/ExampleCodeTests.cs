@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-/// <summary>Compiles the examples of the documentation, each as a program of its own, and looks for public members that none of them shows.</summary>
+/// <summary>Compiles each example in the documentation as a separate program, and reports public members that no example shows.</summary>
 public sealed class ExampleCodeTests
 {
     /// <summary>Code that is compiled with every example.</summary>
@@ -96,7 +96,7 @@ public sealed class ExampleCodeTests
         }
         """;
 
-    /// <summary>The compiler's complaint about an example that is a class and nothing else.</summary>
+    /// <summary>The compiler error for an example that contains only a class.</summary>
     private const string MissingMain = "CS5001";
 
     private static readonly CSharpParseOptions _language = new(LanguageVersion.Latest);
@@ -137,7 +137,9 @@ public sealed class ExampleCodeTests
     private static IEnumerable<INamedTypeSymbol> TypesOf(INamespaceOrTypeSymbol parent) => parent.GetMembers().OfType<INamespaceOrTypeSymbol>()
         .SelectMany(static child => child is INamedTypeSymbol type ? type.DeclaredAccessibility == Accessibility.Public ? TypesOf(type).Prepend(type) : [] : TypesOf(child));
 
-    /// <summary>The type, unless it has static members only, and its members, but for those that every type has, or that an interface asks for.</summary>
+    /// <summary>
+    /// Returns the type (unless it has only static members) and its members, except those that every type has or that implement an interface.
+    /// </summary>
     private static IEnumerable<string> ToShow(INamedTypeSymbol type)
     {
         var asked = type.AllInterfaces.SelectMany(static one => one.GetMembers()).Select(type.FindImplementationForInterfaceMember).OfType<ISymbol>().ToHashSet(SymbolEqualityComparer.Default);

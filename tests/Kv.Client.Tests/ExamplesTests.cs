@@ -5,11 +5,11 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-/// <summary>Runs each example as its reader does, and expects what its page says.</summary>
+/// <summary>Runs each example as a reader would, and expects the output that its page describes.</summary>
 public sealed class ExamplesTests(SharedServers servers)
 {
     [Theory, EachServer]
-    public async Task Instances_find_each_other_and_see_who_goes(ServerKind kind)
+    public async Task Instances_find_each_other_and_notice_departures(ServerKind kind)
     {
         await using var first = await StartAsync(kind, "discovery");
         var own = await first.ReadAsync("up    services/orders/");
@@ -36,7 +36,7 @@ public sealed class ExamplesTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task Lock_and_election_go_to_one_after_the_other(ServerKind kind)
+    public async Task Lock_and_election_pass_from_one_process_to_the_next(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var held = await new KvLockProvider(kv).CreateLock("deploy").AcquireAsync();
@@ -63,7 +63,7 @@ public sealed class ExamplesTests(SharedServers servers)
         public Example(string name, string url) => _process = BackgroundProcess.Start(
             "dotnet", [Path.Combine(AppContext.BaseDirectory, "Kv.Client.Examples.dll"), name, url], line => _lines.Writer.TryWrite(line));
 
-        /// <summary>Waits for a line that has a text.</summary>
+        /// <summary>Waits for a line that contains a text.</summary>
         public async Task<string> ReadAsync(string text)
         {
             using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));

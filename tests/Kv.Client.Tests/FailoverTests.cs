@@ -6,7 +6,7 @@ namespace Kv.Client.Tests;
 public sealed class FailoverTests(SharedServers servers)
 {
     [Theory, EachServer]
-    public async Task An_endpoint_without_a_server_is_passed_over_for_reads_and_writes(ServerKind kind)
+    public async Task An_endpoint_without_a_server_is_skipped_for_reads_and_writes(ServerKind kind)
     {
         var url = await servers.UrlAsync(kind);
         for (var i = 0; i < 4; i++)                              // the first endpoint is drawn at random
@@ -18,7 +18,7 @@ public sealed class FailoverTests(SharedServers servers)
     }
 
     [Fact]
-    public async Task When_nobody_answers_the_error_says_who_was_asked_and_what_became_of_the_write()
+    public async Task When_no_endpoint_answers_the_error_lists_the_endpoints_and_the_outcome_of_the_write()
     {
         var address = $"127.0.0.1:{FreePorts.Next()}";
         await using var kv = new KvClient(new KvClientOptions { Endpoints = [address], Timeout = TimeSpan.FromSeconds(1) });
@@ -28,7 +28,7 @@ public sealed class FailoverTests(SharedServers servers)
     }
 
     [Fact]
-    public async Task A_cluster_that_loses_a_member_goes_on_for_its_clients()
+    public async Task Clients_continue_when_the_cluster_loses_a_member()
     {
         var members = await KvServer.StartClusterAsync(3);
         try
@@ -37,7 +37,7 @@ public sealed class FailoverTests(SharedServers servers)
             await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(20));
             var from = await kv.PutAsync("k", "0", lease);
             await using var watch = kv.WatchAsync("k", new KvWatchOptions { FromRevision = from + 1 }).GetAsyncEnumerator();
-            for (var i = 0; i < members.Count; i++)              // each in its turn, so that it was also the client's own
+            for (var i = 0; i < members.Count; i++)              // each member in turn, including the one that the client uses
             {
                 var next = watch.MoveNextAsync().AsTask();
                 await members[i].KillAsync();
@@ -63,7 +63,7 @@ public sealed class FailoverTests(SharedServers servers)
         }
     }
 
-    /// <summary>Writes as a careful caller does: once more only when the value is not there.</summary>
+    /// <summary>Writes as a careful caller does: retries only if the value is missing.</summary>
     private static async Task PutAsync(KvClient kv, string value, KvLease lease)
     {
         while (true)

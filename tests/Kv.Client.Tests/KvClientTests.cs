@@ -19,7 +19,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task Bytes_come_back_as_they_went(ServerKind kind)
+    public async Task Bytes_are_returned_unchanged(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         byte[] bytes = [0, 255, 10, 195, 40];
@@ -33,7 +33,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Fact]
-    public void A_text_with_half_a_character_is_no_key()
+    public void A_string_with_an_unpaired_surrogate_is_not_a_valid_key()
     {
         var cut = Assert.Throws<ArgumentException>(static () => (KvBytes)"smile \ud83d");
         Assert.StartsWith("The text has an unpaired surrogate (U+D83D) at index 6: was it cut in the middle of an emoji?", cut.Message, StringComparison.Ordinal);
@@ -41,7 +41,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Fact]
-    public void An_array_that_changes_later_changes_no_key()
+    public void Changing_an_array_later_does_not_change_the_key()
     {
         byte[] buffer = [1];
         KvBytes key = buffer;
@@ -50,7 +50,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Fact]
-    public async Task A_disposed_client_says_so()
+    public async Task A_disposed_client_throws()
     {
         var kv = new KvClient("http://127.0.0.1:1");
         await using var watch = kv.WatchAsync("k").GetAsyncEnumerator();
@@ -81,7 +81,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_range_of_many_pages_is_read_as_it_was_at_its_begin(ServerKind kind)
+    public async Task A_range_of_many_pages_is_read_at_one_revision(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         for (var at = 0; at < 2500; at += 100)
@@ -126,7 +126,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_write_on_what_was_seen_fails_when_somebody_was_faster(ServerKind kind)
+    public async Task A_conditional_write_fails_when_another_client_wrote_first(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var first = await kv.TryPutAsync("cas", "1", seenRevision: 0);
@@ -138,7 +138,7 @@ public sealed class KvClientTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task Refusals_are_typed_and_say_what_to_do(ServerKind kind)
+    public async Task Refusals_are_typed_and_give_advice(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var empty = await Assert.ThrowsAsync<KvException>(() => kv.PutAsync("", "v"));

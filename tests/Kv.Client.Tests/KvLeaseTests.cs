@@ -7,14 +7,14 @@ public sealed class KvLeaseTests(SharedServers servers)
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
 
     [Theory, EachServer]
-    public async Task A_lease_outlives_its_time_until_it_is_disposed(ServerKind kind)
+    public async Task A_lease_is_kept_alive_until_it_is_disposed(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3));
         var revision = await kv.PutAsync("lease/kept", "here", lease);
         Assert.Equal(lease.Id, (await kv.GetAsync("lease/kept"))!.LeaseId);
 
-        // A lease of twice the time, of a client that is gone, ends by itself: so much time went by.
+        // An abandoned lease with twice the TTL expires, which shows that enough time has passed.
         await using (var gone = await servers.ConnectAsync(kind))
         {
             var left = await gone.GrantLeaseAsync(lease.Ttl * 2);
@@ -37,7 +37,7 @@ public sealed class KvLeaseTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_lease_that_somebody_revoked_is_lost_with_the_next_renewal(ServerKind kind)
+    public async Task A_revoked_lease_is_reported_lost_at_the_next_renewal(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(2));
@@ -46,12 +46,12 @@ public sealed class KvLeaseTests(SharedServers servers)
         Assert.False(lease.IsHeld);
         var ended = await Assert.ThrowsAsync<KvLeaseNotFoundException>(() => kv.PutAsync("lease/late", "v", lease));
         Assert.Contains($"Lease {lease.Id:x16} expired or was revoked", ended.Message, StringComparison.Ordinal);
-        await using var endless = await kv.GrantLeaseAsync(TimeSpan.FromDays(400));         // longer than a timer takes
+        await using var endless = await kv.GrantLeaseAsync(TimeSpan.FromDays(400));         // longer than a timer's maximum
         Assert.True(endless.IsHeld);
     }
 
     [Theory, EachServer]
-    public async Task A_lease_is_lost_before_its_time_is_up_when_nobody_answers_and_lives_on_when_the_server_is_back(ServerKind kind)
+    public async Task A_lease_is_lost_before_its_TTL_ends_without_a_server_and_survives_if_the_server_returns(ServerKind kind)
     {
         await using var server = await Server.StartAsync(kind);
         await using var kv = new KvClient(server.Url);

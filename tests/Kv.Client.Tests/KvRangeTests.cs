@@ -21,7 +21,7 @@ public sealed class KvRangeTests
     }
 
     [Fact]
-    public void A_key_converts_to_the_range_of_it_alone()
+    public void A_key_converts_to_a_range_of_that_key_alone()
     {
         KvRange one = "a";
         Assert.True(one.Contains("a") && !one.Contains("a\0") && !one.Contains(""));

@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace Kv.Client.Tests;
 
-/// <summary>A port before a server that now and then loses an answer: it ends the connection instead of passing on what the server sent.</summary>
+/// <summary>A proxy that occasionally drops a response by closing the connection instead of forwarding it.</summary>
 internal sealed class LossyPort : IAsyncDisposable
 {
-    /// <summary>A fast server's answers to several calls come at once, and count for one.</summary>
+    /// <summary>A fast server's answers to several calls arrive together and count as one.</summary>
     private const int AnswersForOneLoss = 10;
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -16,7 +16,7 @@ internal sealed class LossyPort : IAsyncDisposable
     private readonly Task _accepting;
     private int _losses;
 
-    /// <summary>Listens at once.</summary>
+    /// <summary>Starts listening.</summary>
     public LossyPort(string targetUrl, int seed)
     {
         (_target, _random) = (new Uri(targetUrl).Port, new Random(seed));
@@ -72,7 +72,7 @@ internal sealed class LossyPort : IAsyncDisposable
             }
             catch (Exception end) when (end is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
             {
-                // One of the two is gone, and with it the other.
+                // One side has closed, which ends the other side too.
             }
         }
     }

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-/// <summary>Holds what users of the packages get beside the public API, which <see cref="PublicApiTests"/> has.</summary>
+/// <summary>Checks the contents of the packages. <see cref="PublicApiTests"/> checks their public API.</summary>
 public sealed class PackageTests(SharedServers servers)
 {
     [Theory]
@@ -42,14 +42,14 @@ public sealed class PackageTests(SharedServers servers)
     /// <summary>The second way compiles the client again, so it is a slow test.</summary>
     public static TheoryData<string> Ways => TestLength.IncludesSlow ? ["dotnet add package", "git clone"] : ["dotnet add package"];
 
-    /// <summary>As a stranger does it: a project of his own, and one of the pairs of commands in docs/operating/install.md.</summary>
+    /// <summary>Follows docs/operating/install.md in a new project, with one of its pairs of commands.</summary>
     [Theory]
     [MemberData(nameof(Ways))]
     public async Task A_program_elsewhere_runs_with_the_client_as_the_manual_installs_it(string way)
     {
         var parent = Directory.CreateTempSubdirectory("kv-stranger-");
         var folder = parent.CreateSubdirectory("project");
-        var version = $"0.1.{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}";          // NuGet keeps what it has once seen by version
+        var version = $"0.1.{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}";          // NuGet caches packages by version
         var packages = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
         var cache = Path.Combine(packages, "kv.client", version);
         try
@@ -72,7 +72,7 @@ public sealed class PackageTests(SharedServers servers)
                   <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework></PropertyGroup>
                 </Project>
                 """);
-            // Without the variables by which a build passes itself on to its children.
+            // Clears the variables that MSBuild passes to its child processes.
             var run = await Command.RunAsync(
                 "bash",
                 [
@@ -81,7 +81,7 @@ public sealed class PackageTests(SharedServers servers)
                 ],
                 variables: new Dictionary<string, string>
                 {
-                    // The source is added to the settings of a user who is gone with the folder.
+                    // The source is added to a temporary user's settings, which are deleted with the folder.
                     ["DOTNET_CLI_HOME"] = parent.FullName,
                     ["NUGET_PACKAGES"] = packages,
                     ["DOTNET_NOLOGO"] = "1",
@@ -101,7 +101,7 @@ public sealed class PackageTests(SharedServers servers)
         }
     }
 
-    /// <summary>Packs what is built already.</summary>
+    /// <summary>Packs the existing build.</summary>
     private static async Task PackAsync(string name, DirectoryInfo folder, string more)
     {
         var configuration = Directory.GetParent(AppContext.BaseDirectory.TrimEnd('/'))!.Name;

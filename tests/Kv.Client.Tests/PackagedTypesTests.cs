@@ -5,7 +5,7 @@ namespace Kv.Client.Tests;
 
 public sealed class PackagedTypesTests
 {
-    /// <summary>A <c>Program</c> of ours made <c>new WebApplicationFactory&lt;Program>()</c> ambiguous in the tests of whoever used the package.</summary>
+    /// <summary>A packaged <c>Program</c> without a namespace would make <c>new WebApplicationFactory&lt;Program>()</c> ambiguous in users' tests.</summary>
     [Theory]
     [InlineData("Kv.Client")]
     [InlineData("Kv.Client.Akka")]

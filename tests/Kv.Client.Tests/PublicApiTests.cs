@@ -14,17 +14,17 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-/// <summary>Holds the released API: a program written against a release runs with every later one.</summary>
+/// <summary>Guards the released API: a program written against a release must run with every later release.</summary>
 public sealed class PublicApiTests
 {
     private static readonly ApiGeneratorOptions _options = new()
     {
         IncludeAssemblyAttributes = false,
-        AllowNamespacePrefixes = ["Microsoft.Extensions"],       // where extension methods stand
+        AllowNamespacePrefixes = ["Microsoft.Extensions"],       // the namespace of the extension methods
         ExcludeAttributes = [typeof(AsyncIteratorStateMachineAttribute).FullName!],
     };
 
-    /// <summary>Each assembly by a type in it. Of the last two only what authors of extensions use is promised.</summary>
+    /// <summary>Identifies each assembly by one of its types. For the last two, only the API for extensions is guaranteed.</summary>
     [Theory]
     [InlineData("clients/Kv.Client", typeof(KvClient))]
     [InlineData("clients/Kv.Client.Akka", typeof(KvCoordinationLease))]
@@ -33,7 +33,7 @@ public sealed class PublicApiTests
     [InlineData("clients/Kv.Aspire.Hosting", typeof(KvActorsResource))]
     [InlineData("tests/Kv.Simulation", typeof(KvSimulation), "Kv.Simulation.Extensions")]
     [InlineData("Kv.Actors", typeof(KvNode), "Kv.Actors.Extensions", "Kv.Actors.Model")]
-    public void The_public_api_is_that_of_the_text_file(string project, Type member, params string[] namespaces)
+    public void The_public_api_matches_the_text_file(string project, Type member, params string[] namespaces)
     {
         var file = Path.Combine(Repository, project, "PublicApi.txt");
         var types = member.Assembly.GetExportedTypes().Where(type => namespaces.Length == 0 || type == member || namespaces.Contains(type.Namespace)).ToArray();
@@ -79,7 +79,7 @@ public sealed class PublicApiTests
     [InlineData("public enum E { X = 0, Y = 1 }", "public enum E { W = 0, X = 1, Y = 2 }", "E: X = 0|E: Y = 1", "E: W = 0|E: X = 1|E: Y = 2")]
     [InlineData("public class A { public const string V = \"1\"; }", "public class A { public const string V = \"2\"; }", "", "")]
     [InlineData("public class A { public class B { public B() { } } }", "public class A { }", "class A.B|A.B is not abstract|A.B is not sealed|A.B: public B()", "")]
-    public void What_is_gone_is_told_from_what_is_new(string before, string after, string gone, string added)
+    public void Removals_are_distinguished_from_additions(string before, string after, string gone, string added)
     {
         var (old, current) = (ApiFacts.Of(before), ApiFacts.Of(after));
         Assert.Equal(gone, string.Join('|', old.Except(current).OrderBy(static fact => fact.Split(' ')[0] != "class").ThenBy(static fact => fact, StringComparer.Ordinal)));

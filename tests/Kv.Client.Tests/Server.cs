@@ -2,7 +2,7 @@ using Kv.Testing.Processes;
 
 namespace Kv.Client.Tests;
 
-/// <summary>A server of either kind as a process of its own, which a test may kill and start again.</summary>
+/// <summary>A server of either kind in a separate process, which a test may kill and restart.</summary>
 public sealed class Server : IAsyncDisposable
 {
     private readonly KvServer? _ours;
@@ -13,12 +13,12 @@ public sealed class Server : IAsyncDisposable
     /// <summary>Address for clients.</summary>
     public string Url => $"http://{_ours?.Endpoint ?? _etcd!.Endpoint}";
 
-    /// <summary>Starts one.</summary>
+    /// <summary>Starts a server.</summary>
     public static async Task<Server> StartAsync(ServerKind kind, params string[] flags) => kind == ServerKind.Etcd
         ? new Server(null, await EtcdServer.StartAsync(flags))
         : new Server(await KvServer.StartAsync(flags), null);
 
-    /// <summary>kill -9.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public Task KillAsync() => _ours?.KillAsync() ?? _etcd!.KillAsync();
 
     /// <summary>Starts it again after <see cref="KillAsync"/>, on the same data and port.</summary>

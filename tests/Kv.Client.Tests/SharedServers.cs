@@ -11,7 +11,7 @@ public sealed class SharedServers : IAsyncDisposable
     private readonly Dictionary<ServerKind, Lazy<Task<Server>>> _servers =
         Enum.GetValues<ServerKind>().ToDictionary(static kind => kind, static kind => new Lazy<Task<Server>>(() => Server.StartAsync(kind)));
 
-    /// <summary>Address of the server of a kind, which is started with the first question.</summary>
+    /// <summary>Returns the address of the server of a kind, and starts it on first use.</summary>
     public async Task<string> UrlAsync(ServerKind kind) => (await _servers[kind].Value).Url;
 
     /// <summary>A client of the server of a kind.</summary>

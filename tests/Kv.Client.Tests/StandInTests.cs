@@ -4,24 +4,24 @@ using Xunit;
 
 namespace Kv.Client.Tests;
 
-/// <summary>Tests what unit tests of programs rely on.</summary>
+/// <summary>Tests the test doubles that users' unit tests rely on.</summary>
 public sealed class StandInTests
 {
     [Fact]
-    public async Task A_class_of_a_test_answers_in_place_of_a_server()
+    public async Task A_test_subclass_answers_instead_of_a_server()
     {
         await using var kv = new Prices();
-        Assert.Equal("17", (await kv.GetAsync("prices/apple"))!.Value.ToString());        // by way of the method that it overrides
+        Assert.Equal("17", (await kv.GetAsync("prices/apple"))!.Value.ToString());        // through the overridden method
         Assert.Null(await kv.TryPutAsync("prices/apple", "18", seenRevision: 3));
         Assert.Equal("if ModRevision(prices/apple) = 3 then Put prices/apple = 18", kv.Asked);
-        await new KvBarrier(kv, "closed").CloseAsync();                                    // what stands on the client works with it
+        await new KvBarrier(kv, "closed").CloseAsync();                                    // recipes built on the client work with it
         Assert.Equal("if CreateRevision(closed) = 0 then Put closed =", kv.Asked);
         var missing = await Assert.ThrowsAsync<NotSupportedException>(() => kv.DeleteAsync("prices/apple"));
         Assert.Contains("does not override", missing.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_leadership_of_a_test_is_lost_when_the_test_says_so()
+    public async Task A_test_can_end_a_fake_leadership()
     {
         using var end = new CancellationTokenSource();
         await using KvLockHandle leadership = KvModelFactory.LockHandle("billing/1", fencingToken: 7, KvModelFactory.Lease(lost: end.Token));

@@ -5,7 +5,7 @@ namespace Kv.Client.Tests;
 public sealed class WatchTests(SharedServers servers)
 {
     [Theory, EachServer]
-    public async Task A_watch_tells_what_is_there_and_then_each_change(ServerKind kind)
+    public async Task A_watch_reports_the_current_keys_and_then_each_change(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         await kv.PutAsync("watch/a", "1");
@@ -33,7 +33,7 @@ public sealed class WatchTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_watch_misses_nothing_while_its_server_is_away(ServerKind kind)
+    public async Task A_watch_misses_nothing_while_its_server_is_down(ServerKind kind)
     {
         await using var server = await Server.StartAsync(kind);
         await using var kv = new KvClient(server.Url);
@@ -53,7 +53,7 @@ public sealed class WatchTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_watch_whose_history_was_compacted_says_so_and_tells_the_range_anew(ServerKind kind)
+    public async Task A_watch_whose_history_was_compacted_reports_this_and_resends_the_range(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var old = await kv.PutAsync("compacted/gone", "1");

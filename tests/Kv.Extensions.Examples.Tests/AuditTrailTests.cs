@@ -9,7 +9,7 @@ namespace Kv.Extensions.Examples.Tests;
 public class AuditTrailTests : KvExtensionTest
 {
     [Fact]
-    public async Task A_change_is_written_down_with_what_was_before()
+    public async Task A_change_is_recorded_with_the_previous_value()
     {
         var kv = await StartNodeAsync();
         await kv.CommitAsync(new KvTxn().Put("config/a", "1"));
@@ -25,7 +25,7 @@ public class AuditTrailTests : KvExtensionTest
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Every_change_is_in_the_trail_once_whatever_happens(int seed) => Simulate<AuditTrail>(
+    public void Every_change_is_recorded_exactly_once_under_faults(int seed) => Simulate<AuditTrail>(
         seed,
         static async members =>
         {

@@ -7,13 +7,13 @@ namespace Kv.Extensions.Examples.Tests;
 
 public class ChangeCounterTests : KvExtensionTest
 {
-    /// <summary>A key's version is the number of its puts: the store counts too.</summary>
+    /// <summary>A key's version is the number of its puts, so it gives the expected count.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Every_change_counts_once_whatever_happens(int seed) => Simulate<ChangeCounter>(
+    public void Every_change_is_counted_exactly_once_under_faults(int seed) => Simulate<ChangeCounter>(
         seed,
         static async members =>
         {

@@ -7,7 +7,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>An extension that starts in each member what people use an Akka cluster for. Everything answers with the address of its node.</summary>
+/// <summary>An extension that starts the common Akka cluster features in each member. Each actor answers with the address of its node.</summary>
 public sealed class ClusterProbe : UntypedActor
 {
     public const string Role = "shop", Topic = "news", Sharded = "counters";

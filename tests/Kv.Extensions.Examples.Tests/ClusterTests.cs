@@ -19,7 +19,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Tests the members' Akka cluster with real processes: this one joins it without a member.</summary>
+/// <summary>Tests the members' Akka cluster with real processes. The test process joins it without being a member of the store.</summary>
 [Heavy]
 public sealed class ClusterTests(ITestOutputHelper output)
 {
@@ -53,7 +53,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
                 Dsl.Update(new GSetKey<string>("seen"), GSet<string>.Empty, new WriteAll(TimeSpan.FromSeconds(10)), static set => set.Add("this")), PatientTestKit.Patience);
             Assert.True(written.IsSuccessful, written.ToString());
 
-            // The member with the singleton is the oldest, which has the coordinator of the shards too.
+            // The singleton runs on the oldest member, which also has the shard coordinator.
             var oldest = await singleton.Ask<string>("where", PatientTestKit.Patience);
             using (var http = new HttpClient())
             {
@@ -95,7 +95,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
 
     private static async Task<IReadOnlyList<string>> AskAllAsync(IActorRef shards, IReadOnlyList<string> ids) => await Task.WhenAll(ids.Select(id => AskAsync(shards, id)));
 
-    /// <summary>Asks until there is an answer from another node than one that is gone.</summary>
+    /// <summary>Retries until a node other than the killed node answers.</summary>
     private static async Task<string> AskAsync(IActorRef actor, string question, string? gone = null)
     {
         var deadline = Stopwatch.StartNew();
@@ -110,7 +110,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             }
             catch (AskTimeoutException)
             {
-                // Sent to where nobody is any more: a client asks again.
+                // The message went to a dead node; retry as a client would.
             }
         }
 
@@ -136,7 +136,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             }
             catch (Exception late) when (late is TimeoutException && deadline.Elapsed < PatientTestKit.Patience)
             {
-                // The mediators tell each other of subscribers once a second.
+                // The mediators exchange their subscriber lists once a second.
             }
         }
     }
@@ -146,7 +146,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         using var patience = new CancellationTokenSource(PatientTestKit.Patience);
         while (!holds())
         {
-            Assert.False(patience.IsCancellationRequested, $"not so after {PatientTestKit.Patience}");
+            Assert.False(patience.IsCancellationRequested, $"the condition was not met within {PatientTestKit.Patience}");
             await Task.Delay(TimeSpan.FromMilliseconds(50));
         }
     }

@@ -19,7 +19,7 @@ public class FailureOutputTests : KvExtensionTest
     }
 
     [Fact]
-    public void A_scenario_that_awaits_real_time_is_told_so()
+    public void A_scenario_that_awaits_real_time_fails_with_an_explanation()
     {
         var failed = Assert.Throws<ViolationException>(static () => Simulate<AuditTrail>(
             1,

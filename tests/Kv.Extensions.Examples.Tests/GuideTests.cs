@@ -7,12 +7,12 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Follows docs/guides/extensions.md as a newcomer does: each command and each file, in an empty folder.</summary>
-/// <remarks>But for three things: the packages are made of what is built already, the service is the process that is built already, and its ports are free ones.</remarks>
+/// <remarks>There are three differences: the packages and the service come from the existing build, and the ports are free ports.</remarks>
 [Heavy]
 public sealed partial class GuideTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("kv-guide-");
-    private readonly string _version = $"1.0.{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}";     // NuGet keeps what it has once seen by version
+    private readonly string _version = $"1.0.{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}";     // NuGet caches packages by version
 
     [GeneratedRegex(@"^dotnet new \w+ -n (?<name>\S+)")]
     private static partial Regex NewProject { get; }
@@ -21,7 +21,7 @@ public sealed partial class GuideTests : IDisposable
     private static partial Regex NewFile { get; }
 
     [Fact]
-    public async Task It_leads_to_an_extension_in_the_service_and_a_test_in_the_simulation()
+    public async Task The_guide_produces_an_extension_in_the_service_and_a_test_in_the_simulation()
     {
         Prerequisites.Require("etcdctl");
         var (root, build) = Build();
@@ -59,7 +59,7 @@ public sealed partial class GuideTests : IDisposable
                     command = command.StartsWith("dotnet pack", StringComparison.Ordinal) ? command.Replace("-c Release", $"-c {build} --no-build -p:PackageVersion={_version}", StringComparison.Ordinal) : command;
                     project = NewProject.Match(command) is { Success: true } created ? created.Groups["name"].Value : project;
                     last = (await RunAsync(command, server)).Succeeded();
-                    // What the extension does follows the change.
+                    // The extension reacts to the change asynchronously.
                     for (var patience = DateTime.UtcNow.AddMinutes(1); command.StartsWith("etcdctl get", StringComparison.Ordinal) && last.Length == 0 && DateTime.UtcNow < patience;)
                     {
                         last = (await RunAsync(command, server)).Succeeded();
@@ -90,7 +90,7 @@ public sealed partial class GuideTests : IDisposable
         }
     }
 
-    /// <summary>Runs a command in the folder, in a shell without the variables by which a build passes itself on to its children.</summary>
+    /// <summary>Runs a command in the folder, without the variables that MSBuild passes to its child processes.</summary>
     private Task<CommandResult> RunAsync(string command, KvServer? server) => Command.RunAsync(
         "bash", ["-c", $"for v in ${{!MSBuild*}} ${{!MSBUILD*}}; do unset $v; done; cd '{_folder.FullName}'; {command}"],
         variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3", ["ETCDCTL_ENDPOINTS"] = server?.Endpoint ?? "", ["DOTNET_NOLOGO"] = "1", ["MSBUILDDISABLENODEREUSE"] = "1" },

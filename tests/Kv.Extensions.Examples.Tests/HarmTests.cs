@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Tests that a real process goes on, whatever its extensions do, and says which of them does it.</summary>
+/// <summary>Tests that a real process survives misbehaving extensions and names them in its log.</summary>
 public sealed class HarmTests
 {
     [Fact]
@@ -15,10 +15,10 @@ public sealed class HarmTests
             kv.extensions = [{string.Join(", ", classes.Select(static name => $"\"{typeof(HarmTests).Namespace}.{name}, {typeof(HarmTests).Assembly.GetName().Name}\""))}]
             kv.extension-dir = "{AppContext.BaseDirectory}"
             """);
-        // 512 MiB, in hexadecimal: the hoarder would have it in twenty seconds.
+        // 512 MiB, in hexadecimal. The hoarder would use that up in twenty seconds.
         await using var server = await KvServer.StartUnderAsync(["env", "DOTNET_GCHeapHardLimit=20000000"], "--hocon", hocon);
         using var client = new HttpClient { BaseAddress = new Uri(server.Url) };
-        await PutAsync();                                      // Echo begins with it
+        await PutAsync();                                      // this write triggers Echo
         await server.LogHasAsync("extension Hoarder failed, and starts again in 1 s: the process is low on memory");
         await server.LogHasAsync("extension AsyncVoid failed, and starts again in 1 s: nobody awaits this");
         await server.LogHasAsync("extension Threaded failed, and starts again in 1 s: nobody joins this");
@@ -39,7 +39,7 @@ public sealed class HarmTests
     }
 
     [Fact]
-    public async Task An_actor_in_the_akka_cluster_that_never_rests_gives_way_to_clients_and_is_named()
+    public async Task A_busy_actor_in_the_akka_cluster_yields_to_clients_and_is_named()
     {
         var hocon = Path.Combine(Directory.CreateTempSubdirectory("kv-harm-").FullName, "busy.conf");
         await File.WriteAllTextAsync(hocon, $"""

@@ -4,7 +4,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Keeps 1 MiB more every 40 ms.</summary>
+/// <summary>Retains another 1 MiB every 40 ms.</summary>
 public sealed class Hoarder : ReceiveActor, IWithTimers
 {
     private readonly List<byte[]> _kept = [];
@@ -16,7 +16,7 @@ public sealed class Hoarder : ReceiveActor, IWithTimers
     protected override void PreStart() => Timers.StartPeriodicTimer("more", "more", TimeSpan.FromMilliseconds(40));
 }
 
-/// <summary>Throws in an <c>async void</c> method, which nobody can catch.</summary>
+/// <summary>Throws in an <c>async void</c> method, where no caller can catch the exception.</summary>
 public sealed class AsyncVoid : ReceiveActor
 {
     public AsyncVoid() => Fail();
@@ -34,7 +34,7 @@ public sealed class Threaded : ReceiveActor
     public Threaded() => new Thread(static () => throw new InvalidOperationException("nobody joins this")).Start();
 }
 
-/// <summary>Writes for ever, as it is told of its own writes.</summary>
+/// <summary>Writes forever, because it reacts to its own writes.</summary>
 public sealed class Echo : ReceiveActor
 {
     public Echo(KvContext kv)

@@ -48,7 +48,7 @@ public sealed class HostingTests : IDisposable
     public async Task Etcdctl_talks_to_a_member_in_an_application_s_host_beside_the_application_s_actors()
     {
         Prerequisites.Require("etcdctl");
-        for (var run = 1; run <= 2; run++)                     // the second on what the first has left
+        for (var run = 1; run <= 2; run++)                     // the second run uses the data of the first
         {
             using var host = Build(static akka => akka.WithActors(static (system, _) =>
             {
@@ -68,7 +68,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
-    public async Task A_host_that_stops_answers_the_calls_under_way_and_closes_its_ports()
+    public async Task A_stopping_host_answers_the_calls_in_flight_and_closes_its_ports()
     {
         using var host = Build();
         await host.StartAsync();
@@ -83,13 +83,13 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
-    public async Task A_start_that_fails_leaves_the_data_free_for_the_next()
+    public async Task A_failed_start_releases_the_data_directory()
     {
         using (var other = new TcpListener(System.Net.IPAddress.Loopback, _port))
         {
             other.Start();
             using var refused = Build();
-            Assert.Matches($"^[^\n]*{_port}[^\n]*$", (await Assert.ThrowsAnyAsync<IOException>(() => refused.StartAsync())).ToString());          // hosts print it whole
+            Assert.Matches($"^[^\n]*{_port}[^\n]*$", (await Assert.ThrowsAnyAsync<IOException>(() => refused.StartAsync())).ToString());          // hosts print the whole message
         }
 
         using var host = Build();
@@ -110,7 +110,7 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
-    public async Task A_process_whose_address_is_taken_says_so_in_a_line()
+    public async Task A_process_whose_address_is_in_use_reports_this_in_one_line()
     {
         using var other = new TcpListener(System.Net.IPAddress.Loopback, _port);
         other.Start();

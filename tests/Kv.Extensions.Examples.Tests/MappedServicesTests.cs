@@ -86,7 +86,7 @@ public sealed class MappedServicesTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_a_member_the_mapping_says_what_is_missing()
+    public async Task Without_a_member_the_mapping_fails_with_an_explanation()
     {
         await using var app = Build(withNode: false);
         Assert.Contains("WithKvNode", Assert.Throws<InvalidOperationException>(() => app.MapKvServices()).Message, StringComparison.Ordinal);

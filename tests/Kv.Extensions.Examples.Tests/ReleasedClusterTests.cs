@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Starts a cluster that release 0.1.0 has written. <c>tests/Kv.Interop/DataFormats/make-repaired</c> has made it.</summary>
+/// <summary>Starts a cluster on data written by release 0.1.0. <c>tests/Kv.Interop/DataFormats/make-repaired</c> generates the data.</summary>
 public sealed class ReleasedClusterTests
 {
     [Fact]

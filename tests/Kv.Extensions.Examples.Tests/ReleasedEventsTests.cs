@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Starts members on data that the first release has written with an extension. <c>tests/Kv.Interop/DataFormats/make-extension</c> has made them.</summary>
+/// <summary>
+/// Starts members on data written by the first release with an extension. <c>tests/Kv.Interop/DataFormats/make-extension</c> generates the data.
+/// </summary>
 public sealed class ReleasedEventsTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Extensions are DLL files, which the native program does not load: where <c>KV_SERVER</c> names that one, the tests here take the build for the .NET runtime.</summary>
+/// <summary>The native program cannot load extension DLLs. If <c>KV_SERVER</c> names it, these tests use the build for the .NET runtime instead.</summary>
 internal static class RuntimeBuild
 {
     [ModuleInitializer]

@@ -12,13 +12,13 @@ namespace Kv.Extensions.Examples.Tests;
 [Heavy]
 public class ShardedChangeCounterTests : KvExtensionTest
 {
-    /// <summary>A key's version is the number of its puts: the store counts too.</summary>
+    /// <summary>A key's version is the number of its puts, so it gives the expected count.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Every_change_counts_once_whoever_has_its_shard(int seed) => Simulate<ShardedChangeCounter>(
+    public void Every_change_is_counted_once_regardless_of_the_shard_s_owner(int seed) => Simulate<ShardedChangeCounter>(
         seed,
         static async members =>
         {
@@ -33,7 +33,7 @@ public class ShardedChangeCounterTests : KvExtensionTest
     [Fact]
     public async Task Three_processes_share_the_counting_and_two_take_over_from_one_that_dies()
     {
-        const int Keys = 40;                                   // so many that each member has some
+        const int Keys = 40;                                   // enough for each member to own some
         var type = typeof(ShardedChangeCounter);
         var hocon = Path.GetTempFileName();
         await File.WriteAllTextAsync(hocon, $"""
@@ -84,12 +84,12 @@ public class ShardedChangeCounterTests : KvExtensionTest
         return long.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Asks again until it is so.</summary>
+    /// <summary>Polls until a condition holds.</summary>
     private static async Task UntilAsync(Func<Task<bool>> isSo)
     {
         for (var end = DateTime.UtcNow + Patience; !await isSo(); await Task.Delay(50))
         {
-            Assert.True(DateTime.UtcNow < end, $"not so within {Patience}");
+            Assert.True(DateTime.UtcNow < end, $"the condition was not met within {Patience}");
         }
     }
 }

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
-/// <summary>Runs the example with the shopping carts as its README says, holds one of its processes for some seconds, and ends another.</summary>
+/// <summary>Runs the shopping cart example as its README describes, pauses one of its processes for a few seconds, and kills another.</summary>
 [Heavy]
 public sealed partial class ShopExampleTests
 {
@@ -16,7 +16,7 @@ public sealed partial class ShopExampleTests
     private static partial Regex SecondMember { get; }
 
     [Fact]
-    public async Task Carts_of_a_held_or_killed_member_answer_from_the_others_with_their_items()
+    public async Task Carts_of_a_paused_or_killed_member_move_to_the_others_with_their_items()
     {
         var port = FreePorts.Next(inARow: 24);
         var (log, page) = (new List<string>(), $"http://127.0.0.1:{port}");
@@ -36,7 +36,7 @@ public sealed partial class ShopExampleTests
                 await UntilAsync(() => AnswersAsync(member), static answers => answers);
             }
 
-            // A process without time on a processor loses its carts to the others. It ends, and joins again when it is restarted, which the example does.
+            // A paused process loses its carts to the others. It then exits, and rejoins when the example restarts it.
             var (held, _) = await UntilAsync(SecondAsync, static member => member.Carts > 0);
             Signals.Send(held, Signals.Stop);
             await UntilAsync(SecondAsync, static member => member.Carts == 0);
@@ -97,13 +97,13 @@ public sealed partial class ShopExampleTests
                     // Not open yet.
                 }
 
-                Assert.False(patience.IsCancellationRequested, $"not so after {PatientTestKit.Patience}");
+                Assert.False(patience.IsCancellationRequested, $"the condition was not met within {PatientTestKit.Patience}");
                 await Task.Delay(TimeSpan.FromMilliseconds(50));
             }
         }
     }
 
-    /// <summary>The example's build beside this one.</summary>
+    /// <summary>Path of the example's build in the same configuration.</summary>
     private static string Program
     {
         get

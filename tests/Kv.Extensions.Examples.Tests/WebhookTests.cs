@@ -42,7 +42,7 @@ public sealed class WebhookTests : KvExtensionTest
         Assert.Equal(0, _refusals);
     }
 
-    /// <summary>The extension's pauses are virtual, and pass while nothing arrives.</summary>
+    /// <summary>Advances virtual time through the extension's pauses until a request arrives.</summary>
     private async Task<Webhook.Order?> NextAsync()
     {
         var next = _received.Reader.ReadAsync().AsTask();

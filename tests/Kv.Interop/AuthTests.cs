@@ -5,13 +5,15 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Users, roles and permissions with real clients, and in databases that go back and forth between etcd and this service.</summary>
+/// <summary>Tests users, roles and permissions with real clients, and in databases that are moved between etcd and this service.</summary>
 public sealed partial class AuthTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
     private readonly string _scratch = Directory.CreateTempSubdirectory("kv-auth-").FullName;
 
-    /// <summary>Every auth, user and role command, those that fail too, and what users may do with keys. A line that begins with a name runs as that user.</summary>
+    /// <summary>
+    /// Every auth, user and role command, including failing ones, and key access by users. A line that begins with a user name runs as that user.
+    /// </summary>
     private const string Session = """
         user add root:root
         user add alice:alice
@@ -102,7 +104,7 @@ public sealed partial class AuthTests : IDisposable
     public void Dispose() => Directory.Delete(_scratch, recursive: true);
 
     [InteropFact("etcdctl", "etcd")]
-    public async Task Every_command_prints_what_it_prints_against_etcd()
+    public async Task Every_command_prints_the_same_output_as_against_etcd()
     {
         var starting = KvServer.StartAsync("--bcrypt-cost=4");
         await using var etcd = await EtcdServer.StartAsync("--bcrypt-cost=4");
@@ -141,9 +143,9 @@ public sealed partial class AuthTests : IDisposable
         Assert.Equal("", await Ctl(again.Endpoint, "--user=alice:alice", "get", "later"));
     }
 
-    /// <summary>The commands of docs/operating/security.md as they stand there.</summary>
+    /// <summary>Runs the commands in docs/operating/security.md unchanged.</summary>
     [InteropFact("etcdctl")]
-    public async Task The_manuals_commands_lead_to_an_administrator_and_a_user()
+    public async Task The_manuals_commands_create_an_administrator_and_a_user()
     {
         await using var server = await KvServer.StartAsync();
         var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "security.md"));
@@ -172,7 +174,7 @@ public sealed partial class AuthTests : IDisposable
         Assert.Equal("own keys\nothers refused\nwatch\nnew password\n", (await Command.RunAsync("node", [Script("user.js"), server.Endpoint])).Succeeded());
     }
 
-    /// <summary>Auth on; alice has all keys that begin with <c>own/</c>.</summary>
+    /// <summary>Enables auth and grants alice all keys that begin with <c>own/</c>.</summary>
     private static async Task PrepareAsync(string endpoint)
     {
         foreach (var command in (string[])

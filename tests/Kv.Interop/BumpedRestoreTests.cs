@@ -8,8 +8,8 @@ namespace Kv.Interop;
 
 /// <summary>Tests a restore after which no client sees a revision again: <c>etcdutl snapshot restore --bump-revision --mark-compacted</c>.</summary>
 /// <remarks>
-/// Debian has no etcdutl: its older etcdctl restores a file that was changed here as etcdutl 3.5.30 changes it. Answers are those of an
-/// etcd 3.5.30 that was started on the same.
+/// Debian has no etcdutl, so the test modifies the snapshot as etcdutl 3.5.30 does and restores it with the older etcdctl. The expected answers come
+/// from an etcd 3.5.30 that was started on the same data.
 /// </remarks>
 public sealed class BumpedRestoreTests : IDisposable
 {
@@ -19,9 +19,9 @@ public sealed class BumpedRestoreTests : IDisposable
 
     public void Dispose() => Directory.Delete(_scratch, recursive: true);
 
-    /// <summary>The last record is a put, or a delete; the compaction that is asked for lies ahead of the one that was finished.</summary>
+    /// <summary>The last record is a put or a delete, and the scheduled compaction is ahead of the last finished compaction.</summary>
     [InteropFact("etcdctl")]
-    public async Task Members_restored_from_one_file_go_on_past_every_revision_that_was_seen()
+    public async Task Members_restored_from_one_file_continue_above_every_earlier_revision()
     {
         var (saved, bumped) = (Path.Combine(_scratch, "saved.db"), Path.Combine(_scratch, "bumped.db"));
         await using (var origin = await KvServer.StartAsync())
@@ -70,7 +70,7 @@ public sealed class BumpedRestoreTests : IDisposable
         }
     }
 
-    /// <summary>Does to a snapshot what etcdutl does: a record with no value at the new revision, which is scheduled to be compacted.</summary>
+    /// <summary>Modifies a snapshot as etcdutl does: adds an empty record at the new revision and schedules a compaction at that revision.</summary>
     private static void BumpRevision(string from, string to, long last)
     {
         var revision = new byte[17];

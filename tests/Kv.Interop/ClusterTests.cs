@@ -28,7 +28,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task What_is_written_on_one_member_is_read_and_watched_on_the_others()
+    public async Task A_write_on_one_member_is_read_and_watched_on_the_others()
     {
         using var watch = Command.Start("etcdctl", ["--endpoints", _servers[2].Endpoint, "watch", "greeting", "--rev=1"], _api3);
         await CtlAt(0, "put", "greeting", "hello");
@@ -49,7 +49,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task Every_member_tells_the_truth_about_itself()
+    public async Task Every_member_reports_its_own_status()
     {
         await CtlAt(0, "put", "k", "v");
         var status = await StatusAsync(All);
@@ -79,14 +79,14 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task A_killed_leader_is_replaced_and_comes_back_without_flags_of_its_first_start()
+    public async Task A_killed_leader_is_replaced_and_restarts_without_its_bootstrap_flags()
     {
         await CtlAt(0, "put", "before", "1");
         var status = await StatusAsync(All);
         var leader = _servers.Single(server => server.Endpoint == status.Single(static member => member.Id == member.Leader).Endpoint);
         await leader.KillAsync();
         var others = string.Join(',', _servers.Where(server => server != leader).Select(static server => server.Endpoint));
-        // As against etcd: what is passed on to a leader that is just gone times out, and is the client's to ask again.
+        // As with etcd, a request that is forwarded to a leader that has just died times out, and the client must retry.
         await UntilAsync(() => RunAt(others, "put", "after", "2"), static put => put.ExitCode == 0);
         leader.UseFlags();
         await leader.LaunchAsync();
@@ -95,7 +95,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task Without_a_quorum_reads_of_one_member_go_on_and_health_says_why_the_rest_does_not()
+    public async Task Without_a_quorum_serializable_reads_work_and_health_reports_the_cause()
     {
         await CtlAt(0, "put", "k", "v");
         await _servers[1].KillAsync();
@@ -117,7 +117,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task Streams_that_asked_for_a_leader_end_when_there_is_none_and_the_others_go_on_when_there_is_one_again()
+    public async Task Streams_that_require_a_leader_end_without_it_and_other_streams_resume_after_an_election()
     {
         const string Watch = "/etcdserverpb.Watch/Watch", KeepAlive = "/etcdserverpb.Lease/LeaseKeepAlive";
         (string, string) hasLeader = ("hasleader", "true");
@@ -136,7 +136,7 @@ public sealed class ClusterTests : IAsyncLifetime
             Assert.NotNull(await call.NextAsync());
         }
 
-        using var ctl = Command.Start("etcdctl", ["--endpoints", endpoint, "watch", "k", "--rev=2"], _api3);      // asks for a leader as well
+        using var ctl = Command.Start("etcdctl", ["--endpoints", endpoint, "watch", "k", "--rev=2"], _api3);      // also requires a leader
         Assert.Equal("PUT", await ctl.StandardOutput.ReadLineAsync());
 
         await Task.WhenAll(_servers[1].KillAsync(), _servers[2].KillAsync());
@@ -160,13 +160,13 @@ public sealed class ClusterTests : IAsyncLifetime
         await keepAny.SendAsync(renew);
         Assert.Equal(1000, LeaseKeepAliveResponse.Parser.ParseFrom(await kept).TTL);
 
-        // Two peers were down for seconds, and tried several times each: it is logged once, and once that they are back.
+        // Two peers were down for seconds and were retried several times. Each outage and each recovery is logged only once.
         var log = _servers[0].Log.Split('\n');
         Assert.InRange(log.Count(static line => line.Contains("peer became inactive", StringComparison.Ordinal)), 2, 8);
         Assert.InRange(log.Count(static line => line.Contains("peer became active", StringComparison.Ordinal)), 4, 12);
     }
 
-    /// <summary>The connections of a killed member end and its URLs refuse new ones, so that its loss is known at once, as in etcd.</summary>
+    /// <summary>A killed member's connections close and its URLs refuse new ones, so the others detect the loss immediately, as in etcd.</summary>
     [InteropFact("etcdctl")]
     public async Task A_member_that_was_just_killed_is_removed_at_the_first_try()
     {
@@ -175,7 +175,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var killed = _servers.Single(server => server.Endpoint == follower.Endpoint);
         var other = _servers.First(server => server != killed);
         await killed.KillAsync();
-        // "At once" is some milliseconds on a busy machine. PeerTransportTests hold that no time-out is waited for.
+        // Detection takes some milliseconds on a busy machine. PeerTransportTests check that it does not wait for a time-out.
         await UntilAsync(
             async () =>
             {
@@ -187,9 +187,9 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task Members_with_two_peer_urls_each_go_on_when_one_of_them_leads_nowhere()
+    public async Task Members_with_two_peer_urls_keep_working_when_one_url_is_unreachable()
     {
-        // The first is advertised and listened on by nobody, as where a network of old is gone.
+        // The first URL is advertised but has no listener, as after a network was retired.
         var members = new[] { "x", "y", "z" }.Select(static name => (Server: KvServer.Prepare(name), Gone: $"http://127.0.0.1:{FreePorts.Next()}")).ToList();
         _servers.AddRange(members.Select(static member => member.Server));
         var initial = string.Join(',', members.Select(static member => $"{member.Server.Name}={member.Gone},{member.Server.Name}={member.Server.PeerUrl}"));
@@ -214,7 +214,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var early = await RunAt(_servers[0].Endpoint, "member", "add", "d", "--learner", $"--peer-urls={learner.PeerUrl}");
         if (early.ExitCode != 0)
         {
-            // A member answers this until it has been connected to the others for 5 s.
+            // A member returns this error until it has been connected to the others for 5 s.
             Assert.Contains("etcdserver: unhealthy cluster", early.Error, StringComparison.Ordinal);
             early = await UntilAsync(
                 () => RunAt(_servers[0].Endpoint, "member", "add", "d", "--learner", $"--peer-urls={learner.PeerUrl}"), static added => added.ExitCode == 0);
@@ -256,7 +256,7 @@ public sealed class ClusterTests : IAsyncLifetime
     private static Task<CommandResult> RunAt(string endpoints, params string[] arguments) =>
         Command.RunAsync("etcdctl", ["--endpoints", endpoints, .. arguments], variables: _api3);
 
-    /// <summary>Asks until the answer is as wanted: for what members settle among themselves.</summary>
+    /// <summary>Repeats a command until it gives the expected answer, for state that converges asynchronously.</summary>
     private static async Task<T> UntilAsync<T>(Func<Task<T>> ask, Func<T, bool> wanted)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(40));

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Opens data directories that releases have written, and compares all that is in them with what those releases told of them.</summary>
+/// <summary>Opens data directories written by released builds, and compares their contents with the answers that those builds gave.</summary>
 /// <remarks><c>DataFormats/make</c> writes them, a folder for each format.</remarks>
 public sealed class DataFormatTests
 {
@@ -63,9 +63,9 @@ public sealed class DataFormatTests
         Assert.Equal(Expected(format, "one"), await DescribeAsync(one, "root:change-me"));
     }
 
-    /// <summary>Builds from before the first release gave their format the same number.</summary>
+    /// <summary>Builds before the first release used the same format number.</summary>
     [InteropFact("tar")]
-    public async Task Data_of_an_unreleased_format_are_named_and_left_as_they_are()
+    public async Task Data_in_an_unreleased_format_is_reported_and_left_unchanged()
     {
         await using var server = KvServer.Prepare("default", "--force-new-cluster");
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "unreleased.tar.gz"), "-C", server.Scratch])).Succeeded();
@@ -76,7 +76,7 @@ public sealed class DataFormatTests
         Assert.Equal(before, Digest(server.DataDir));
 
         var left = Path.Combine(server.DataDir, "member", "wal", "kvactors-lock.wal");
-        await File.WriteAllTextAsync(left, "");                // by the first release, which opened the log before it refused
+        await File.WriteAllTextAsync(left, "");                // left by the first release, which opened the log before it refused the data
         Assert.Contains($"(delete {left} first", (await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync)).Message, StringComparison.Ordinal);
     }
 

@@ -16,7 +16,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
     [InteropFact("etcdctl")]
-    public async Task Put_get_and_delete_print_what_they_print_against_etcd()
+    public async Task Put_get_and_delete_print_the_same_output_as_against_etcd()
     {
         Assert.Equal("OK\n", await Ctl("put", "greeting", "hello"));
         Assert.Equal("greeting\nhello\n", await Ctl("get", "greeting"));
@@ -32,7 +32,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task A_transaction_takes_the_branch_its_compare_says()
+    public async Task A_transaction_takes_the_branch_that_its_compare_selects()
     {
         await Ctl("put", "k", "1");
         const string Txn = "value(\"k\") = \"1\"\n\nput k 2\nget k\n\nput k other\n\n";
@@ -62,7 +62,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task A_lease_is_granted_kept_alive_listed_and_takes_its_keys_along()
+    public async Task A_lease_is_granted_kept_alive_listed_and_deleted_with_its_keys()
     {
         var granted = await Ctl("lease", "grant", "100");
         var id = granted.Split(' ')[1];
@@ -91,7 +91,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl")]
-    public async Task Compaction_removes_old_revisions_with_etcds_words()
+    public async Task Compaction_removes_old_revisions_and_errors_have_etcds_texts()
     {
         for (var i = 0; i < 5; i++)
         {
@@ -179,7 +179,7 @@ public sealed class EtcdctlTests : IAsyncLifetime
     }
 
     [InteropFact("etcdctl", "etcd")]
-    public async Task HashKV_is_etcds_own_for_the_same_writes()
+    public async Task HashKV_equals_etcds_for_the_same_writes()
     {
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
         using var etcd = Command.Start("etcd",

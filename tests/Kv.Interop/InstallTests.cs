@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Each way to install that docs/operating/install.md describes, with its commands, from packages made of what is built already.</summary>
+/// <summary>Runs the commands of each installation method in docs/operating/install.md, with packages made from the existing build.</summary>
 public sealed partial class InstallTests : IDisposable
 {
     private const string Version = "0.2.0", Next = "0.3.0";
@@ -80,7 +80,7 @@ public sealed partial class InstallTests : IDisposable
     }
 
     [InteropFact("umoci", "skopeo", "dpkg-deb", "apt-get", "python3")]
-    public async Task The_image_starts_where_etcd_s_did_without_root_and_with_a_read_only_root()
+    public async Task The_image_replaces_etcd_s_image_without_root_and_with_a_read_only_root()
     {
         if (await KubeNodes.ObstacleAsync() is { } obstacle)
         {
@@ -93,7 +93,7 @@ public sealed partial class InstallTests : IDisposable
             limit: TimeSpan.FromMinutes(3))).Succeeded().Trim();
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
-        // Unpacked as an engine does it; the shared runtime lies beside this program, as it is not one of those that are released.
+        // Unpack the image as a container engine does. This build is not self-contained like a release, so it needs the shared runtime.
         var run = await Command.RunAsync("bash", ["-e", "-o", "pipefail", "-c", $$"""
             cd '{{_folder}}'
             skopeo --insecure-policy copy -q docker-archive:{{archive}} oci:layout:image
@@ -147,7 +147,7 @@ public sealed partial class InstallTests : IDisposable
 
     private static string Architecture => System.Runtime.InteropServices.RuntimeInformation.ProcessArchitecture == System.Runtime.InteropServices.Architecture.Arm64 ? "arm64" : "amd64";
 
-    /// <summary>The build's own output in the place of a published program, with the notices that go with it.</summary>
+    /// <summary>Uses the build output instead of a published program, and adds the licence notices.</summary>
     private async Task<string> ProgramAsync()
     {
         var program = Path.Combine(_folder, "program");

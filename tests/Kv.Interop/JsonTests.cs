@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>The JSON API by curl, and its locks and elections beside those of etcdctl.</summary>
+/// <summary>Tests the JSON API with curl, and its locks and elections together with those of etcdctl.</summary>
 public sealed class JsonTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
@@ -18,7 +18,7 @@ public sealed class JsonTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
     [InteropFact("curl")]
-    public async Task The_operations_pages_commands_do_what_it_says()
+    public async Task The_commands_of_the_operations_page_work_as_described()
     {
         using var watch = Command.Start("curl", ["-sN", Url("watch"), "-d", """{"create_request":{"key":"Z3JlZXRpbmc="}}"""]);
         Assert.True((bool)JsonNode.Parse((await watch.StandardOutput.ReadLineAsync())!)!["result"]!["created"]!);
@@ -32,7 +32,7 @@ public sealed class JsonTests : IAsyncLifetime
     }
 
     [InteropFact("curl", "etcdctl")]
-    public async Task Locks_of_etcdctl_and_of_the_service_wait_in_one_line()
+    public async Task Locks_of_etcdctl_and_of_the_service_share_one_queue()
     {
         await Curl("lease/grant", """{"ID":7,"TTL":600}""");
         await Curl("lease/grant", """{"ID":8,"TTL":600}""");
@@ -47,7 +47,7 @@ public sealed class JsonTests : IAsyncLifetime
         await Curl("lock/unlock", """{"key":"am9iLzc="}""");
         Assert.StartsWith("job/", await secondKey, StringComparison.Ordinal);
         Assert.False(third.IsCompleted);
-        (await Command.RunAsync("kill", ["-INT", $"{second.Id}"])).Succeeded();      // etcdctl gives its lock back
+        (await Command.RunAsync("kill", ["-INT", $"{second.Id}"])).Succeeded();      // etcdctl releases its lock
         Assert.Equal("am9iLzg=", (string)(await third)["key"]!);
     }
 
@@ -77,7 +77,7 @@ public sealed class JsonTests : IAsyncLifetime
     private async Task<JsonNode> Curl(string path, string json) =>
         JsonNode.Parse((await Command.RunAsync("curl", ["-sS", "--fail-with-body", Url(path), "-d", json])).Succeeded())!;
 
-    /// <summary>Waits until so many wait in a queue or own it.</summary>
+    /// <summary>Waits until a queue has the given number of entries, including the owner.</summary>
     private async Task Queued(string prefix, int count)
     {
         var patience = Stopwatch.StartNew();

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Clients that read and write a few keys, each time through a pod that is ready, until their history is judged: it must be linearizable, and have every acknowledged write.</summary>
+/// <summary>Clients that read and write a few keys through ready pods. Their history must be linearizable and contain every acknowledged write.</summary>
 internal sealed class JudgedClients : IAsyncDisposable
 {
     private const int Workers = 4, Keys = 6;
@@ -29,7 +29,7 @@ internal sealed class JudgedClients : IAsyncDisposable
         _working = Task.WhenAll(Enumerable.Range(1, Workers).Select(worker => Task.Run(() => WorkAsync($"c{worker}", new Random(worker)))));
     }
 
-    /// <summary>Starts them on a store that nobody else writes to.</summary>
+    /// <summary>Starts the clients. No other client may write to the store.</summary>
     public static async Task<JudgedClients> StartAsync(KubeNodes nodes)
     {
         using var http = new HttpClient();
@@ -37,7 +37,7 @@ internal sealed class JudgedClients : IAsyncDisposable
         return new JudgedClients(nodes, KvState.At(all.Revision, all.Kvs));
     }
 
-    /// <summary>Ends them.</summary>
+    /// <summary>Stops the clients and checks their history.</summary>
     /// <returns>Number of requests that were answered.</returns>
     public async Task<int> JudgeAsync()
     {
@@ -76,7 +76,7 @@ internal sealed class JudgedClients : IAsyncDisposable
                 answered = await DoAsync(name, request, ready[random.Next(ready.Count)], seen);
             }
 
-            // After a failure longer: a further write of unknown fate says nothing that the first did not.
+            // Wait longer after a failure: further writes with an unknown outcome add no information.
             await Task.WhenAny(Task.Delay(answered ? _pace : 10 * _pace), Task.Delay(Timeout.Infinite, _over.Token));
         }
     }

@@ -23,7 +23,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", "openssl")]
-    public Task The_manual_s_members_serve_with_tls_and_go_on_through_restarts_and_a_drain() => RunAsync(async (nodes, run) =>
+    public Task The_manual_s_members_serve_with_tls_and_survive_restarts_and_a_drain() => RunAsync(async (nodes, run) =>
     {
         var started = Stopwatch.GetTimestamp();
         var plain = Manual.Commands("operating/kubernetes.md", "Three members");
@@ -45,17 +45,17 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             output.WriteLine($"{written} writes, the slowest:\n{string.Join('\n', slowest)}");
             var longest = slowest[0].Took;
             Assert.Equal(written, int.Parse(await run("kubectl exec kvactors-2 -- etcdctl get load/ --prefix --keys-only | grep -c load/"), System.Globalization.CultureInfo.InvariantCulture));
-            Assert.InRange(longest, TimeSpan.Zero, TimeSpan.FromSeconds(5));          // a second on a machine of its own
+            Assert.InRange(longest, TimeSpan.Zero, TimeSpan.FromSeconds(5));          // about a second on a dedicated machine
         }
 
-        Assert.True(nodes.Restarts == 0, $"{nodes.Restarts} pods ended by themselves, or were ended by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
+        Assert.True(nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
         await run(secure[1]);
         Assert.Contains("app", await run("kubectl exec kvactors-1 -- etcdctl user get alice"), StringComparison.Ordinal);
     });
 
-    /// <summary>From one member to three, five and back to one; then all pods go, and come back.</summary>
+    /// <summary>Scales from one member to three, five and back to one; then all pods are stopped and started again.</summary>
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", IsSlow = true)]
-    public Task The_members_are_as_many_as_the_replicas_and_survive_a_deleted_volume() => RunAsync(async (nodes, run) =>
+    public Task The_member_count_follows_the_replicas_and_survives_a_deleted_volume() => RunAsync(async (nodes, run) =>
     {
         await run("sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml && kubectl apply -f kvactors.yaml && kubectl rollout status statefulset/kvactors && kubectl exec kvactors-0 -- etcdctl put greeting hello");
         await using (var clients = await JudgedClients.StartAsync(nodes))
@@ -77,9 +77,9 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         }
 
         Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
-        Assert.True(nodes.Restarts == 0, $"{nodes.Restarts} pods ended by themselves, or were ended by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
+        Assert.True(nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
 
-        // Waits until so many members have started and have a vote.
+        // Waits until the given number of members have started and are voters.
         static string Until(int voters) => $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c 'started.*false$')/$(kubectl exec kvactors-0 -- etcdctl member list | wc -l)\" = {voters}/{voters} ]; do sleep 0.2; done";
 
         async Task TimedAsync(string what, string commands)
@@ -93,7 +93,9 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     [GeneratedRegex("kubectl delete pvc data-[^`]+")]
     private static partial Regex VolumeCommand { get; }
 
-    /// <summary>Runs a test on a control plane with four nodes, and gives it the manual's commands to run in a folder with the manifests.</summary>
+    /// <summary>
+    /// Runs a test on a control plane with four nodes. The test gets a function that runs the manual's commands in a folder with the manifests.
+    /// </summary>
     private async Task RunAsync(Func<KubeNodes, Func<string, Task<string>>, Task> test)
     {
         if (await KubeNodes.ObstacleAsync() is { } obstacle)
@@ -102,7 +104,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         }
 
         await using var store = KvServer.Prepare("store");
-        store.UseFlags($"--initial-cluster=store={store.PeerUrl}");                      // which etcd wants, so that it can be the program under test
+        store.UseFlags($"--initial-cluster=store={store.PeerUrl}");                      // etcd requires this, and may be the program under test
         await store.LaunchAsync();
         await using var kube = await KubeApiServer.StartAsync($"--etcd-servers={store.Url}");
         kube.StartControllers();
@@ -125,7 +127,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         }
     }
 
-    /// <summary>Clients that write keys of their own at a steady rate, each to a ready member, and again to another when one goes away.</summary>
+    /// <summary>Clients that write distinct keys at a steady rate to a ready member, and retry on another member if it stops.</summary>
     private sealed class Load : IAsyncDisposable
     {
         private readonly KubeNodes _nodes;
@@ -157,7 +159,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             _writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
         }
 
-        /// <summary>Ends the load; the number of acknowledged writes, and those that took longest.</summary>
+        /// <summary>Stops the load and returns the number of acknowledged writes and the slowest writes.</summary>
         public async Task<(int Written, IReadOnlyList<Write> Slowest)> EndAsync()
         {
             await _over.CancelAsync();
@@ -193,7 +195,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             }
         }
 
-        /// <summary>Tries once, with the ready member that its number chooses.</summary>
+        /// <summary>Makes one attempt, on the ready member that the attempt's number selects.</summary>
         private async Task<bool> PutAsync(JsonObject put, int choice, List<string> tries)
         {
             var ready = _nodes.Ready("default").Keys.Order(StringComparer.Ordinal).ToList();
@@ -213,7 +215,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             catch (HttpRequestException gone)
             {
                 tries.Add($"{member} {gone.HttpRequestError} after {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0} ms");
-                return false;                                  // it went away: another member has it written, once more or for the first time
+                return false;                                  // the member stopped: retry on another, which may repeat the write
             }
         }
 

@@ -45,7 +45,7 @@ public sealed partial class KubernetesTests : IDisposable
         await store.KillAsync();
         await store.LaunchAsync();
         await UntilAsync(200, () => kube.SendAsync(HttpMethod.Patch, $"{Deployments}/web", JsonNode.Parse("""{ "spec": { "replicas": 5 } }"""), MergePatch));
-        Assert.Empty(made.Intersect(await pods.AddedAsync(2)));         // the watch goes on and repeats nothing
+        Assert.Empty(made.Intersect(await pods.AddedAsync(2)));         // the watch continues without duplicates
 
         await kube.RestartAsync("--etcd-compaction-interval=1s");
         Assert.Equal(ManyMaps, (await ListAsync(kube, Many)).Count);
@@ -60,7 +60,7 @@ public sealed partial class KubernetesTests : IDisposable
     }
 
     [InteropFact("kube-apiserver", IsSlow = true)]
-    public async Task An_api_server_writes_and_watches_on_while_each_of_three_members_is_killed_in_turn()
+    public async Task An_api_server_keeps_writing_and_watching_while_each_of_three_members_is_killed_in_turn()
     {
         var members = await KvServer.StartClusterAsync(3, StoreFlags());
         try
@@ -91,7 +91,7 @@ public sealed partial class KubernetesTests : IDisposable
     }
 
     [InteropFact("kube-apiserver", "etcd", IsSlow = true)]
-    public async Task An_api_server_whose_etcd_is_taken_over_writes_and_watches_on()
+    public async Task An_api_server_keeps_writing_and_watching_when_its_etcd_is_taken_over()
     {
         await using var etcd = await EtcdServer.StartAsync();
         await using var kube = await KubeApiServer.StartAsync($"--etcd-servers=http://{etcd.Endpoint}");
@@ -108,7 +108,7 @@ public sealed partial class KubernetesTests : IDisposable
             return ((int)switched.StatusCode, JsonNode.Parse(await switched.Content.ReadAsStringAsync())!);
         });
 
-        // The service takes over the address as well, so that nobody changes a flag of the API server's.
+        // The service also takes over the address, so the API server's flags stay the same.
         await etcd.KillAsync();
         await store.KillAsync();
         store.UseFlags($"--listen-client-urls={store.Url},http://{etcd.Endpoint}");
@@ -146,7 +146,7 @@ public sealed partial class KubernetesTests : IDisposable
         return paths[1];
     }
 
-    /// <summary>Server-side apply: who changes another manager's field is refused, unless it insists.</summary>
+    /// <summary>Server-side apply: a change to another manager's field is refused unless it is forced.</summary>
     private static async Task ApplyAsTwoManagersAsync(KubeApiServer kube)
     {
         var path = $"{Maps}/applied?fieldManager=";
@@ -157,7 +157,10 @@ public sealed partial class KubernetesTests : IDisposable
         Assert.Equal("2", (string?)(await kube.SendAsync(HttpMethod.Get, $"{Maps}/applied")).Answer["data"]!["text"]);
     }
 
-    /// <summary>The API server finds its store ready, knows its size, and has seen from its version that watches can be asked for their progress: lists come from its cache.</summary>
+    /// <summary>
+    /// Checks that the API server reports its store as ready, knows its size, and serves lists from its cache, which requires a store version that
+    /// supports watch progress requests.
+    /// </summary>
     private static async Task AssertHealthyAsync(KubeApiServer kube)
     {
         foreach (var path in (string[])["/readyz", "/livez", "/livez/etcd", "/readyz/etcd-readiness"])
@@ -170,7 +173,7 @@ public sealed partial class KubernetesTests : IDisposable
         Assert.Matches("""(?m)^apiserver_watch_cache_consistent_read_total\{fallback="false",group="",resource="configmaps",success="true"\} [1-9]""", metrics);
     }
 
-    /// <summary>Creates config maps, several at once. A request that was under way when a member of the store died may fail, carried out or not: it is sent again.</summary>
+    /// <summary>Creates config maps concurrently. A request that is in flight when a member dies may fail with an unknown outcome, and is retried.</summary>
     private static async Task CreateMapsAsync(KubeApiServer kube, int first, int count) => await Parallel.ForEachAsync(
         Enumerable.Range(first, count),
         new ParallelOptions { MaxDegreeOfParallelism = AtOnce },
@@ -205,7 +208,7 @@ public sealed partial class KubernetesTests : IDisposable
 
     private static string MapName(int i) => $"m{i:0000}";
 
-    /// <summary>Sends a request until it is answered with a status code: for what controllers and compactions bring about in their own time.</summary>
+    /// <summary>Repeats a request until it returns the given status code, to wait for controllers and compactions.</summary>
     private static async Task<JsonNode> UntilAsync(int wanted, Func<Task<(int Status, JsonNode Answer)>> send)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
@@ -237,7 +240,10 @@ public sealed partial class KubernetesTests : IDisposable
     [GeneratedRegex(@"^[WE]\d{4} ")]
     private static partial Regex Complaint { get; }
 
-    /// <summary>Those that it logs on an empty etcd 3.5.30 as well: versions it does not serve, connections it gave up itself, and objects that it is about to create.</summary>
+    /// <summary>
+    /// Messages that it also logs with an empty etcd 3.5.30: about versions it does not serve, connections it closed, and objects it is about to
+    /// create.
+    /// </summary>
     [GeneratedRegex("""Skipping API|operation was canceled|handshake failed: context canceled|use of closed network connection|Resetting endpoints for master service|namespaces \\"(kube-system|default)\\" not found""")]
     private static partial Regex CausedByEtcdToo { get; }
 
@@ -248,14 +254,14 @@ public sealed partial class KubernetesTests : IDisposable
 
         private KubeWatch(StreamReader events) => _events = events;
 
-        /// <summary>Watches what is at a path from now on.</summary>
+        /// <summary>Starts watching the objects at a path.</summary>
         public static async Task<KubeWatch> OpenAsync(KubeApiServer kube, string path)
         {
             var version = (string?)(await kube.SendAsync(HttpMethod.Get, path)).Answer["metadata"]!["resourceVersion"];
             return new KubeWatch(new StreamReader(await kube.Client.GetStreamAsync(new Uri($"{path}?watch=1&resourceVersion={version}", UriKind.Relative))));
         }
 
-        /// <summary>Waits for a number of new objects; their names.</summary>
+        /// <summary>Waits for a number of new objects and returns their names.</summary>
         public async Task<IReadOnlyList<string>> AddedAsync(int count)
         {
             var names = new List<string>();

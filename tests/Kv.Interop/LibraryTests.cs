@@ -23,7 +23,7 @@ public sealed class LibraryTests
     }
 
     [InteropFact("python:etcd3")]
-    public async Task A_stop_is_unavailable_to_pythons_streams()
+    public async Task Pythons_streams_end_with_unavailable_when_the_server_stops()
     {
         await using var server = await KvServer.StartAsync();
         var printed = (await Command.RunAsync(Prerequisites.Python, [Script("stop.py"), server.Endpoint, $"{server.Id}"])).Succeeded();

@@ -3,10 +3,10 @@ using Kv.Testing.Processes;
 
 namespace Kv.Interop;
 
-/// <summary>Commands as the manual has them.</summary>
+/// <summary>Extracts commands from the manual and runs them.</summary>
 internal static partial class Manual
 {
-    /// <summary>The blocks of commands in a section of a page, which is a file of <c>docs</c>.</summary>
+    /// <summary>Returns the Bash blocks in a section of a page. The page's path is relative to <c>docs</c>.</summary>
     public static IReadOnlyList<string> Commands(string page, string section)
     {
         var text = File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", page));
@@ -20,10 +20,10 @@ internal static partial class Manual
         return [.. Block.Matches(end < 0 ? text[begin..] : text[begin..end]).Select(static block => block.Value)];
     }
 
-    /// <summary>Runs commands in a folder; the first that fails ends them.</summary>
-    /// <param name="commands">As a shell takes them.</param>
-    /// <param name="folder">Where they run.</param>
-    /// <param name="path">Folders before those of the path.</param>
+    /// <summary>Runs commands in a folder, and stops at the first failure.</summary>
+    /// <param name="commands">The commands, for Bash.</param>
+    /// <param name="folder">The working directory.</param>
+    /// <param name="path">Folders to prepend to PATH.</param>
     /// <returns>Standard output.</returns>
     public static async Task<string> RunAsync(string commands, string folder, params string[] path) => (await Command.RunAsync(
         "bash",

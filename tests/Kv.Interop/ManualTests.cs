@@ -4,11 +4,11 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Commands and rules of the manual as they stand there; <see cref="TlsTests"/> and <see cref="AuthTests"/> have those about certificates and users.</summary>
+/// <summary>Runs commands from the manual unchanged. <see cref="TlsTests"/> and <see cref="AuthTests"/> cover certificates and users.</summary>
 public sealed partial class ManualTests
 {
     [InteropFact("etcdctl")]
-    public async Task A_full_store_is_saved_restored_and_made_to_take_writes_again()
+    public async Task A_full_store_is_saved_restored_and_made_writable_again()
     {
         await using var server = await KvServer.StartAsync("--quota-backend-bytes=1000000");
         var variables = new Dictionary<string, string> { ["ETCDCTL_API"] = "3", ["ETCDCTL_ENDPOINTS"] = server.Endpoint };

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Three real processes that are set up one after another, and a copy of one of them that somebody starts.</summary>
+/// <summary>Tests three real processes that are started one after another, and the start of a copy of one member.</summary>
 public sealed class MemberStartTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
@@ -49,9 +49,9 @@ public sealed class MemberStartTests : IAsyncLifetime
         Assert.DoesNotContain("gone back in time", a.Log + b.Log + c.Log, StringComparison.Ordinal);
     }
 
-    /// <summary>The others stand still while it starts: it cannot know then whether it is new.</summary>
+    /// <summary>The other members are paused while it starts, so it cannot know whether it is new.</summary>
     [InteropFact("etcdctl")]
-    public async Task A_member_that_has_lost_its_data_is_refused_or_replaced_as_the_flag_says_however_late_the_others_answer()
+    public async Task A_member_that_lost_its_data_is_refused_or_replaced_as_configured_even_if_the_others_answer_late()
     {
         foreach (var isManaged in (bool[])[false, true])
         {
@@ -75,7 +75,7 @@ public sealed class MemberStartTests : IAsyncLifetime
 
                 await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("CONT")));
                 Assert.Equal(1, await lost.EndAsync());
-                await start.ContinueWith(static _ => { }, TaskScheduler.Default);           // it may have got ready, without a leader
+                await start.ContinueWith(static _ => { }, TaskScheduler.Default);           // it may have become ready without a leader
                 Assert.Contains("has already been bootstrapped, and ", lost.Log, StringComparison.Ordinal);
                 if (isManaged)
                 {
@@ -95,7 +95,7 @@ public sealed class MemberStartTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Counts the lines by which a member without data says that it waits for the others.</summary>
+    /// <summary>Counts the log lines in which a member without data reports that it is waiting for the others.</summary>
     private static int Founded(KvServer server) => server.Log.Split("this member has no data and", StringSplitOptions.None).Length;
 
     private static async Task<(ulong Leader, ulong Term)> LeaderAsync(KvServer server)

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>The alerts and the dashboard of <c>build/monitoring</c> in a real Prometheus, with the fault that each alert is for.</summary>
+/// <summary>Tests the alerts and the dashboard of <c>build/monitoring</c> in a real Prometheus, by causing the fault behind each alert.</summary>
 public sealed partial class MetricsAlertTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-alerts-").FullName;
@@ -70,7 +70,7 @@ public sealed partial class MetricsAlertTests : IDisposable
     }
 
     [InteropFact("prometheus")]
-    public async Task Alerts_fire_when_a_member_runs_out_of_something()
+    public async Task Alerts_fire_when_a_member_runs_out_of_resources()
     {
         var disk = await FreezableDisk.ObstacleAsync() is null ? await FreezableDisk.MountAsync(Path.Combine(_folder, "disk"), megabytes: 200) : null;
         try
@@ -93,7 +93,7 @@ public sealed partial class MetricsAlertTests : IDisposable
             await traffic;
             if (disk is null)
             {
-                return;                                        // a slow or full disk takes root to make
+                return;                                        // creating a slow or full disk requires root
             }
 
             var most = new DriveInfo(disk.Folder).AvailableFreeSpace - (12L << 20);
@@ -114,7 +114,7 @@ public sealed partial class MetricsAlertTests : IDisposable
         }
     }
 
-    /// <summary>A member's data are changed on its disk, which nothing but a comparison can find: the others give it theirs.</summary>
+    /// <summary>A member's data is modified on disk. Only a comparison can detect this; the other members then repair it.</summary>
     [InteropFact("prometheus")]
     public async Task Alerts_fire_when_members_differ_and_when_one_is_replaced()
     {
@@ -127,7 +127,7 @@ public sealed partial class MetricsAlertTests : IDisposable
                 await PutAsync(members[0].Url, bytes: 100, key: $"app/{i}");
             }
 
-            await prometheus.FindsAsync("kvactors_differing_members_total == 0");      // an increase has a beginning
+            await prometheus.FindsAsync("kvactors_differing_members_total == 0");      // increase() needs a first sample
             var differing = members[2];
             using (var saved = await _http.PostAsync($"{differing.Url}/v3/maintenance/defragment", new StringContent("{}")))
             {
@@ -144,7 +144,7 @@ public sealed partial class MetricsAlertTests : IDisposable
             await differing.LaunchAsync();
             await prometheus.FiredAsync("KvMembersDiffer", "KvMemberReplaced");
 
-            // An operator takes the others for lost, and has one member continue alone.
+            // An operator assumes that the others are lost, and recovers one member alone.
             await members[0].KillAsync();
             members[0].UseFlags("--force-new-cluster");
             await members[0].LaunchAsync();
@@ -180,7 +180,7 @@ public sealed partial class MetricsAlertTests : IDisposable
         await prometheus.FindsAsync("kvactors_backup_age_seconds < 60");
     }
 
-    /// <summary>Each alert of the file has its place in a test above.</summary>
+    /// <summary>Each alert in the file is covered by a test above.</summary>
     [Fact]
     public void Every_alert_is_made_to_fire()
     {
@@ -198,12 +198,12 @@ public sealed partial class MetricsAlertTests : IDisposable
         var file = File.ReadAllBytes(checkpoint);
         var at = file.AsSpan().LastIndexOf(Encoding.UTF8.GetBytes(key));
         Assert.True(at > 0, $"{checkpoint} does not have {key}");
-        file[at + 60] ^= 1;                                    // the value is 100 bytes, behind a few numbers
+        file[at + 60] ^= 1;                                    // the 100-byte value follows a few numeric fields
         SHA256.HashData(file.AsSpan(0, file.Length - SHA256.HashSizeInBytes), file.AsSpan(file.Length - SHA256.HashSizeInBytes));
         File.WriteAllBytes(checkpoint, file);
     }
 
-    /// <summary>Minutes in the rules are seconds here.</summary>
+    /// <summary>Starts Prometheus with the minutes in the rules shortened to seconds.</summary>
     private static async Task<PrometheusServer> StartPrometheusAsync(IEnumerable<string> targets) =>
         await PrometheusServer.StartAsync(Minutes.Replace(await File.ReadAllTextAsync(In("alerts.yaml")), "$1s"), targets);
 
@@ -224,7 +224,7 @@ public sealed partial class MetricsAlertTests : IDisposable
         }
     }
 
-    /// <summary>Has the leader hand over to another member.</summary>
+    /// <summary>Transfers the leadership to another member.</summary>
     private async Task MoveLeaderAsync(IReadOnlyList<KvServer> members)
     {
         var ids = new Dictionary<string, KvServer>();
@@ -242,7 +242,7 @@ public sealed partial class MetricsAlertTests : IDisposable
 
             if (leader is null or "0")
             {
-                continue;                                      // not every member has heard of the last one yet
+                continue;                                      // not every member knows of the previous transfer yet
             }
 
             using var moved = await _http.PostAsJsonAsync(
@@ -260,7 +260,7 @@ public sealed partial class MetricsAlertTests : IDisposable
     [GeneratedRegex(@"(?<=- alert: )\w+")]
     private static partial Regex Alert { get; }
 
-    /// <summary>Clients that connect and say nothing.</summary>
+    /// <summary>Clients that connect and send nothing.</summary>
     private sealed class Clients : IDisposable
     {
         private readonly List<TcpClient> _all = [];

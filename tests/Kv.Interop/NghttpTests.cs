@@ -6,9 +6,9 @@ namespace Kv.Interop;
 /// <summary>Runs the clients of nghttp2, the library under Node, Envoy and curl, against the real process.</summary>
 public sealed class NghttpTests
 {
-    /// <summary>With a table of no size nghttp2 ends a connection whose next header block does not say so.</summary>
+    /// <summary>With a header table size of 0, nghttp2 closes the connection unless the next header block has the size update.</summary>
     [InteropFact("nghttp", "h2load")]
-    public async Task Nghttp2s_clients_are_served_whatever_table_windows_and_padding_they_ask_for()
+    public async Task Nghttp2s_clients_are_served_with_any_table_size_window_and_padding()
     {
         await using var server = await KvServer.StartAsync("--log-level=info");
         var version = new Uri($"{server.Url}/version");

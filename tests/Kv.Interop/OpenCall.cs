@@ -11,7 +11,7 @@ internal sealed class OpenCall : IDisposable
     private readonly Requests _requests = new();
     private readonly Task<HttpResponseMessage> _response;
 
-    /// <summary>Begins one.</summary>
+    /// <summary>Starts a call.</summary>
     /// <param name="endpoint"><c>127.0.0.1:port</c>.</param>
     /// <param name="path"><c>/package.Service/Method</c>.</param>
     /// <param name="metadata">Headers besides gRPC's own.</param>
@@ -59,7 +59,7 @@ internal sealed class OpenCall : IDisposable
         return payload;
     }
 
-    /// <summary>After the end: grpc-status and grpc-message.</summary>
+    /// <summary>Returns grpc-status and grpc-message after the call has ended.</summary>
     public async Task<string> StatusAsync()
     {
         var response = await _response;

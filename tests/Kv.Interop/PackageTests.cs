@@ -5,8 +5,8 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>The commands for .NET in docs/operating/install.md, outside the checkout, with packages made of what is built already.</summary>
-/// <remarks>NuGet finds its settings in the home folder: here it is one of the test's own, without any source on the network.</remarks>
+/// <summary>Runs the .NET commands in docs/operating/install.md outside the checkout, with packages made from the existing build.</summary>
+/// <remarks>NuGet reads its settings from the home folder, so the test uses its own home folder without network sources.</remarks>
 [Heavy]
 public sealed class PackageTests : IDisposable
 {
@@ -64,7 +64,7 @@ public sealed class PackageTests : IDisposable
                 ["DOTNET_NOLOGO"] = "1",
                 ["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false",
                 ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
-                ["UseSharedCompilation"] = "false",            // a compiler that stays would keep this command's output open
+                ["UseSharedCompilation"] = "false",            // a compiler server would keep this command's output open
                 ["RunAnalyzers"] = "false",
                 ["NUGET_PACKAGES"] = Path.Combine(_folder, "packages"),
                 ["NUGET_FALLBACK_PACKAGES"] = await PackagesAsync(repository),
@@ -82,7 +82,7 @@ public sealed class PackageTests : IDisposable
         Assert.Contains("Kv.Client.csproj` added to the project", run.Output, StringComparison.Ordinal);
     }
 
-    /// <summary>The folder from which this build took its packages: the client's dependencies are there.</summary>
+    /// <summary>Returns the package folder of this build, which has the client's dependencies.</summary>
     private static async Task<string> PackagesAsync(string repository) =>
         JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(repository, "clients", "Kv.Client", "obj", "project.assets.json")))!["packageFolders"]!.AsObject().First().Key;
 }

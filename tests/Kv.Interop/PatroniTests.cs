@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Debian's Patroni keeps two PostgreSQL servers with this service as its store, by the <c>etcd3</c> section of its configuration.</summary>
+/// <summary>Runs two PostgreSQL servers under Debian's Patroni, with this service as its <c>etcd3</c> store.</summary>
 public sealed class PatroniTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-patroni-").FullName;
@@ -27,12 +27,12 @@ public sealed class PatroniTests : IAsyncLifetime
     }
 
     [InteropFact("patroni", Timeout = 900_000)]
-    public async Task A_cluster_is_founded_fails_over_and_survives_an_outage_of_the_store()
+    public async Task A_cluster_bootstraps_fails_over_and_survives_an_outage_of_the_store()
     {
         var first = await StartAsync("a");
         await UntilAsync(first, "master");
         var second = await StartAsync("b");
-        await UntilAsync(second, "sync");                      // from now on it has what the first one has answered
+        await UntilAsync(second, "sync");                      // from now on it has every write that the first server acknowledges
         await first.SqlAsync("create table t (n int primary key)");
         await first.InsertAsync(1);
 
@@ -41,7 +41,7 @@ public sealed class PatroniTests : IAsyncLifetime
         await second.InsertAsync(2);
 
         await _store.KillAsync();
-        await UntilAsync(second, "replica");                   // without its store nobody leads
+        await UntilAsync(second, "replica");                   // without the store there is no primary
         await _store.LaunchAsync();
         await UntilAsync(second, "master");
         await second.InsertAsync(3);
@@ -55,7 +55,7 @@ public sealed class PatroniTests : IAsyncLifetime
         return server;
     }
 
-    /// <summary>Waits until Patroni says that a server plays a part: master, replica, or sync for a replica that every write waits for.</summary>
+    /// <summary>Waits until Patroni reports a role for a server: master, replica, or sync for a synchronous replica.</summary>
     private async Task UntilAsync(Postgres server, string part)
     {
         using var asking = Command.Start("curl", ["-fsS", "--retry", "10000", "--retry-delay", "1", "--retry-max-time", "240", "--retry-all-errors", "-o", "/dev/null", $"{server.Api}/{part}"]);
@@ -64,7 +64,7 @@ public sealed class PatroniTests : IAsyncLifetime
         Assert.True(asking.ExitCode == 0, $"not {part}: {told}\n{string.Join('\n', _servers.Select(static one => one.Log))}\n{_store.Log}");
     }
 
-    /// <summary>A PostgreSQL server under a Patroni of its own. Neither runs as root, which PostgreSQL refuses.</summary>
+    /// <summary>A PostgreSQL server with its own Patroni. Neither runs as root, because PostgreSQL refuses that.</summary>
     private sealed class Postgres
     {
         private readonly string _folder;
@@ -114,7 +114,7 @@ public sealed class PatroniTests : IAsyncLifetime
                   pg_hba: [ "local all all trust", "host all all 127.0.0.1/32 trust", "host replication all 127.0.0.1/32 trust" ]
                 """);
             (await Command.RunAsync("chown", ["-R", Environment.IsPrivilegedProcess ? "postgres:" : $"{Environment.UserName}:", folder])).Succeeded();
-            // In a process namespace of its own, which ends with Patroni.
+            // Uses a separate PID namespace, so that all processes end with Patroni.
             string[] owner = Environment.IsPrivilegedProcess ? ["--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
             string[] user = Environment.IsPrivilegedProcess ? [] : ["--map-current-user"];
             var patroni = Command.Start("unshare", [.. user, "--pid", "--fork", "--mount-proc", "setpriv", .. owner, "--pdeathsig=KILL", "patroni", settings]);
@@ -126,21 +126,21 @@ public sealed class PatroniTests : IAsyncLifetime
             return server;
         }
 
-        /// <summary>Runs a statement; an error is its text.</summary>
+        /// <summary>Runs a statement and returns its output or its error text.</summary>
         public async Task<string> SqlAsync(string statement)
         {
             var result = await Command.RunAsync("psql", ["-h", "127.0.0.1", "-p", $"{_port}", "-U", "postgres", "-XAtqc", statement]);
             return (result.Output + result.Error).Trim();
         }
 
-        /// <summary>Inserts a number, again until it is there: a server that Patroni calls the master may still be on its way out of recovery.</summary>
+        /// <summary>Inserts a number, with retries: a server that Patroni reports as master may still be leaving recovery.</summary>
         public async Task InsertAsync(int number)
         {
             var insert = $"psql -h 127.0.0.1 -p {_port} -U postgres -XAtqc 'insert into t values ({number}) on conflict do nothing'";
             (await Command.RunAsync("timeout", ["60", "bash", "-c", $"until {insert}; do sleep 0.2; done"])).Succeeded();
         }
 
-        /// <summary>Ends Patroni and PostgreSQL as a power cut does.</summary>
+        /// <summary>Kills Patroni and PostgreSQL, as in a power failure.</summary>
         public async Task KillAsync()
         {
             if (_patroni is { HasExited: false } patroni)

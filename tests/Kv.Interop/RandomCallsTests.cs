@@ -8,12 +8,12 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Sends the same random requests to an etcd and to this service, one after the other, and compares answers, errors and the history that they leave.</summary>
+/// <summary>Sends the same random requests to etcd and to this service, and compares the answers, the errors and the resulting history.</summary>
 public sealed partial class RandomCallsTests
 {
     private static readonly int _steps = TestLength.Of(400, 1000);
 
-    /// <summary>Such requests found in which order a transaction's errors come.</summary>
+    /// <summary>Among other things, this checks the precedence of a transaction's errors.</summary>
     [InteropFact("etcd")]
     public async Task Random_requests_are_answered_as_by_etcd()
     {
@@ -25,7 +25,7 @@ public sealed partial class RandomCallsTests
         var revision = 1L;
         foreach (var seed in (int[])[1, Random.Shared.Next()])
         {
-            // Etcd leaves equal sort values in order only while there are few.
+            // etcd's sort is stable only for a small number of keys.
             var random = new RandomKv(seed) { MaxKeyLength = 1 };
             for (var step = 0; step < _steps; step++)
             {
@@ -54,7 +54,7 @@ public sealed partial class RandomCallsTests
         _ => ("Lease/LeaseRevoke", new LeaseRevokeRequest { ID = random.Random.Next(1, random.Leases + 1) }),
     };
 
-    /// <summary>Gives deletes that have no end one: before a put that keeps the value of such a key they end an etcd.</summary>
+    /// <summary>Gives open-ended deletes an end. etcd crashes if such a delete precedes a put that keeps the value of a deleted key.</summary>
     private static TxnRequest WithoutOpenDeletes(TxnRequest txn)
     {
         foreach (var op in txn.Success.Concat(txn.Failure))

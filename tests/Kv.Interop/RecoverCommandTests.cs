@@ -3,11 +3,11 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Tests the command that ends a disaster, on the directories of killed members.</summary>
+/// <summary>Tests <c>kvactors recover</c> on the directories of killed members.</summary>
 public sealed class RecoverCommandTests
 {
     [InteropFact("etcdctl")]
-    public async Task A_member_goes_on_alone_once_its_operator_knows_what_is_lost()
+    public async Task A_member_continues_alone_after_the_operator_confirms_the_loss()
     {
         var members = await KvServer.StartClusterAsync(3);
         try
@@ -31,9 +31,9 @@ public sealed class RecoverCommandTests
         }
     }
 
-    /// <summary>It was started on an empty volume, and has waited for the others: the command waited for them too.</summary>
+    /// <summary>The member was started on an empty volume and waited for the others. The command must not wait for them too.</summary>
     [Fact(Timeout = 60_000)]
-    public async Task A_member_without_data_says_so()
+    public async Task Recovering_a_member_without_data_reports_that_it_has_none()
     {
         await using var member = KvServer.Prepare("a");
         string[] flags = ["--manage-members", "--cluster-size=3", $"--initial-cluster=b=http://127.0.0.1:{FreePorts.Next()},a={member.PeerUrl}", "--initial-cluster-state=existing"];
@@ -44,7 +44,7 @@ public sealed class RecoverCommandTests
     }
 
     [InteropFact("etcdctl")]
-    public async Task A_backup_takes_the_place_of_the_data()
+    public async Task A_backup_replaces_the_data()
     {
         await using var member = await KvServer.StartAsync();
         var backup = Path.Combine(member.Scratch, "backup.db");
@@ -67,7 +67,7 @@ public sealed class RecoverCommandTests
         var listed = (await RecoverAsync("yes", "--put-back", $"--data-dir={member.DataDir}")).Succeeded();
         Assert.Contains("Set 1 (*.set-aside): revision 3, 2 keys, lineage ", listed, StringComparison.Ordinal);
 
-        // A backup that was left in the settings is no request to restore it.
+        // A backup that remains in the settings is not restored.
         var settings = Path.Combine(member.Scratch, "member.conf");
         await File.WriteAllTextAsync(settings, $"kv.cluster.restore-from = \"{backup}\"", TestContext.Current.CancellationToken);
         var alone = await RecoverAsync("", "--yes", $"--data-dir={member.DataDir}", "--hocon", settings);
@@ -101,7 +101,7 @@ public sealed class RecoverCommandTests
             (await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), $"--data-dir={removed.DataDir}", $"--save-snapshot={Path.Combine(removed.Scratch, file)}"])).Succeeded();
     }
 
-    /// <summary>Kubernetes' manual gives the restore no flags, and OpenShift gives it a token that the server never sees.</summary>
+    /// <summary>Kubernetes' manual runs the restore without flags, and OpenShift passes a token that the server never sees.</summary>
     [InteropFact("etcdctl")]
     public async Task A_directory_that_etcds_tool_restored_starts_with_any_flags()
     {

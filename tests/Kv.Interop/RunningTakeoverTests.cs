@@ -9,11 +9,11 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Tests taking over from a real etcd while its clients write: nothing that was acknowledged is lost, whatever breaks on the way.</summary>
+/// <summary>Tests taking over from a real etcd while its clients write. No acknowledged write may be lost, despite failures during the takeover.</summary>
 public sealed class RunningTakeoverTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
-    /// <summary>As large as etcd takes it by default.</summary>
+    /// <summary>The largest value that etcd accepts by default.</summary>
     private static readonly string _largest = new('x', 1_572_864 - 100);
 
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
@@ -31,14 +31,14 @@ public sealed class RunningTakeoverTests : IDisposable
     }
 
     [InteropFact("etcdctl", "etcd")]
-    public async Task Clients_that_write_change_over_and_lose_nothing()
+    public async Task Writing_clients_switch_over_and_lose_nothing()
     {
         var ours = KvServer.Prepare("default", $"--take-over-from={Etcd}");
         var launched = ours.LaunchAsync();
         await UntilAsync(() => Task.FromResult(ours.Log.Contains("taking over: interrupted, trying again", StringComparison.Ordinal)), "nothing tells that nobody answers");
         var etcd = StartEtcd();
         await PutUntilAsync([Etcd], "first", "1");
-        await PutUntilAsync([Etcd], "largest", _largest);       // of which a snapshot has a record
+        await PutUntilAsync([Etcd], "largest", _largest);       // arrives as a record of the snapshot
         await PostAsync(Etcd, "lease/grant", """{"ID":7,"TTL":600}""");
         await PostAsync(Etcd, "kv/put", Json(("key", Base64("leased")), ("value", Base64("v")), ("lease", "7")));
         using var over = new CancellationTokenSource();
@@ -52,12 +52,12 @@ public sealed class RunningTakeoverTests : IDisposable
             await etcd.KillAsync();                            // the link breaks
             etcd.Dispose();
             etcd = StartEtcd();
-            await PutUntilAsync([Etcd], "largest", _largest);   // and a watch an event
+            await PutUntilAsync([Etcd], "largest", _largest);   // arrives as a watch event
             await UntilAsync(
                 async () => (string?)(await PostAsync(ours.Url, "kv/range", $$"""{"key":"{{Base64("largest")}}","keys_only":true}"""))["kvs"]?[0]?["version"] is not (null or "1"),
                 "the second value is not followed");
 
-            await ours.KillAsync();                            // and what comes next is compacted while nobody follows
+            await ours.KillAsync();                            // the next writes are compacted while the follower is down
             await PutUntilAsync([Etcd], "second", "1");
             await PutUntilAsync([Etcd], "second", "2");
             var compacted = await RevisionAsync(Etcd);
@@ -73,7 +73,7 @@ public sealed class RunningTakeoverTests : IDisposable
             var last = long.Parse((string)switched["header"]!["revision"]!, CultureInfo.InvariantCulture);
             Assert.Contains("corrupt", (string)(await PostAsync(Etcd, "kv/put", Json(("key", Base64("late")))))["message"]!, StringComparison.Ordinal);
 
-            // A watch that was at any revision of the old cluster goes on here, and is told the same.
+            // A watch can resume here from any revision of the old cluster, and gets the same events.
             var theirs = await EventsAsync(Etcd, compacted + 1, last);
             Assert.Equal(theirs, await EventsAsync(ours.Url, compacted + 1, last));
             Assert.True(theirs.Count > 0, "nobody wrote after the compaction");
@@ -99,7 +99,7 @@ public sealed class RunningTakeoverTests : IDisposable
             await etcd.KillAsync();
             etcd.Dispose();
 
-            // The way back.
+            // Move the data back to etcd.
             var saved = Path.Combine(_scratch, "back.db");
             (await CtlAsync(["--endpoints", ours.Endpoint, "snapshot", "save", saved])).Succeeded();
             Directory.Delete(Path.Combine(_scratch, "etcd"), recursive: true);
@@ -115,7 +115,7 @@ public sealed class RunningTakeoverTests : IDisposable
     }
 
     [InteropFact("etcdctl", "etcd")]
-    public async Task A_cluster_with_data_of_its_own_takes_over_from_nobody()
+    public async Task A_cluster_that_has_its_own_data_does_not_take_over()
     {
         await using var ours = await KvServer.StartAsync();
         await PutUntilAsync([ours.Url], "own", "1");
@@ -160,7 +160,7 @@ public sealed class RunningTakeoverTests : IDisposable
             await Task.WhenAll(members.Select(FollowedAsync));
             if ((await CtlAsync([.. secure, "--user", "root:secret", "endpoint", "status", "-w", "json"])).Succeeded().Contains("\"version\":\"3.4", StringComparison.Ordinal))
             {
-                // It does not tell when somebody loses a right.
+                // This etcd does not report when a user loses a permission.
                 Assert.Contains("permission denied", (await CtlAsync(["--endpoints", members[0].Endpoint, "--user", "alice:hers", "get", "app/a"])).Error, StringComparison.Ordinal);
                 Assert.Equal("app/a\n1\n", (await CtlAsync(["--endpoints", members[0].Endpoint, "--user", "root:secret", "get", "app/a"])).Succeeded());
             }
@@ -190,9 +190,9 @@ public sealed class RunningTakeoverTests : IDisposable
         }
     }
 
-    /// <summary>The other side is this service, too: it tells its auth revision, as etcd does from 3.5 on.</summary>
+    /// <summary>The source is also this service, because it reports its auth revision, as etcd does from 3.5 on.</summary>
     [InteropFact("etcdctl")]
-    public async Task Who_lost_a_right_there_reads_nothing_here_that_was_written_since()
+    public async Task A_user_who_lost_a_permission_at_the_source_cannot_read_later_writes()
     {
         await using var theirs = await KvServer.StartAsync();
         foreach (var command in (string[][])[
@@ -234,7 +234,7 @@ public sealed class RunningTakeoverTests : IDisposable
     private static Task<CommandResult> CtlAsync(string[] arguments, string? input = null) =>
         Command.RunAsync("etcdctl", ["--dial-timeout=5s", "--command-timeout=10s", .. arguments], input, _api3);
 
-    /// <summary>Writes numbers that count up to one key, at whichever endpoint takes them, as clients do that know both.</summary>
+    /// <summary>Writes increasing numbers to one key at any endpoint that accepts them, like a client that is configured with both clusters.</summary>
     private async Task WriteAsync(string key, string[] endpoints, ConcurrentDictionary<string, int> acknowledged, CancellationToken over)
     {
         for (var value = 1; !over.IsCancellationRequested; value++)

@@ -3,11 +3,11 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Saves what the directory of a member holds that does not run, and has etcd's tool restore it.</summary>
+/// <summary>Saves the data directory of a stopped member as a snapshot, and restores it with etcd's tool.</summary>
 public sealed class SavedSnapshotTests
 {
     [InteropFact("etcdctl")]
-    public async Task All_writes_of_a_killed_member_are_saved_and_its_directory_stays_as_it_is()
+    public async Task All_writes_of_a_killed_member_are_saved_and_its_directory_is_unchanged()
     {
         await using var member = await KvServer.StartAsync();
         for (var i = 0; i < 5; i++)

@@ -54,7 +54,9 @@ public sealed class TakeoverTests : IDisposable
         }
     }
 
-    /// <summary>An etcd whose service was left enabled comes up on the directory: without a file that it takes for its log, it deletes ours.</summary>
+    /// <summary>
+    /// An etcd service that was left enabled may start on the directory. Unless it finds a file that looks like its own log, it deletes ours.
+    /// </summary>
     [InteropFact("etcdctl", "etcd")]
     public async Task An_etcd_started_on_this_service_s_directory_stops_and_deletes_nothing()
     {
@@ -103,7 +105,7 @@ public sealed class TakeoverTests : IDisposable
         await ours.KillAsync();
     }
 
-    /// <summary>Writes, overwrites, deletes, compacts and grants; gives the lease's id.</summary>
+    /// <summary>Writes, overwrites, deletes, compacts and grants a lease; returns the lease's id.</summary>
     private async Task<string> FillAsync()
     {
         for (var i = 0; i < 30; i++)
@@ -136,7 +138,7 @@ public sealed class TakeoverTests : IDisposable
             ["--data-dir", data, "--listen-client-urls", $"http://{Endpoint}", "--advertise-client-urls", $"http://{Endpoint}",
              "--listen-peer-urls", $"http://127.0.0.1:{_peer}", "--initial-advertise-peer-urls", $"http://127.0.0.1:{_peer}",
              "--initial-cluster", $"default=http://127.0.0.1:{_peer}", "--log-level", "error",
-             "--backend-batch-interval", "1h"]);               // what it is killed with is then in its log alone
+             "--backend-batch-interval", "1h"]);               // so that recent writes are only in its log when it is killed
         etcd.ErrorDataReceived += static (_, _) => { };
         etcd.BeginErrorReadLine();
         return etcd;
@@ -167,7 +169,7 @@ public sealed class TakeoverTests : IDisposable
     private async Task<string> Ctl(params string[] arguments) => (await Command.RunAsync(
         "etcdctl", ["--endpoints", Endpoint, "--dial-timeout", "20s", "--command-timeout", "30s", .. arguments], variables: Api3)).Succeeded();
 
-    /// <summary>Path below a folder and SHA-256 of each of etcd's files, whose names have <paramref name="suffix"/> behind them.</summary>
+    /// <summary>Returns the relative path and SHA-256 of each of etcd's files, whose names end in <paramref name="suffix"/>.</summary>
     private static string Digest(string folder, string suffix = "") => string.Join('\n', Directory.GetFiles(folder, "*", SearchOption.AllDirectories)
         .Where(file => file.EndsWith($".wal{suffix}", StringComparison.Ordinal) || file.EndsWith($".snap{suffix}", StringComparison.Ordinal) || Path.GetFileName(file) == $"db{suffix}")
         .Order(StringComparer.Ordinal)

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>Real clients over TLS with certificates, and the commands by which the manual takes a stranger there.</summary>
+/// <summary>Tests real clients over TLS with certificates, and the manual's commands for setting up TLS.</summary>
 public sealed partial class TlsTests : IDisposable
 {
     private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
@@ -47,9 +47,9 @@ public sealed partial class TlsTests : IDisposable
         Assert.EndsWith("status, snapshot\n", printed, StringComparison.Ordinal);
     }
 
-    /// <summary>The commands of docs/operating/security.md as they stand there, with addresses of this machine, free ports and the program that was built.</summary>
+    /// <summary>Runs the commands in docs/operating/security.md with local addresses, free ports and the program that was built.</summary>
     [InteropFact("etcdctl", "openssl")]
-    public async Task The_manual_s_commands_lead_to_three_members_with_tls_and_users()
+    public async Task The_manual_s_commands_set_up_three_members_with_tls_and_users()
     {
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
         var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "security.md"));
@@ -57,7 +57,7 @@ public sealed partial class TlsTests : IDisposable
         var blocks = Block.Matches(section[..section.IndexOf("\n## ", 4, StringComparison.Ordinal)])
             .Select(match => match.Groups["text"].Value
                 .Replace("10.0.0.", "127.0.0.", StringComparison.Ordinal)
-                .Replace("DNS:$1$2", "DNS:$1$2,IP:127.0.0.1", StringComparison.Ordinal)         // where all connections on one machine come from
+                .Replace("DNS:$1$2", "DNS:$1$2,IP:127.0.0.1", StringComparison.Ordinal)         // all local connections come from this address
                 .Replace(":2379", $":{client}", StringComparison.Ordinal)
                 .Replace(":2380", $":{peer}", StringComparison.Ordinal)
                 .Replace("\nkvactors --name", $"\nexec {KvServer.Host} {KvServer.Assembly()} --name", StringComparison.Ordinal)

@@ -6,19 +6,19 @@ namespace Kv.Load;
 /// <summary>The number and duration of the runs, and their data directory.</summary>
 /// <param name="Rounds">Counted runs of each workload on each server.</param>
 /// <param name="Time">Length of a run.</param>
-/// <param name="WarmUp">How long a workload runs on a server before it counts; zero measures cold.</param>
-/// <param name="DataRoot">Folder below which servers keep their data; its disk is what is measured.</param>
-/// <param name="Members">Processes of each server; more than one are a cluster.</param>
+/// <param name="WarmUp">Duration of the warm-up on each server; zero measures a cold server.</param>
+/// <param name="DataRoot">Parent folder of the servers' data. Its disk is the one that is measured.</param>
+/// <param name="Members">Number of members of each server.</param>
 internal sealed record Plan(int Rounds, TimeSpan Time, TimeSpan WarmUp, string DataRoot, int Members = 1)
 {
-    /// <summary>Nothing is warmed up: each run meets a process that has just started.</summary>
+    /// <summary>Whether there is no warm-up, so that each run uses a newly started process.</summary>
     public bool Cold => WarmUp == TimeSpan.Zero;
 }
 
-/// <summary>Runs workloads against two servers in turn, A B A B, so that both meet the same noise, and prints the table.</summary>
+/// <summary>Runs workloads against two servers alternately (A B A B), so that noise affects both equally, and prints the table.</summary>
 internal static class Compare
 {
-    /// <summary>Runs every workload; one that fails on either server is reported in the table and the rest goes on.</summary>
+    /// <summary>Runs every workload. A workload that fails on either server is reported in the table, and the others still run.</summary>
     /// <returns>How many workloads failed.</returns>
     public static async Task<int> RunAsync(ServerKind ours, ServerKind theirs, IReadOnlyList<Workload> workloads, Plan plan)
     {
@@ -46,7 +46,7 @@ internal static class Compare
         return failures;
     }
 
-    /// <summary>Whether an exception means that the server failed a workload; any other one is a bug of this program and ends it.</summary>
+    /// <summary>Whether an exception means that the server failed a workload. Any other exception is a bug in this program and ends it.</summary>
     public static bool IsFailure(Exception failure) =>
         failure is IOException or InvalidDataException or InvalidOperationException or TimeoutException or System.Net.Sockets.SocketException or HttpRequestException;
 
@@ -86,7 +86,7 @@ internal static class Compare
 
         if (plan.Cold && !workload.OwnsProcess && !workload.Fresh)
         {
-            // The client's own code must not be what is cold, so it practises on the server that is not ours.
+            // Only the server should be cold, so the client warms up on the baseline.
             await PrepareAsync(workload, b);
             await workload.Run(b, TimeSpan.FromSeconds(3));
         }

@@ -18,7 +18,7 @@ internal sealed class Latencies
         Count++;
     }
 
-    /// <summary>Adds all of another's.</summary>
+    /// <summary>Merges another histogram into this one.</summary>
     public void Add(Latencies other)
     {
         for (var i = 0; i < _counts.Length; i++)

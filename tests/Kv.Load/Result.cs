@@ -1,14 +1,14 @@
 namespace Kv.Load;
 
-/// <summary>The measurements of one run of one workload against one server; NaN where a figure makes no sense for the workload.</summary>
-/// <param name="OpsPerSecond">Operations, or events, a second.</param>
+/// <summary>The measurements of one run of a workload against one server. A figure that does not apply to the workload is NaN.</summary>
+/// <param name="OpsPerSecond">Operations or events per second.</param>
 /// <param name="P50">Microseconds.</param>
 /// <param name="P99">Microseconds.</param>
-/// <param name="CpuMicroseconds">The server's user and system time an operation, from the kernel's accounting.</param>
-/// <param name="BytesPerOp">Bytes written to the disk of the server's data an operation, by the whole machine.</param>
+/// <param name="CpuMicroseconds">The server's user and system time per operation, from the kernel's accounting.</param>
+/// <param name="BytesPerOp">Bytes per operation that the whole machine wrote to the server's data disk.</param>
 internal sealed record Result(double OpsPerSecond, double P50, double P99, double CpuMicroseconds, double BytesPerOp)
 {
-    /// <summary>Figures of the workload's own; every run of it gives the same names in the same order.</summary>
+    /// <summary>Additional figures of the workload. Every run has the same names in the same order.</summary>
     public IReadOnlyList<Figure> Figures { get; init; } = [];
 
     /// <inheritdoc/>
@@ -18,8 +18,8 @@ internal sealed record Result(double OpsPerSecond, double P50, double P99, doubl
 }
 
 /// <summary>A named figure besides the usual ones.</summary>
-/// <param name="Name">What it is, with its unit.</param>
-/// <param name="Value">NaN when it could not be taken.</param>
+/// <param name="Name">The name, with the unit.</param>
+/// <param name="Value">NaN if it could not be measured.</param>
 /// <param name="AtLeast">The measurement was cut off: the true value is higher.</param>
 internal readonly record struct Figure(string Name, double Value, bool AtLeast = false)
 {

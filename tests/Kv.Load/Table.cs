@@ -15,7 +15,7 @@ internal static class Table
         $"| {workload.Name} | {server} | {Spread(runs, static r => r.OpsPerSecond, "0")} | {Spread(runs, static r => r.P50, "0")} | {Spread(runs, static r => r.P99, "0")} | "
         + $"{Spread(runs, static r => r.CpuMicroseconds, "0.0")} | {Spread(runs, static r => r.BytesPerOp, "0")} | {Figures(runs, Describe)} |";
 
-    /// <summary>The row that says what <paramref name="ours"/> is to <paramref name="theirs"/>, of their medians.</summary>
+    /// <summary>Formats the row with the ratios of the medians of <paramref name="ours"/> to those of <paramref name="theirs"/>.</summary>
     public static string Ratios(Workload workload, IReadOnlyList<Result> ours, IReadOnlyList<Result> theirs)
     {
         string Ratio(Func<Result, double> of) => Times(Median(ours, of) / Median(theirs, of));

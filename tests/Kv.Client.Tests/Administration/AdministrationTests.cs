@@ -8,7 +8,7 @@ namespace Kv.Client.Tests.Administration;
 public sealed class AdministrationTests
 {
     [Theory, EachServer]
-    public async Task A_member_tells_how_it_is_and_is_kept_in_order(ServerKind kind)
+    public async Task A_member_reports_its_status_and_runs_maintenance_calls(ServerKind kind)
     {
         await using var server = await Server.StartAsync(kind, "--quota-backend-bytes=1048576");
         await using var kv = new KvClient(server.Url);

@@ -17,7 +17,7 @@ public sealed class KvAkkaTests(SharedServers servers)
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
 
     [Theory, EachServer]
-    public async Task A_lease_has_one_owner_who_is_told_when_it_is_lost(ServerKind kind)
+    public async Task A_lease_has_one_owner_who_is_notified_when_it_is_lost(ServerKind kind)
     {
         using var host = await StartAsync(kind);
         var system = host.Services.GetRequiredService<ActorSystem>();

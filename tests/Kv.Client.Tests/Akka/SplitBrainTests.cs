@@ -10,13 +10,13 @@ using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Kv.Client.Tests.Akka;
 
-/// <summary>Cuts a real Akka cluster in two, whose split brain resolver asks for our lease who may go on.</summary>
+/// <summary>Partitions a real Akka cluster whose split brain resolver uses our lease to decide which side survives.</summary>
 public sealed class SplitBrainTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
 
     [Theory, EachServer]
-    public async Task One_half_of_a_divided_cluster_goes_on_and_the_other_ends(ServerKind kind)
+    public async Task One_half_of_a_partitioned_cluster_survives_and_the_other_stops(ServerKind kind)
     {
         var (name, url, ports) = ($"shop{(int)kind}", await servers.UrlAsync(kind), Enumerable.Range(0, 4).Select(static _ => FreePorts.Next()).ToList());
         var nodes = ports.Select(port => ActorSystem.Create(name, Configure(name, url, port, ports[0]))).ToList();
@@ -26,7 +26,7 @@ public sealed class SplitBrainTests(SharedServers servers)
             List<ActorSystem>[] halves = [nodes[..2], nodes[2..]];
             await Task.WhenAll(halves[0].SelectMany(one => halves[1].SelectMany(other => new[] { CutAsync(one, other), CutAsync(other, one) })));
 
-            // A node that has to go ends its actor system.
+            // A downed node terminates its actor system.
             await UntilAsync(() => nodes.Count(static node => node.WhenTerminated.IsCompleted) == 2);
             var left = Assert.Single(halves, static half => half.TrueForAll(static node => !node.WhenTerminated.IsCompleted));
             await UntilAsync(() => left.TrueForAll(static node => UpIn(node) == 2));
@@ -58,7 +58,7 @@ public sealed class SplitBrainTests(SharedServers servers)
 
     private static int UpIn(ActorSystem node) => AkkaCluster.Get(node).State.Members.Count(static member => member.Status == MemberStatus.Up);
 
-    /// <summary>Loses what one node sends to another, and what comes from there.</summary>
+    /// <summary>Drops all messages between two nodes, in both directions.</summary>
     private static async Task CutAsync(ActorSystem node, ActorSystem other) => Assert.True(await ((IRemoteActorRefProvider)((ExtendedActorSystem)node).Provider).Transport.ManagementCommand(
         new SetThrottle(AkkaCluster.Get(other).SelfAddress, ThrottleTransportAdapter.Direction.Both, Blackhole.Instance)));
 
@@ -66,7 +66,7 @@ public sealed class SplitBrainTests(SharedServers servers)
     {
         for (var end = DateTime.UtcNow + _patience; !isSo(); await Task.Delay(50))
         {
-            Assert.True(DateTime.UtcNow < end, $"not so within {_patience}");
+            Assert.True(DateTime.UtcNow < end, $"the condition was not met within {_patience}");
         }
     }
 }

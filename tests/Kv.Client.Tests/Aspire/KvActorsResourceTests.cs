@@ -8,7 +8,7 @@ namespace Kv.Client.Tests.Aspire;
 
 public sealed class KvActorsResourceTests
 {
-    /// <summary>Starts what Aspire's orchestrator would start, with ports that it would have chosen.</summary>
+    /// <summary>Starts the resource's process as Aspire's orchestrator would, on free ports.</summary>
     [Fact]
     public async Task The_resource_starts_a_server_that_its_connection_string_reaches()
     {
@@ -20,7 +20,7 @@ public sealed class KvActorsResourceTests
         await using (BackgroundProcess.Start(kv.Resource.Command, configured.Arguments.Select(static argument => argument.Value), static line => TestContext.Current.TestOutputHelper?.WriteLine(line)))
         {
             await using var client = new KvClient(new KvClientOptions { Endpoints = [(await connection.GetConnectionStringAsync())!], Timeout = TimeSpan.FromMinutes(1) });
-            await client.PutAsync("aspire", "works");            // tried until the server is there
+            await client.PutAsync("aspire", "works");            // retried until the server is up
         }
 
         data.Delete(recursive: true);

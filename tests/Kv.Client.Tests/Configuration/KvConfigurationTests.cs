@@ -13,7 +13,7 @@ public sealed class KvConfigurationTests(SharedServers servers)
         await using var kv = await servers.ConnectAsync(kind);
         await kv.PutAsync("config/Logging/Level", "Info");
         using var settings = new ConfigurationManager();
-        settings["Kv:Client:Endpoints"] = await servers.UrlAsync(kind);          // one text in place of a list
+        settings["Kv:Client:Endpoints"] = await servers.UrlAsync(kind);          // a single string instead of a list
         settings.AddKv("config/");
         Assert.Equal("Info", settings["logging:level"]);
         using var cannotTakeIt = ChangeToken.OnChange(((IConfiguration)settings).GetReloadToken, static () => throw new InvalidOperationException("a bad setting"));
@@ -27,7 +27,7 @@ public sealed class KvConfigurationTests(SharedServers servers)
     }
 
     [Fact]
-    public async Task Optional_settings_come_when_the_server_does_and_others_stop_the_start()
+    public async Task Optional_settings_load_when_the_server_is_up_and_required_settings_fail_the_start()
     {
         var server = KvServer.Prepare("late");
         await using (server)
@@ -57,7 +57,7 @@ public sealed class KvConfigurationTests(SharedServers servers)
         }
     }
 
-    /// <summary>Ends when a setting has got a value, as the change token tells it.</summary>
+    /// <summary>Waits for the change token to report that a setting has a value.</summary>
     private static async Task ChangeAsync(IConfiguration settings, string name, string? value)
     {
         var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -31,7 +31,7 @@ public sealed class TestedApplicationTests(SharedServers servers)
     }
 
     [Fact]
-    public async Task Settings_follow_when_others_name_another_cluster()
+    public async Task Settings_follow_when_another_source_names_a_different_cluster()
     {
         await using var first = await KvServer.StartAsync();
         await using var before = new KvClient(first.Url);
@@ -47,7 +47,7 @@ public sealed class TestedApplicationTests(SharedServers servers)
         Assert.Equal(("2", null), (settings["a"], settings["b"]));
     }
 
-    /// <summary>Sources that a plain builder has beside this one name the cluster, too.</summary>
+    /// <summary>The builder's other configuration sources can also name the cluster.</summary>
     [Fact]
     public async Task A_builder_without_settings_of_its_own_finds_the_cluster_in_its_sources()
     {

@@ -14,11 +14,11 @@ public sealed class CallFailuresTests
     [InlineData(StatusCode.Unknown, "raft proposal dropped", CallFailure.NotSent)]
     [InlineData(StatusCode.Unavailable, "etcdserver: leader changed", CallFailure.Lost)]
     [InlineData(StatusCode.DeadlineExceeded, "", CallFailure.Lost)]
-    public void The_servers_answer_says_what_may_be_done(StatusCode code, string text, object expected) =>
+    public void The_servers_answer_determines_whether_a_call_may_be_retried(StatusCode code, string text, object expected) =>
         Assert.Equal(expected, CallFailures.Classify(new RpcException(new Status(code, text))));
 
     [Fact]
-    public void A_request_was_not_sent_only_if_there_was_no_connection()
+    public void A_request_counts_as_unsent_only_if_there_was_no_connection()
     {
         static CallFailure Of(Exception own) => CallFailures.Classify(new RpcException(new Status(StatusCode.Unavailable, "", own)));
         Assert.Equal(CallFailure.NotSent, Of(new HttpRequestException(HttpRequestError.ConnectionError)));
@@ -28,7 +28,7 @@ public sealed class CallFailuresTests
     }
 
     [Fact]
-    public void A_connection_that_was_not_made_in_time_took_no_request_with_it()
+    public void A_request_counts_as_unsent_after_a_connection_timeout()
     {
         Assert.Equal(CallFailure.NotSent, CallFailures.Classify(CallFailures.Translate(new TaskCanceledException("", new TimeoutException("connect")), CancellationToken.None)!));
         Assert.Equal(CallFailure.Lost, CallFailures.Classify(CallFailures.Translate(new TaskCanceledException(), CancellationToken.None)!));

@@ -7,12 +7,12 @@ namespace Kv.Client.Tests.Connections;
 public sealed class EndpointChoiceTests
 {
     [Fact]
-    public void It_stays_until_the_endpoint_is_left_and_counts_a_failure_once()
+    public void The_choice_stays_until_the_endpoint_is_left_and_counts_a_failure_once()
     {
         var choice = new EndpointChoice(3, first: 2);
         Assert.Equal(2, choice.Current);
         Assert.True(choice.Leave(2));
-        Assert.False(choice.Leave(2));                           // another call of the same failure
+        Assert.False(choice.Leave(2));                           // another call reports the same failure
         Assert.Equal(0, choice.Current);
     }
 
@@ -35,7 +35,7 @@ public sealed class EndpointChoiceTests
     [InlineData(null, "http://connection:1")]
     [InlineData("", "http://connection:1")]                    // an empty list in a JSON file
     [InlineData("http://a:1,http://b:1", "http://a:1,http://b:1")]
-    public void Endpoints_are_one_text_or_the_connection_string(string? text, string expected)
+    public void Endpoints_come_from_a_single_string_or_the_connection_string(string? text, string expected)
     {
         var options = new KvClientOptions();
         options.Read(
@@ -43,7 +43,7 @@ public sealed class EndpointChoiceTests
         Assert.Equal([expected], options.Endpoints);
     }
 
-    /// <summary>An Aspire host passes the server that it has started in a variable, beside the endpoints in the application's file.</summary>
+    /// <summary>An Aspire host passes its server in an environment variable, while the application's file also lists endpoints.</summary>
     [Theory]
     [InlineData("Kv:Client:Endpoints")]
     [InlineData("Kv:Client:Endpoints:0")]
@@ -60,7 +60,7 @@ public sealed class EndpointChoiceTests
     }
 
     [Fact]
-    public void Settings_that_do_nothing_are_told()
+    public void Settings_without_effect_are_reported()
     {
         var options = new KvClientOptions();
         options.Read(
@@ -75,10 +75,10 @@ public sealed class EndpointChoiceTests
     }
 
     [Fact]
-    public void A_call_needs_time() => Assert.Contains("but must be positive", Assert.Throws<ArgumentException>(static () => new KvClient(new KvClientOptions { Timeout = TimeSpan.Zero })).Message, StringComparison.Ordinal);
+    public void The_call_timeout_must_be_positive() => Assert.Contains("but must be positive", Assert.Throws<ArgumentException>(static () => new KvClient(new KvClientOptions { Timeout = TimeSpan.Zero })).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void What_is_no_endpoint_is_refused_at_once()
+    public void An_invalid_endpoint_is_refused_immediately()
     {
         var refused = Assert.Throws<ArgumentException>(static () => new KvClient("ftp://kv"));
         Assert.StartsWith("'ftp://kv' is not a valid endpoint. Write http://HOST:PORT", refused.Message, StringComparison.Ordinal);

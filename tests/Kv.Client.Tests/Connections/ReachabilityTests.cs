@@ -10,7 +10,7 @@ public sealed class ReachabilityTests
     private readonly LogOfATest _log = new();
 
     [Fact]
-    public void One_line_tells_that_the_cluster_is_lost_and_one_that_it_is_back()
+    public void Losing_and_regaining_the_cluster_are_each_logged_once()
     {
         var members = Of("http://a:1", "http://b:1");
         members.Answered(0, Now());
@@ -30,7 +30,7 @@ public sealed class ReachabilityTests
     }
 
     [Fact]
-    public void A_member_that_is_left_is_told_when_another_answers()
+    public void A_failover_is_logged_when_another_member_answers()
     {
         var members = Of("http://a:1", "http://b:1");
         members.Failed(0, Now(), "refused");
@@ -41,7 +41,7 @@ public sealed class ReachabilityTests
     }
 
     [Fact]
-    public void One_slow_call_among_others_that_are_answered_is_no_loss()
+    public void One_slow_call_among_answered_calls_does_not_count_as_an_outage()
     {
         var members = Of("http://a:1");
         var begin = Now();

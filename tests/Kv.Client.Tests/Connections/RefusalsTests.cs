@@ -22,7 +22,7 @@ public sealed class RefusalsTests
     }
 
     [Fact]
-    public void A_denial_names_the_user_and_what_he_wanted()
+    public void A_denial_names_the_user_and_the_request()
     {
         static string Of(IMessage request) => Refusals.Create("etcdserver: permission denied", null, new RefusedCall(request, "al\nice", "mine/")).Message;
         Assert.StartsWith("""etcdserver: permission denied. The user "al\u000aice" lacks permission to: read the keys with prefix "a/". """, Of(KvOperation.Get(KvRange.Prefix("a/")).Proto.RequestRange), StringComparison.Ordinal);
@@ -34,7 +34,7 @@ public sealed class RefusalsTests
     }
 
     [Fact]
-    public void A_refused_size_is_told_with_the_limit_and_its_flag()
+    public void A_size_error_names_the_limit_and_its_flag()
     {
         var request = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[2_000_000]) };
         string Of(string text) => Refusals.Create(text, null, new RefusedCall(request)).Message;

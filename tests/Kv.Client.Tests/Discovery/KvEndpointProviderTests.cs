@@ -35,7 +35,7 @@ public sealed class KvEndpointProviderTests(SharedServers servers)
         return services.BuildServiceProvider();
     }
 
-    /// <summary>Waits until the service has these endpoints, woken by the resolver's own change tokens.</summary>
+    /// <summary>Waits on the resolver's change tokens until the service has these endpoints.</summary>
     private static async Task FoundAsync(ServiceEndpointResolver resolver, params string[] expected)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));

@@ -9,7 +9,7 @@ namespace Kv.Client.Tests.Hosting;
 public sealed class ChangedSettingsTests
 {
     [Theory, EachServer]
-    public async Task Health_tells_why_calls_are_refused_and_a_new_password_is_taken_from_the_settings(ServerKind kind)
+    public async Task Health_reports_why_calls_are_refused_and_a_new_password_is_read_from_the_settings(ServerKind kind)
     {
         Prerequisites.Require("etcdctl");
         await using var server = await Server.StartAsync(kind, "--bcrypt-cost=4");
@@ -28,7 +28,7 @@ public sealed class ChangedSettingsTests
 
         await EtcdctlAsync("--user root:root user delete shop", "--user root:root user add shop:new", "--user root:root user grant-role shop r");
         Assert.Contains("authentication failed", await ReasonAsync(), StringComparison.Ordinal);
-        Set(("Endpoints", "no address at all"));                 // is refused, and harms nothing
+        Set(("Endpoints", "no address at all"));                 // refused without affecting the client
         Set(("Endpoints", server.Url), ("Password", "new"));
         Assert.Null(await ReasonAsync());
         await kv.PutAsync("own/1", "3");
@@ -40,7 +40,7 @@ public sealed class ChangedSettingsTests
                 settings[$"Kv:Client:{name}"] = value;
             }
 
-            ((IConfigurationRoot)settings).Reload();             // as for a file that was saved
+            ((IConfigurationRoot)settings).Reload();             // as when a file is saved
         }
 
         async Task<string?> ReasonAsync()

@@ -9,9 +9,9 @@ namespace Kv.Client.Tests.Hosting;
 
 public sealed class InstanceRegistrationTests(SharedServers servers)
 {
-    /// <summary>In a rolling update callers found instances whose port was not open yet, or no longer.</summary>
+    /// <summary>During a rolling update, callers must not find instances whose port is not yet open or already closed.</summary>
     [Theory, EachServer]
-    public async Task An_instance_is_listed_only_while_its_server_takes_calls(ServerKind kind)
+    public async Task An_instance_is_listed_only_while_its_server_accepts_calls(ServerKind kind)
     {
         var url = await servers.UrlAsync(kind);
         await using var kv = await servers.ConnectAsync(kind);
@@ -41,7 +41,7 @@ public sealed class InstanceRegistrationTests(SharedServers servers)
     }
 
     [Fact]
-    public async Task A_registration_without_a_server_is_one_line_in_the_log_and_does_not_hold_up_the_end()
+    public async Task A_registration_without_a_server_logs_one_line_and_does_not_delay_shutdown()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         var lines = new Lines();
@@ -118,7 +118,7 @@ public sealed class InstanceRegistrationTests(SharedServers servers)
 
         public void Dispose()
         {
-            // It holds nothing.
+            // There is nothing to release.
         }
     }
 }

@@ -63,7 +63,7 @@ public sealed class KvClientServiceExtensionsTests(SharedServers servers)
         services.AddKeyedKvClient("east", static options => options.Endpoints = ["http://10.1.0.1:2379"]).AddKeyedKvClient("west", static options => options.Endpoints = ["http://10.2.0.1:2379"]);
         services.AddKvLocks("east").AddKvLocks("west").AddLeaderElected<Idle>("idle", "west").AddKvEndpoints(clientName: "east");
         services.AddKvRegistration("orders", static options => (options.Address, options.ClientName) = ("http://10.0.0.1:8080", "west"));
-        await using var provider = services.BuildServiceProvider();           // no unnamed client is there to be taken by mistake
+        await using var provider = services.BuildServiceProvider();           // there is no unnamed client that could be used by mistake
         Assert.NotSame(provider.GetRequiredKeyedService<KvLockProvider>("west"), provider.GetRequiredKeyedService<KvLockProvider>("east"));
         Assert.Same(provider.GetRequiredKeyedService<KvLockProvider>("east"), provider.GetRequiredService<IDistributedLockProvider>());
         Assert.Equal(2, provider.GetServices<IHostedService>().Count());

@@ -20,14 +20,14 @@ public sealed class LeaderElectedServiceTests(SharedServers servers)
         var next = await leaders.Reader.ReadAsync();
         Assert.True(next.FencingToken > leading.FencingToken);
 
-        foreach (var host in new[] { first, second })            // whoever leads, the other one has taken over in the end
+        foreach (var host in new[] { first, second })            // in the end, the process that did not lead first has taken over
         {
             await host.GetRequiredService<IHostedService>().StopAsync(CancellationToken.None);
         }
 
         Assert.True(next.Stop.IsCancellationRequested);
         await using var kv = await servers.ConnectAsync(kind);
-        Assert.Equal(0, await kv.CountAsync(KvRange.Prefix("election/")));       // nobody has to wait for a lease to end
+        Assert.Equal(0, await kv.CountAsync(KvRange.Prefix("election/")));       // no candidate has to wait for a lease to expire
     }
 
     private async Task<ServiceProvider> StartAsync(ServerKind kind, Channel<Leadership> leaders)

@@ -7,9 +7,9 @@ namespace Kv.Client.Tests.Hosting;
 
 public sealed class RepeatingServiceTests
 {
-    /// <summary>A leader whose work returned at once, or threw, was elected again each second without end.</summary>
+    /// <summary>Without a back-off, a leader whose work returns or throws immediately would be re-elected every second.</summary>
     [Fact]
-    public async Task Work_that_ends_too_soon_begins_anew_after_pauses_that_grow()
+    public async Task Work_that_ends_too_soon_restarts_after_increasing_pauses()
     {
         var clock = new WatchedClock();
         using var service = new Ending(clock);
@@ -25,7 +25,7 @@ public sealed class RepeatingServiceTests
     }
 
     [Fact]
-    public void A_run_of_more_than_a_minute_makes_the_next_pause_short_again()
+    public void A_run_of_more_than_a_minute_resets_the_pause()
     {
         var pause = new GrowingPause(TimeSpan.FromSeconds(5));
         Assert.Equal([1, 2, 4, 5, 5], Enumerable.Range(0, 5).Select(_ => pause.After(TimeSpan.Zero).TotalSeconds));

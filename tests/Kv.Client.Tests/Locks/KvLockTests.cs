@@ -10,7 +10,7 @@ public sealed class KvLockTests(SharedServers servers)
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
 
     [Theory, EachServer]
-    public async Task One_holds_it_and_each_holder_has_a_greater_fence(ServerKind kind)
+    public async Task A_lock_has_one_holder_at_a_time_and_fencing_tokens_increase(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         IDistributedLockProvider provider = new KvLockProvider(kv);
@@ -30,7 +30,7 @@ public sealed class KvLockTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task Trying_gives_up_at_once_or_after_a_while_and_leaves_the_line(ServerKind kind)
+    public async Task Trying_gives_up_immediately_or_after_a_timeout_and_leaves_the_queue(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var door = new KvLockProvider(kv).CreateLock("lock/b");
@@ -47,7 +47,7 @@ public sealed class KvLockTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_holder_whose_lease_ends_is_told_and_the_next_gets_in(ServerKind kind)
+    public async Task A_holder_whose_lease_ends_is_notified_and_the_next_waiter_acquires_the_lock(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var door = new KvLockProvider(kv, TimeSpan.FromSeconds(2)).CreateLock("lock/c");
@@ -62,7 +62,7 @@ public sealed class KvLockTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task Readers_share_and_a_writer_is_alone(ServerKind kind)
+    public async Task Readers_share_the_lock_and_a_writer_is_exclusive(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var book = new KvLockProvider(kv).CreateReaderWriterLock("lock/d");
@@ -84,7 +84,7 @@ public sealed class KvLockTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_semaphore_has_as_many_places_as_it_says(ServerKind kind)
+    public async Task A_semaphore_admits_the_configured_number_of_holders(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var pool = new KvLockProvider(kv).CreateSemaphore("lock/e", 2);

@@ -16,7 +16,7 @@ internal sealed class MutedPort : IAsyncDisposable
     private readonly Task _accepting;
     private volatile bool _isMuted;
 
-    /// <summary>Listens at once.</summary>
+    /// <summary>Starts listening.</summary>
     public MutedPort(string targetUrl, Regex trigger)
     {
         (_target, _trigger) = (new Uri(targetUrl).Port, trigger);

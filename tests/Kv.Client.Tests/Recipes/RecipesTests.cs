@@ -27,7 +27,7 @@ public sealed class RecipesTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_double_barrier_begins_when_all_are_there_and_ends_when_all_are_done(ServerKind kind)
+    public async Task A_double_barrier_begins_when_all_have_arrived_and_ends_when_all_are_done(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var (inside, done) = (0, 0);
@@ -43,9 +43,9 @@ public sealed class RecipesTests(SharedServers servers)
         })).WaitAsync(_patience);
     }
 
-    /// <summary>Found under faults: all waited for ever for one that had lost its place without knowing.</summary>
+    /// <summary>Otherwise all processes wait forever for a process whose key was deleted without its knowledge.</summary>
     [Theory, EachServer]
-    public async Task Who_loses_its_lease_before_a_double_barrier_takes_its_place_again(ServerKind kind)
+    public async Task A_process_that_loses_its_lease_while_waiting_at_a_double_barrier_rejoins(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var first = EnterAsync();
@@ -86,7 +86,7 @@ public sealed class RecipesTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_queue_gives_each_item_to_one_and_in_order(ServerKind kind)
+    public async Task A_queue_delivers_each_item_once_and_in_order(ServerKind kind)
     {
         const int items = 40;
         await using var kv = await servers.ConnectAsync(kind);
@@ -137,7 +137,7 @@ public sealed class RecipesTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_group_tells_who_comes_and_goes_and_numbers_them(ServerKind kind)
+    public async Task A_group_reports_joins_and_departures_and_numbers_its_members(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var group = new KvGroup(kv, "group/a");

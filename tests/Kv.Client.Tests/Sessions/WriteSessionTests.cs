@@ -8,7 +8,7 @@ public sealed class WriteSessionTests(SharedServers servers)
     private const int WritesEach = 60;
 
     [Theory, EachServer]
-    public async Task A_transaction_whose_answer_is_lost_is_applied_once_also_over_a_restart(ServerKind kind)
+    public async Task A_transaction_whose_answer_is_lost_is_applied_once_even_across_a_restart(ServerKind kind)
     {
         var outcomes = await WriteAsync(kind, static async (transaction, succeeds) =>
         {
@@ -19,9 +19,9 @@ public sealed class WriteSessionTests(SharedServers servers)
         Assert.All(outcomes, static written => Assert.Equal((1, written.Revision), (written.Entry.Version, written.Entry.ModRevision)));
     }
 
-    /// <summary>Shows that the test above would find a client that does wrong.</summary>
+    /// <summary>Shows that the test above would detect a faulty client.</summary>
     [Fact]
-    public async Task A_transaction_that_is_only_sent_again_is_applied_twice()
+    public async Task A_transaction_that_is_simply_resent_is_applied_twice()
     {
         var outcomes = await WriteAsync(ServerKind.KvActors, static async (transaction, _) =>
         {
@@ -41,7 +41,7 @@ public sealed class WriteSessionTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_refusal_is_told_and_the_next_transaction_goes_on(ServerKind kind)
+    public async Task A_refusal_is_reported_and_the_next_transaction_succeeds(ServerKind kind)
     {
         var kv = new KvClient(new KvClientOptions { Endpoints = [await servers.UrlAsync(kind)], MarkerPrefix = "refused/" });
         await using (kv)
@@ -54,7 +54,7 @@ public sealed class WriteSessionTests(SharedServers servers)
         }
 
         await using var other = await servers.ConnectAsync(kind);
-        Assert.Equal(0, await other.CountAsync(KvRange.Prefix("refused/")));     // the markers went with their client
+        Assert.Equal(0, await other.CountAsync(KvRange.Prefix("refused/")));     // the markers were deleted with their client
     }
 
     [Theory, EachServer]
@@ -73,7 +73,7 @@ public sealed class WriteSessionTests(SharedServers servers)
     }
 
     [Theory, EachServer]
-    public async Task A_session_that_the_server_has_ended_is_followed_by_another(ServerKind kind)
+    public async Task A_session_that_the_server_ended_is_replaced(ServerKind kind)
     {
         await using var kv = new KvClient(new KvClientOptions { Endpoints = [await servers.UrlAsync(kind)], MarkerPrefix = "ended/" });
         for (var i = 1; i <= 3; i++)
@@ -86,7 +86,7 @@ public sealed class WriteSessionTests(SharedServers servers)
 
     /// <summary>Several users may share a prefix for their markers.</summary>
     [Theory, EachServer]
-    public async Task Who_writes_over_a_marker_makes_no_transaction_seem_applied(ServerKind kind)
+    public async Task Overwriting_a_marker_does_not_make_a_transaction_appear_applied(ServerKind kind)
     {
         await using var kv = new KvClient(new KvClientOptions { Endpoints = [await servers.UrlAsync(kind)], MarkerPrefix = "forged/" });
         Assert.True((await kv.Transaction().Then(KvOperation.Put("once/first", "v")).CommitOnceAsync()).Succeeded);
@@ -96,10 +96,10 @@ public sealed class WriteSessionTests(SharedServers servers)
         Assert.Equal(1, (await kv.GetAsync("once/second"))?.Version);
     }
 
-    /// <summary>Writes each of many keys by one transaction, through a port that loses answers, to a server that is killed in the midst of it.</summary>
+    /// <summary>Writes many keys with one transaction each, through a proxy that drops answers, to a server that is killed halfway.</summary>
     /// <param name="kind">The server.</param>
     /// <param name="commit">Commits a transaction whose conditions hold, or do not; returns its revision.</param>
-    /// <returns>For each key what the writer was told and what is there.</returns>
+    /// <returns>For each key, the result that the writer received and the stored state.</returns>
     private static async Task<IReadOnlyList<(long Revision, KvEntry Entry)>> WriteAsync(ServerKind kind, Func<KvTransaction, bool, Task<long>> commit)
     {
         const int seed = 20261223;

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Watching;
 
-/// <summary>Tests where a watch goes on (docs/reference/semantics/watch.md §2 to §6).</summary>
+/// <summary>Tests the revision at which a watch resumes (docs/reference/semantics/watch.md §2 to §6).</summary>
 public sealed class WatchPositionTests
 {
     [Fact]
@@ -15,7 +15,7 @@ public sealed class WatchPositionTests
     }
 
     [Fact]
-    public void It_goes_on_after_the_last_event_whatever_the_header_says_and_after_progress()
+    public void A_watch_resumes_after_the_last_event_or_progress_notification_regardless_of_the_header()
     {
         var position = new WatchPosition(5);
         position.Take(Responses.Created(40));
@@ -26,7 +26,7 @@ public sealed class WatchPositionTests
     }
 
     [Fact]
-    public void Compaction_and_refusal_are_told_apart()
+    public void Compaction_and_refusal_are_distinguished()
     {
         Assert.Equal(WatchStep.Compacted, new WatchPosition(2).Take(Responses.Cancelled(compacted: 9, "")));
         Assert.Equal(WatchStep.Compacted, new WatchPosition(-1).Take(Responses.Cancelled(0, "etcdserver: mvcc: required revision has been compacted")));
@@ -34,7 +34,7 @@ public sealed class WatchPositionTests
     }
 
     [Fact]
-    public void A_server_that_has_not_come_so_far_is_noticed_and_so_is_another_cluster()
+    public void A_lagging_server_and_a_different_cluster_are_detected()
     {
         var position = new WatchPosition(0);
         position.Take(Responses.Created(100));

@@ -11,10 +11,10 @@ namespace Kv.Interop.BadInput;
 /// <summary>Sends cases to a server and formats each answer as one line.</summary>
 /// <remarks><code>
 ///  3 etcdserver: key is not provided                     grpc-status and grpc-message
-///  0 {"header":{"revision":"2"}}                         messages as JSON, without who answered
-///  {"created":true,…} | {"watchId":"-1",…} | …           a stream that was left open after the messages that were waited for
+///  0 {"header":{"revision":"2"}}                         messages as JSON, without the member's identity
+///  {"created":true,…} | {"watchId":"-1",…} | …           a stream that stayed open after the expected messages
 ///  http 404                                              no gRPC answer; over HTTP/1 as well
-///  closed                                                the connection was closed without a word
+///  closed                                                the connection was closed without a response
 ///  reset                                                 the stream or the connection was reset
 ///  nothing                                               no answer in time
 /// </code></remarks>
@@ -46,7 +46,7 @@ internal sealed class BadCaller(string endpoint) : IDisposable
 
     private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://{endpoint}"), Timeout = Timeout.InfiniteTimeSpan };
 
-    /// <summary>Sends it and describes the answer, which is waited for as long as <paramref name="patience"/>.</summary>
+    /// <summary>Sends a case and describes the answer. Waits for at most <paramref name="patience"/>.</summary>
     public async Task<string> AskAsync(Sent sent, TimeSpan patience)
     {
         using var limit = new CancellationTokenSource(patience);
@@ -146,7 +146,7 @@ internal sealed class BadCaller(string endpoint) : IDisposable
         }
         catch (IOException)
         {
-            // Closed with bytes unread: what came before counts.
+            // The connection was closed with unread bytes; use the data received so far.
         }
 
         var line = Encoding.Latin1.GetString(answer.ToArray()).Split('\r', '\n')[0];

@@ -3,11 +3,11 @@ using Google.Protobuf;
 namespace Kv.Interop.BadInput;
 
 /// <summary>A malformed or invalid request with its expected answer: the same from etcd 3.4 and this service, unless stated otherwise.</summary>
-/// <param name="Name">What is wrong with it.</param>
-/// <param name="Send">How it is sent.</param>
+/// <param name="Name">Describes the defect of the request.</param>
+/// <param name="Send">The bytes to send.</param>
 internal sealed record BadCase(string Name, Sent Send)
 {
-    /// <summary>In place of an answer: etcd 3.4 comes to its end over this request (a nil pointer, a panic), so it is not sent to it.</summary>
+    /// <summary>Marks a request that crashes etcd 3.4 (a nil pointer or a panic), so it is not sent to etcd.</summary>
     public const string Ends = "the server ends";
 
     /// <summary>The answer of etcd 3.4, where it differs.</summary>
@@ -32,7 +32,7 @@ internal abstract record Sent
 
     /// <summary>A call over HTTP/2 with these bytes as its body.</summary>
     /// <param name="Path"><c>/package.Service/Method</c>.</param>
-    /// <param name="Body">Frames, proper or not.</param>
+    /// <param name="Body">The gRPC frames, which may be malformed.</param>
     public sealed record Call(string Path, byte[] Body) : Sent
     {
         /// <summary>The content type.</summary>
@@ -44,7 +44,7 @@ internal abstract record Sent
         /// <summary>The verb.</summary>
         public string Verb { get; init; } = "POST";
 
-        /// <summary>Messages after which a stream that stays open has been seen enough; 0 waits for the call's end.</summary>
+        /// <summary>Number of messages to read from a stream that stays open; 0 waits for the end of the call.</summary>
         public int Take { get; init; }
     }
 

@@ -24,7 +24,7 @@ internal static class BadCases
         .. Messages(), .. Frames(), .. Calls(), .. Connections(), .. Auth(),
     ];
 
-    /// <summary>Something to be wrong about: revisions 2 to 6, of which 3 is compacted, and lease 7.</summary>
+    /// <summary>Creates the state that later cases refer to: revisions 2 to 6, compacted at 3, and lease 7.</summary>
     private static IEnumerable<BadCase> Beginning() =>
     [
         new("a lease is granted", Of("Lease/LeaseGrant", new LeaseGrantRequest { ID = 7, TTL = 10_000 })),
@@ -244,7 +244,7 @@ internal static class BadCases
         new("leadership for nobody", Of("Maintenance/MoveLeader", new MoveLeaderRequest())),
     ];
 
-    /// <summary>Bytes that are no message of the type.</summary>
+    /// <summary>Payloads that are not valid messages of the expected type.</summary>
     private static IEnumerable<BadCase> Messages() =>
     [
         new BadCase("a field longer than the message", Hex("KV/Range", "00000000020AFF"))
@@ -276,7 +276,7 @@ internal static class BadCases
         NoText(),
     ];
 
-    /// <summary>Newer releases of Google.Protobuf (3.31.1 is one, 3.25.1 is not) refuse text that is no UTF-8; etcd takes it.</summary>
+    /// <summary>Newer releases of Google.Protobuf (such as 3.31.1, but not 3.25.1) refuse strings that are not UTF-8; etcd accepts them.</summary>
     private static BadCase NoText()
     {
         var one = new BadCase("a string that is no text", Hex("Cluster/MemberAdd", "0000000004" + "0A02FFFE"));
@@ -291,7 +291,7 @@ internal static class BadCases
         }
     }
 
-    /// <summary>Frames that do not add up.</summary>
+    /// <summary>Malformed gRPC frames.</summary>
     private static IEnumerable<BadCase> Frames() =>
     [
         new("no message at all", Hex("KV/Range", "")),
@@ -377,7 +377,7 @@ internal static class BadCases
 
     private static PutRequest Big(int bytes) => new() { Key = B("big"), Value = ByteString.CopyFrom(new byte[bytes]) };
 
-    /// <summary>A put of this many bytes as a message.</summary>
+    /// <summary>Creates a put whose message has the given size in bytes.</summary>
     private static byte[] Sized(int bytes)
     {
         var around = Big(bytes).CalculateSize() - bytes;

@@ -43,7 +43,7 @@ public sealed class BadInputTests
     }
 
     [Fact]
-    public void Cases_have_names_of_their_own_and_differences_are_some()
+    public void Case_names_are_unique_and_declared_differences_are_real()
     {
         Assert.Empty(BadCases.All.GroupBy(static one => one.Name).Where(static group => group.Count() > 1).Select(static group => group.Key));
         Assert.All(BadCases.All, static one => Assert.True(one.Why is null || one.Etcd != one.Ours, one.Name));
@@ -61,7 +61,9 @@ public sealed class BadInputTests
         return [.. answers];
     }
 
-    /// <summary>That it still serves, and all that it holds: every key with its revisions and lease, leases, and the hash over the history.</summary>
+    /// <summary>
+    /// Checks that the server still responds, and returns its data: every key with its revisions and lease, the leases, and the history hash.
+    /// </summary>
     private static async Task<string> DataAsync(string endpoint)
     {
         using var caller = new BadCaller(endpoint);
@@ -72,7 +74,7 @@ public sealed class BadInputTests
             await caller.AskAsync(Sent.Of("KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("still"), Value = ByteString.CopyFromUtf8("serving") }), _patience),
             await caller.AskAsync(Sent.Of("KV/Range", new RangeRequest { Key = all, RangeEnd = all }), _patience),
             await caller.AskAsync(Sent.Of("Lease/LeaseLeases", new LeaseLeasesRequest()), _patience),
-            hash.Split(", \"hashRevision\"")[0].TrimEnd(' ', '}'),      // which 3.4 does not tell
+            hash.Split(", \"hashRevision\"")[0].TrimEnd(' ', '}'),      // etcd 3.4 does not report this field
         ];
         return string.Join('\n', parts);
     }

@@ -25,7 +25,7 @@ public sealed class PingTests
     }
 
     [InteropFact("etcd")]
-    public async Task How_often_a_client_may_ping_is_set_by_flag()
+    public async Task A_flag_sets_how_often_a_client_may_ping()
     {
         await BothAsync(["--grpc-keepalive-min-time=1us"], async endpoint =>
         {
@@ -79,7 +79,9 @@ public sealed class PingTests
             await NextAsync(0);
         }
 
-        /// <summary>Pings so many times, each time when the ping before was answered; tells how many were, and how it ended if it did.</summary>
+        /// <summary>
+        /// Sends pings, each after the previous one is acknowledged. Reports how many were acknowledged, and whether the connection was closed.
+        /// </summary>
         public async Task<string> PingAsync(int times)
         {
             for (var i = 0; i < times; i++)
@@ -90,11 +92,11 @@ public sealed class PingTests
 
             try
             {
-                await SendAsync(Frame(Settings, 0, 0));                     // its answer comes behind whatever is said already
+                await SendAsync(Frame(Settings, 0, 0));                     // its acknowledgement follows all frames already sent
             }
             catch (IOException)
             {
-                // Closed by now: the reason waits to be read.
+                // The connection is closed; the reason can still be read.
             }
 
             var (type, payload) = await NextAsync(Settings, GoAway);

@@ -2,7 +2,9 @@ using Kv.Testing.Processes;
 
 namespace Kv.Interop.Consul;
 
-/// <summary>The Consul of the path on free loopback ports, for comparison. It calls nobody: no update checks, no usage reports, no gossip beyond the machine.</summary>
+/// <summary>
+/// Runs the Consul found on the path on free loopback ports, for comparison. Update checks, usage reports and gossip beyond this machine are off.
+/// </summary>
 public sealed class ConsulAgent : IAsyncDisposable
 {
     private readonly BackgroundProcess _process;
@@ -26,7 +28,7 @@ public sealed class ConsulAgent : IAsyncDisposable
     /// <summary>Port of its DNS server.</summary>
     public int DnsPort { get; }
 
-    /// <summary>Starts one in memory, and waits until its node is healthy.</summary>
+    /// <summary>Starts an in-memory agent and waits until its node is healthy.</summary>
     public static async Task<ConsulAgent> StartAsync()
     {
         var agent = new ConsulAgent(["-dev"]);

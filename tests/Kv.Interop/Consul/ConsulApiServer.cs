@@ -13,7 +13,7 @@ public sealed class ConsulApiServer : IAsyncDisposable
     /// <summary>Address of Consul's HTTP API.</summary>
     public Uri Address { get; }
 
-    /// <summary>Starts one.</summary>
+    /// <summary>Starts a server with Consul's API enabled.</summary>
     public static async Task<ConsulApiServer> StartAsync(params string[] flags)
     {
         var address = new Uri($"http://127.0.0.1:{FreePorts.Next()}");

@@ -26,7 +26,7 @@ public sealed class ConsulClientTests
         Assert.EndsWith("session\n", printed, StringComparison.Ordinal);
     }
 
-    /// <summary>The keys are etcd's too, with the same bytes.</summary>
+    /// <summary>Consul's keys are also visible through etcd's API, with the same bytes.</summary>
     [InteropFact("etcdctl")]
     public async Task Etcdctl_and_the_dotnet_client_see_the_same_keys()
     {

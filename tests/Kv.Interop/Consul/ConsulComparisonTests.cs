@@ -46,7 +46,10 @@ public sealed class ConsulComparisonTests
         $"PUT /v1/txn [{string.Join(',', Enumerable.Repeat("{\"KV\":{\"Verb\":\"set\",\"Key\":\"z\",\"Value\":\"MQ==\"}}", 65))}]",
     ];
 
-    /// <summary>Calls about services whose answers are the same. What is read from the catalog was registered there, as Consul's agents tell it of theirs a moment later.</summary>
+    /// <summary>
+    /// Service calls whose answers are the same. Services that are read from the catalog are registered there directly, because a Consul agent syncs
+    /// its services to the catalog with a delay.
+    /// </summary>
     private static readonly string[] _serviceCalls =
     [
         "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/service/register {\"Name\":\"web\"}", "GET /v1/agent/services", "GET /v1/agent/service/none",
@@ -76,7 +79,7 @@ public sealed class ConsulComparisonTests
     ];
 
     [InteropFact("consul")]
-    public async Task Answers_are_consuls()
+    public async Task Answers_match_those_of_consul()
     {
         await using var consul = await ConsulAgent.StartAsync();
         await using var service = await ConsulApiServer.StartAsync();
@@ -85,9 +88,9 @@ public sealed class ConsulComparisonTests
         Assert.True(differences.Length == 0, differences);
     }
 
-    /// <summary>Random changes of a few keys by two sessions. A failure prints the calls up to it.</summary>
+    /// <summary>Two sessions make random changes to a few keys. A failure prints the calls so far.</summary>
     [InteropFact("consul")]
-    public async Task Any_changes_lead_to_the_same_keys()
+    public async Task Random_changes_lead_to_the_same_keys()
     {
         await using var consul = await ConsulAgent.StartAsync();
         await using var service = await ConsulApiServer.StartAsync();
@@ -136,8 +139,8 @@ public sealed class ConsulComparisonTests
         string Pick(params string[] from) => from[random.Next(from.Length)];
     }
 
-    /// <summary>Sends the calls to both.</summary>
-    /// <returns>The differences: all of them, or for a sequence the first, where later ones would only follow from it.</returns>
+    /// <summary>Sends the calls to both servers.</summary>
+    /// <returns>All differences; for a sequence only the first, since later differences would follow from it.</returns>
     private static async Task<string> CompareAsync(Uri consul, Uri service, string[] calls, bool tellsIndexes = true, bool isSequence = false)
     {
         using var expected = new RecordedSide(consul, tellsIndexes);

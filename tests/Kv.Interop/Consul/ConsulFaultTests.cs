@@ -12,7 +12,10 @@ public sealed class ConsulFaultTests
 {
     private const int Services = 30;
 
-    /// <summary>So many services that each member calls some. When their target is gone, all must turn critical, those of the dead member too.</summary>
+    /// <summary>
+    /// There are enough services that each member runs some checks. When the target stops, all checks must turn critical, including those of the
+    /// killed member.
+    /// </summary>
     [Fact(Timeout = 120_000)]
     public async Task The_checks_of_a_member_that_is_killed_are_taken_over()
     {
@@ -33,7 +36,7 @@ public sealed class ConsulFaultTests
         await UntilAsync(first, "consul", static entries => entries.Length == 3);
         for (var i = 0; i < Services; i++)
         {
-            // A check of a loopback address belongs to the member where it is registered, as long as that runs.
+            // A check of a loopback address is run by the member where it was registered, while that member is up.
             await clients[i % 3].Agent.ServiceRegister(new AgentServiceRegistration
             {
                 ID = $"web-{i}",
@@ -60,7 +63,7 @@ public sealed class ConsulFaultTests
         await using var api = await ConsulApiServer.StartAsync("--listen-consul-dns=", $"--hocon={settings}");
         File.Delete(settings);
         using var http = new HttpClient { BaseAddress = api.Address };
-        for (var i = 0; i < 40; i++)                           // more than the buffers of a socket take
+        for (var i = 0; i < 40; i++)                           // more than the socket buffers hold
         {
             (await http.PutAsync($"/v1/kv/large/{i}", new ByteArrayContent(new byte[400_000]))).EnsureSuccessStatusCode();
         }
@@ -87,7 +90,7 @@ public sealed class ConsulFaultTests
         }
     }
 
-    /// <summary>Waits, by blocking queries, until the instances of a service are as wanted.</summary>
+    /// <summary>Uses blocking queries to wait until the instances of a service meet a condition.</summary>
     private static async Task UntilAsync(ConsulClient client, string service, Predicate<ServiceEntry[]> isSo)
     {
         var options = new QueryOptions { Consistency = ConsistencyMode.Stale };            // also while a leader is elected

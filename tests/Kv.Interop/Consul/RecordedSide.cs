@@ -6,10 +6,18 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Interop.Consul;
 
-/// <summary>One of the two servers of a comparison. What must differ gets the same name on both: the n-th session is <c>session n</c>, the n-th index <c>index n</c>.</summary>
-/// <remarks>Consul 1.7.3 tells a new index for what a transaction left as it was, so those without a value are left out. In a call <c>$1</c> is the first session, and <c>#a</c> the index that the key <c>a</c> was last seen with.</remarks>
+/// <summary>
+/// One of the two servers in a comparison. Values that necessarily differ are normalized: the n-th session becomes <c>session n</c>, and the n-th
+/// index <c>index n</c>.
+/// </summary>
+/// <remarks>
+/// Consul 1.7.3 reports a new index for keys that a transaction left unchanged, so the indexes of entries without a value are omitted. In a call,
+/// <c>$1</c> is the first session, and <c>#a</c> is the last index seen for the key <c>a</c>.
+/// </remarks>
 /// <param name="address">The server.</param>
-/// <param name="tellsIndexes">Whether indexes have numbers: services are written in other steps here, so only that there are any is compared.</param>
+/// <param name="tellsIndexes">
+/// Whether indexes are numbered. Services are written in different steps here, so for them only the presence of an index is compared.
+/// </param>
 internal sealed partial class RecordedSide(Uri address, bool tellsIndexes = true) : IDisposable
 {
     private static readonly string[] _headers = ["Content-Type", "Allow", "Location", "X-Consul-KnownLeader", "X-Consul-LastContact"];
@@ -19,7 +27,7 @@ internal sealed partial class RecordedSide(Uri address, bool tellsIndexes = true
     private readonly List<string> _sessions = [];
     private readonly Dictionary<string, string> _indexes = new(StringComparer.Ordinal);
 
-    /// <summary>Sends a call, <c>METHOD PATH BODY</c>, and returns the answer with the names.</summary>
+    /// <summary>Sends a call, <c>METHOD PATH BODY</c>, and returns the normalized answer.</summary>
     public async Task<string> SendAsync(string call)
     {
         var parts = Fill(call).Split(' ', 3);

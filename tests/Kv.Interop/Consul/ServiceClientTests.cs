@@ -10,14 +10,14 @@ using Xunit;
 
 namespace Kv.Interop.Consul;
 
-/// <summary>Programs made for Consul that register and find services, unchanged, against the real process.</summary>
+/// <summary>Runs unmodified Consul clients that register and discover services against the real process.</summary>
 public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFixture<ServiceClientTests.Host>
 {
     private readonly HttpClient _http = host.Http;
     private readonly int _consul = host.ConsulPort, _dns = host.DnsPort;
     private readonly KvServer _server = host.Server;
 
-    /// <summary>One member for all of them.</summary>
+    /// <summary>A member that all tests share.</summary>
     public sealed class Host : IAsyncLifetime
     {
         public int ConsulPort { get; } = FreePorts.Next();
@@ -125,9 +125,9 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         async Task<string> DigAsync(params string[] query) => (await Command.RunAsync("dig", ["@127.0.0.1", "-p", $"{_dns}", "+short", .. query])).Succeeded();
     }
 
-    /// <summary>Debian's Prometheus is built without Consul; conda-forge's has it, and stands beside the other one under this name.</summary>
+    /// <summary>Debian's Prometheus is built without Consul support, so the test uses conda-forge's build, which is installed under this name.</summary>
     [InteropFact("prometheus-with-consul")]
-    public async Task Prometheus_scrapes_what_is_registered()
+    public async Task Prometheus_scrapes_registered_services()
     {
         await RegisterAsync($$"""{"Name": "kv", "Address": "127.0.0.1", "Port": {{_server.Port}}, "Tags": ["scraped"]}""");
         var (port, config) = (FreePorts.Next(), Path.Combine(_server.Scratch, "prometheus.yml"));
@@ -151,7 +151,7 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
     }
 
     [InteropFact("traefik")]
-    public async Task Traefik_routes_to_what_is_registered()
+    public async Task Traefik_routes_to_registered_services()
     {
         await RegisterAsync($$$"""
             {"Name": "web", "Address": "127.0.0.1", "Port": {{{_server.Port}}}, "Tags": ["traefik.enable=true", "traefik.http.routers.web.rule=Path(`/version`)"],
@@ -180,7 +180,7 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         response.EnsureSuccessStatusCode();
     }
 
-    /// <summary>Waits until a program that has just been started answers, and as is wanted.</summary>
+    /// <summary>Waits until a newly started program gives the expected answer.</summary>
     private static async Task UntilAsync(ConcurrentQueue<string> log, Func<Task<bool>> isSo)
     {
         for (var began = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromSeconds(30); await Task.Delay(50))

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Interop.Ui;
 
-/// <summary>Visits the page under /ui/ in Chromium. The scripts beside this file say what a visitor does there; each uses one browser for all of it.</summary>
+/// <summary>Tests the web UI in Chromium. Each script in this folder performs a user's actions in one browser session.</summary>
 [Heavy]
 public sealed class UiPageTests : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class UiPageTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [InteropFact("chromium", "etcdctl", IsSlow = true)]
-    public async Task Everything_on_the_page_works_with_three_members()
+    public async Task The_web_ui_works_with_three_members()
     {
         var members = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4", "--max-txn-ops=20000");
         try
@@ -33,7 +33,7 @@ public sealed class UiPageTests : IDisposable
     }
 
     [InteropFact("chromium", "etcdctl")]
-    public async Task Everything_on_the_page_works_with_one_member_tls_and_users()
+    public async Task The_web_ui_works_with_one_member_tls_and_users()
     {
         using var authority = new Certificates();
         var (cert, key) = authority.Make("member", "127.0.0.1");
@@ -42,7 +42,7 @@ public sealed class UiPageTests : IDisposable
     }
 
     [InteropFact("chromium")]
-    public async Task A_certificate_is_a_login_on_the_page()
+    public async Task A_client_certificate_logs_the_user_in()
     {
         using var authority = new Certificates();
         var (cert, key) = authority.Make("member", "127.0.0.1");

@@ -4,7 +4,7 @@ using Kv.Load.Workloads;
 namespace Kv.Load.Beside;
 
 /// <summary>Scheduled backups of a store with a million keys.</summary>
-/// <param name="folder">Gets them.</param>
+/// <param name="folder">The backup directory.</param>
 internal sealed class Backups(string folder) : SideWork
 {
     /// <inheritdoc/>

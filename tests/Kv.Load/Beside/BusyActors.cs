@@ -5,10 +5,10 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Beside;
 
-/// <summary>Actors in the members' Akka cluster whose mailboxes never run empty. For a build with a .NET runtime.</summary>
-/// <param name="folder">Gets their settings, the file that turns them on, and their counts of messages.</param>
+/// <summary>Actors in the members' Akka cluster whose mailboxes are never empty. Requires a build with a .NET runtime.</summary>
+/// <param name="folder">The folder for their settings, the file that turns them on, and their message counts.</param>
 /// <param name="count">Number of actors in each member.</param>
-/// <param name="message">Time for which each computes for a message.</param>
+/// <param name="message">CPU time that an actor spends on each message.</param>
 internal sealed class BusyActors(string folder, int count, TimeSpan message) : SideWork
 {
     private string Switch => Path.Combine(folder, "busy");
@@ -44,7 +44,7 @@ internal sealed class BusyActors(string folder, int count, TimeSpan message) : S
 /// <summary>The extension that starts the actors of <see cref="BusyActors"/>, on the actor system's default dispatcher.</summary>
 public sealed class BusyExtension : ReceiveActor
 {
-    /// <summary>Starts them.</summary>
+    /// <summary>Starts the actors.</summary>
     public BusyExtension()
     {
         var settings = Context.System.Settings.Config.GetConfig("busy");
@@ -76,7 +76,7 @@ public sealed class BusyExtension : ReceiveActor
 
             for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < message;)
             {
-                // It computes.
+                // Busy loop.
             }
 
             _handled++;

@@ -2,10 +2,10 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Beside;
 
-/// <summary>Work that a server does beside its writes, and that can be turned on and off.</summary>
+/// <summary>Background work that a server does during its writes, and that can be turned on and off.</summary>
 internal abstract class SideWork : IDisposable
 {
-    /// <summary>Creates each kind, by its name, from a folder of its own.</summary>
+    /// <summary>A factory for each kind of work, by name. Each takes a working folder.</summary>
     public static IReadOnlyDictionary<string, Func<string, SideWork>> All { get; } = new Dictionary<string, Func<string, SideWork>>
     {
         ["backup"] = static folder => new Backups(folder),
@@ -22,7 +22,7 @@ internal abstract class SideWork : IDisposable
     /// <summary>Flags that the server needs for it.</summary>
     public virtual string[] Flags => [];
 
-    /// <summary>Whether it still goes on, where it ends by itself.</summary>
+    /// <summary>Whether the work is still running. Some kinds end on their own.</summary>
     public virtual bool IsOn => true;
 
     /// <summary>Number of messages that its actors have handled in all rounds; null if it has none.</summary>

@@ -3,11 +3,11 @@ using Kv.Load.Workloads;
 
 namespace Kv.Load.Beside;
 
-/// <summary>Measures what other work costs a server's writes: clients put keys without it and with it, in turn.</summary>
-/// <param name="Rounds">Counted runs of each, after one that does not count.</param>
+/// <summary>Measures how background work slows a server's writes: clients put keys with and without it, alternately.</summary>
+/// <param name="Rounds">Number of measured runs of each variant, after one warm-up run.</param>
 /// <param name="Time">Longest run.</param>
 /// <param name="Members">Processes of the server.</param>
-/// <param name="Clients">Puts at a time, ten on each connection.</param>
+/// <param name="Clients">Number of concurrent puts, ten per connection.</param>
 internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members, int Clients)
 {
     private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(500);
@@ -20,7 +20,7 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
         {
             using var work = SideWork.All[name](folder.FullName);
 
-            // Each run begins with a history as short as the one before.
+            // Each run starts with an equally short history.
             using var server = await StartedServer.StartAsync(kind with { Arguments = [.. kind.Arguments, .. work.Flags, "--auto-compaction-retention=5s"] }, dataRoot, Members);
             await work.PrepareAsync(server);
             using var connections = await Connections.OpenAsync(server, (Clients + 9) / 10);

@@ -6,7 +6,7 @@ using Kv.Testing.Processes;
 
 namespace Kv.Load.Beside;
 
-/// <summary>10,000 services in Consul's API, whose HTTP checks call a listener on loopback that never answers. For a server alone.</summary>
+/// <summary>10,000 Consul services whose HTTP checks call a loopback listener that never answers. For a single member only.</summary>
 internal sealed class SilentChecks : SideWork
 {
     private const int Services = 10_000, Writers = 50;

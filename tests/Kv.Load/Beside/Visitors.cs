@@ -3,7 +3,7 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Beside;
 
-/// <summary>Twenty visitors of the page's first view, who ask as often as their browsers would.</summary>
+/// <summary>Twenty users of the web UI's overview, who poll as often as their browsers would.</summary>
 internal sealed class Visitors : SideWork
 {
     private const int Count = 20;
@@ -37,7 +37,7 @@ internal sealed class Visitors : SideWork
     }
 
     /// <param name="server">The member.</param>
-    /// <param name="phase">Part of each interval after which this visitor asks first.</param>
+    /// <param name="phase">The fraction of each interval after which this user sends the first request.</param>
     /// <param name="leaving">Ends the visit.</param>
     private static async Task VisitAsync(IPEndPoint server, double phase, CancellationToken leaving)
     {

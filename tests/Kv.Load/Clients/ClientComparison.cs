@@ -5,8 +5,8 @@ using Kv.Testing.Processes;
 
 namespace Kv.Load.Clients;
 
-/// <summary>Measures what an operation costs a .NET client in CPU time of its own process, beside dotnet-etcd: both in this process, in turn, on one server.</summary>
-/// <param name="Rounds">Counted runs of each operation with each client, after one that does not count.</param>
+/// <summary>Compares the client-side CPU time per operation of Kv.Client and dotnet-etcd. Both run alternately in this process against one server.</summary>
+/// <param name="Rounds">Number of measured runs of each operation with each client, after one warm-up run.</param>
 /// <param name="Time">Length of a run.</param>
 internal sealed record ClientComparison(int Rounds, TimeSpan Time)
 {
@@ -43,11 +43,11 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
             {
                 foreach (var (create, results) in new (Func<MeasuredClient>, List<double>)[] { (() => new OwnClient(url), mine), (() => new DotnetEtcdClient(url), theirs) })
                 {
-                    using var client = create();                 // a new one for each run: what the other leaves behind does not count
+                    using var client = create();                 // a new client for each run, so that runs do not affect each other
                     await client.GetAsync("0");
                     var cost = await run(client);
                     await Console.Error.WriteLineAsync(FormattableString.Invariant($"  {name} round {round}/{Rounds} {client.Name}: {cost:0.0} µs"));
-                    if (round > 0)                               // the first one compiles
+                    if (round > 0)                               // the first round includes JIT compilation
                     {
                         results.Add(cost);
                     }
@@ -60,7 +60,7 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
 
     private static string Text(List<double> costs) => string.Create(CultureInfo.InvariantCulture, $"{Table.Median(costs):0.0} ({costs.Min():0.0}..{costs.Max():0.0})");
 
-    /// <summary>CPU microseconds of a call, with as many under way as there are callers.</summary>
+    /// <summary>Measures CPU microseconds per call, with one call in flight for each caller.</summary>
     private async Task<double> CallAsync(Func<string, Task> call)
     {
         var (begin, cpu) = (Stopwatch.GetTimestamp(), Environment.CpuUsage.TotalTime);

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Load.Clients;
 
-/// <summary>Lets this process's TLS ask for X25519 first. A system may prefer groups with which a handshake costs the server three times as much.</summary>
+/// <summary>Makes this process's TLS prefer X25519. A system may prefer groups whose handshake costs the server three times as much.</summary>
 internal static partial class KeyExchange
 {
     /// <summary>Points OpenSSL to <c>openssl.cnf</c> beside this assembly. Call it before the first connection.</summary>
@@ -10,7 +10,7 @@ internal static partial class KeyExchange
     {
         if (OperatingSystem.IsLinux())
         {
-            // .NET copies the environment at the first look; servers that are started from here get that copy, without this variable.
+            // .NET copies the environment on first access. Servers started from here inherit that copy, which lacks this variable.
             _ = Environment.GetEnvironmentVariables();
             _ = SetVariable("OPENSSL_CONF", Path.Combine(AppContext.BaseDirectory, "openssl.cnf"), overwrite: 1);
         }

@@ -8,7 +8,7 @@ namespace Kv.Load.Clients;
 /// <summary>A .NET client whose own CPU time is measured.</summary>
 internal abstract class MeasuredClient(string name) : IDisposable
 {
-    /// <summary>As the table shows it.</summary>
+    /// <summary>The name in the table of results.</summary>
     public string Name => name;
 
     public abstract Task PutAsync(string key, string value);

@@ -5,10 +5,12 @@ using Kv.Testing.Processes;
 
 namespace Kv.Load.Consul;
 
-/// <summary>Measures Consul's API beside Consul, both on this machine's disk, in turn: writes of keys, and how long a change takes to all who wait for it.</summary>
-/// <param name="Rounds">Counted runs of each, after one that does not count.</param>
+/// <summary>
+/// Compares this service's Consul API with Consul, alternately and on the same disk: key writes, and the time until blocking queries see a change.
+/// </summary>
+/// <param name="Rounds">Number of measured runs on each server, after one warm-up run.</param>
 /// <param name="Time">Length of a run of writes.</param>
-/// <param name="Writers">Connections that write, each the next value when the last is answered.</param>
+/// <param name="Writers">Number of connections, each with one write in flight.</param>
 /// <param name="Waiting">Blocking queries for one key.</param>
 internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, int Waiting)
 {
@@ -26,7 +28,7 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
                 $"-serf-lan-port={port + 3}", "-serf-wan-port=-1", "-hcl=disable_update_check=true", "-hcl=limits{http_max_conns_per_client=100000}", "-log-level=err",
             ],
             static _ => { });
-        // Answers are read on the thread that hears of them: the client takes less of the processors that it shares with the servers, which have started without this.
+        // Complete socket reads inline, so that the client takes less CPU from the servers. They were started before this is set.
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
         var servers = new (string Name, IPEndPoint Address, List<double> Writes, List<double> Waits)[]
         {
@@ -44,7 +46,7 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
             {
                 var (rate, wait) = (await WriteAsync(address), await WaitAsync(address));
                 await Console.Error.WriteLineAsync(FormattableString.Invariant($"  round {round}/{Rounds} {name}: {rate:0} writes/s; a change reaches {Waiting} queries, p99 {wait:0.0} ms"));
-                if (round > 0)                                   // the first one compiles
+                if (round > 0)                                   // the first round includes JIT compilation
                 {
                     writes.Add(rate);
                     waits.Add(wait);
@@ -96,7 +98,7 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
         return done / Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 
-    /// <summary>Opens the queries, changes the key, and returns the time in which 99 of 100 had their answer, in milliseconds.</summary>
+    /// <summary>Opens the blocking queries, changes the key, and returns the p99 of their response times in milliseconds.</summary>
     private async Task<double> WaitAsync(IPEndPoint address)
     {
         using var writer = await HttpConnection.OpenAsync(address);

@@ -24,8 +24,8 @@ internal sealed class HttpConnection : IDisposable
         Encoding.UTF8.GetBytes($"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}");
 
     /// <summary>Sends a request and reads the whole answer, which has to be 200 and fit the buffer.</summary>
-    /// <returns>The answer, until the next call.</returns>
-    /// <exception cref="InvalidOperationException">It is another one.</exception>
+    /// <returns>The response, which is valid until the next call.</returns>
+    /// <exception cref="InvalidOperationException">The response has another status or is too large.</exception>
     public async ValueTask<ReadOnlyMemory<byte>> SendAsync(ReadOnlyMemory<byte> request)
     {
         await _socket.SendAsync(request);
@@ -45,7 +45,7 @@ internal sealed class HttpConnection : IDisposable
         }
     }
 
-    /// <summary>Reads a number behind a text in an answer.</summary>
+    /// <summary>Reads the number that follows a text in a response.</summary>
     public static long Number(ReadOnlySpan<byte> answer, ReadOnlySpan<byte> text) =>
         answer.IndexOf(text) is >= 0 and var at && Utf8Parser.TryParse(answer[(at + text.Length)..], out long number, out _) ? number : throw new InvalidOperationException($"no {Encoding.UTF8.GetString(text)}");
 

@@ -9,7 +9,7 @@ internal sealed class Entity : ReceivePersistentActor
     private long _stored;
     private bool _isDone;
 
-    /// <summary>Begins to store when told to.</summary>
+    /// <summary>Creates the actor, which waits for <see cref="Begin"/>.</summary>
     public Entity(string id)
     {
         PersistenceId = id;
@@ -43,7 +43,7 @@ internal sealed class Entity : ReceivePersistentActor
     /// <summary>Starts storing; answered at once.</summary>
     public sealed record Begin;
 
-    /// <summary>Ends it; answered with the number of events stored.</summary>
+    /// <summary>Stops storing; answered with the number of events stored.</summary>
     public sealed record End;
 
     /// <summary>The event, which both journals store as JSON.</summary>

@@ -12,8 +12,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Load.Events;
 
-/// <summary>Measures how many events persistent actors store a second in a cluster of three, beside Akka.Persistence.Sql on one PostgreSQL: both with their default settings, in turn.</summary>
-/// <param name="Rounds">Counted runs of each, after one that does not count.</param>
+/// <summary>
+/// Compares the events per second that persistent actors store in a cluster of three and with Akka.Persistence.Sql on one PostgreSQL server. Both run
+/// alternately with their default settings.
+/// </summary>
+/// <param name="Rounds">Number of measured runs of each, after one warm-up run.</param>
 /// <param name="Time">Length of a run.</param>
 /// <param name="Entities">Persistent actors, each of which stores its next event when the last is stored.</param>
 internal sealed record EventComparison(int Rounds, TimeSpan Time, int Entities)
@@ -36,7 +39,7 @@ internal sealed record EventComparison(int Rounds, TimeSpan Time, int Entities)
                 var (rate, events) = await RunAsync(configure, $"{round}");
                 await Console.Error.WriteLineAsync(FormattableString.Invariant(
                     $"  round {round}/{Rounds} {name}: {rate:0} events/s; CPU µs an event: {(Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / events:0} here, {(cluster.CpuSeconds() - servers) * 1e6 / events:0} in the members"));
-                if (round > 0)                                   // the first one compiles
+                if (round > 0)                                   // the first round includes JIT compilation
                 {
                     results.Add(rate);
                 }

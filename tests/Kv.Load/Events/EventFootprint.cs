@@ -13,14 +13,14 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Load.Events;
 
 /// <summary>Measures the memory and the files of a member that holds many events. Each member of a cluster has all of them.</summary>
-/// <param name="Events">How many.</param>
+/// <param name="Events">Number of events.</param>
 internal sealed record EventFootprint(int Events)
 {
     private const int Entities = 1000;
     private const int AtOnce = 100;
     private const double MebiByte = 1 << 20;
 
-    /// <summary>Stores the events, lets the server rest, and prints the table.</summary>
+    /// <summary>Stores the events, waits while the server is idle, and prints the table.</summary>
     public async Task RunAsync(ServerKind kind, string dataRoot)
     {
         using var server = await StartedServer.StartAsync(kind, dataRoot, members: 1);

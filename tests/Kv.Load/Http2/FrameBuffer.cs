@@ -13,7 +13,7 @@ internal sealed class FrameBuffer
     /// <summary>The appended bytes.</summary>
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Length);
 
-    /// <summary>Room for <paramref name="size"/> bytes, counted as written; the caller fills it.</summary>
+    /// <summary>Reserves <paramref name="size"/> bytes and counts them as written; the caller fills them.</summary>
     public Span<byte> Take(int size)
     {
         if (_bytes.Length - Length < size)

@@ -12,14 +12,14 @@ internal interface ICallHandler
     /// <summary>Handles one complete response message.</summary>
     void OnMessage(GrpcConnection connection, int stream, ReadOnlySpan<byte> message);
 
-    /// <summary>The call is over; it failed when the server ended it without a message first, or reset it.</summary>
+    /// <summary>Handles the end of the call. It failed if the server reset it or ended it without a message.</summary>
     void OnEnd(GrpcConnection connection, int stream, bool failed);
 }
 
 /// <summary>A low-overhead gRPC client connection: one socket, one read loop, requests coalesced into one send.</summary>
 /// <remarks>
-/// Header blocks that come back are not decoded: a call that got a message and then trailers succeeded, one that got
-/// trailers only failed. That keeps the load generator's share of the machine small, which is what it is for.
+/// Response headers are not decoded, to keep the load generator's CPU use low. A call that received a message and trailers succeeded; a call that
+/// received only trailers failed.
 /// </remarks>
 internal sealed class GrpcConnection : IDisposable
 {
@@ -53,10 +53,10 @@ internal sealed class GrpcConnection : IDisposable
         _headers = headers;
     }
 
-    /// <summary>Ends when the read loop does: with null after <see cref="Dispose"/>, with the reason otherwise.</summary>
+    /// <summary>Completes when the read loop ends: with null after <see cref="Dispose"/>, and otherwise with the reason.</summary>
     public Task<Exception?> Ended { get; private set; } = Task.FromResult<Exception?>(null);
 
-    /// <summary>While false nothing more is read from the socket once its buffer is used up: a stalled client.</summary>
+    /// <summary>Set to false to simulate a stalled client, which stops reading from the socket.</summary>
     public bool Reading
     {
         get => Volatile.Read(ref _reading);
@@ -141,7 +141,7 @@ internal sealed class GrpcConnection : IDisposable
         }
     }
 
-    /// <summary>Sends what is buffered. From inside a handler there is no need: the read loop flushes after each read.</summary>
+    /// <summary>Sends the buffered frames. Handlers need not call this, because the read loop flushes after each read.</summary>
     public async ValueTask FlushAsync()
     {
         FrameBuffer sending;
@@ -149,7 +149,7 @@ internal sealed class GrpcConnection : IDisposable
         {
             if (_filling.Length == 0 || _sending.Length > 0)
             {
-                return;                                         // the sender that is under way takes it along
+                return;                                         // the send in progress will include these frames
             }
 
             (sending, _filling) = (_filling, _sending);
@@ -176,7 +176,7 @@ internal sealed class GrpcConnection : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        Reading = true;                                         // a stalled read loop must see that it is over
+        Reading = true;                                         // so that a stalled read loop sees the disposal
         _isDisposed = true;
         _stream.Dispose();
     }
@@ -219,7 +219,7 @@ internal sealed class GrpcConnection : IDisposable
         _filling.Write(message);
     }
 
-    /// <summary>Sends as much as the server takes of what waits, in order.</summary>
+    /// <summary>Sends waiting messages in order, as far as flow control allows.</summary>
     private void Unblock()
     {
         while (_blocked.TryPeek(out var next))
@@ -275,7 +275,7 @@ internal sealed class GrpcConnection : IDisposable
                 if ((inTurn += read) >= TurnBytes)
                 {
                     inTurn = 0;
-                    await Task.Yield();                        // else a connection whose data never ends keeps its thread, and other connections' events look late
+                    await Task.Yield();                        // otherwise a busy connection keeps its thread and delays the events of other connections
                 }
             }
         }
@@ -439,7 +439,7 @@ internal sealed class GrpcConnection : IDisposable
         }
     }
 
-    /// <summary>A message, with gRPC's prefix, that the server does not take whole yet.</summary>
+    /// <summary>A message, with its gRPC prefix, that waits for flow control.</summary>
     private sealed class Blocked(int stream, byte[] bytes, bool end)
     {
         public int Stream => stream;

@@ -6,7 +6,7 @@ namespace Kv.Load.Http2;
 /// <remarks>One connection's encoder. The few distinct headers never fill the 4 KiB dynamic table, so nothing is evicted.</remarks>
 /// <param name="authority">Host and port.</param>
 /// <param name="isSecure">Whether it goes over TLS.</param>
-/// <param name="token">The caller's; null without.</param>
+/// <param name="token">The caller's auth token; null for none.</param>
 internal sealed class RequestHeaders(string authority, bool isSecure = false, string? token = null)
 {
     private readonly Dictionary<string, int> _inserted = [];

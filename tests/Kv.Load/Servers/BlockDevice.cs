@@ -3,16 +3,16 @@ using System.Globalization;
 namespace Kv.Load.Servers;
 
 /// <summary>Reads the kernel's counters of the disk below a directory, which do not depend on what a server reports.</summary>
-/// <remarks>It counts the whole machine's writes, so it is only exact on an otherwise idle one; file systems add writes and flushes of their own.</remarks>
+/// <remarks>The counters cover the whole machine, so they are exact only if it is otherwise idle. File systems add their own writes and flushes.</remarks>
 internal static class BlockDevice
 {
     // /sys/dev/block/MAJ:MIN/stat, kernel's Documentation/block/stat.rst: the 7th number is "write sectors", the 16th "flush I/Os".
     private const int WrittenField = 6, FlushField = 15, SectorBytes = 512;
 
-    /// <summary>Bytes the disk has been given to write since boot; NaN where the folder is on no such disk.</summary>
+    /// <summary>Bytes written to the disk since boot; NaN if the folder is not on a block device.</summary>
     public static double BytesWritten(string? folder) => Number(folder, WrittenField) * SectorBytes;
 
-    /// <summary>Flushes that the disk has completed since boot; NaN where the folder is on no such disk.</summary>
+    /// <summary>Flushes that the disk has completed since boot; NaN if the folder is not on a block device.</summary>
     public static double Flushes(string? folder) => Number(folder, FlushField);
 
     private static double Number(string? folder, int field)

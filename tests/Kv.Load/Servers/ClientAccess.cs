@@ -2,7 +2,7 @@ using System.Net.Security;
 
 namespace Kv.Load.Servers;
 
-/// <summary>A client's way into a server.</summary>
+/// <summary>The TLS options and credentials with which a client connects to a server.</summary>
 /// <param name="Tls">Options of the handshake; null in plain text.</param>
 /// <param name="Token">Sent with each call; null without users.</param>
 internal sealed record ClientAccess(SslClientAuthenticationOptions? Tls, string? Token)

@@ -16,10 +16,10 @@ internal sealed class PostgresServer : IDisposable
     /// <summary>Its port on loopback.</summary>
     public int Port { get; }
 
-    /// <summary>Connection string of the database that it has from the start.</summary>
+    /// <summary>Connection string of the default database.</summary>
     public string ConnectionString => string.Create(CultureInfo.InvariantCulture, $"Host={IPAddress.Loopback};Port={Port};Username=postgres;Database=postgres;Maximum Pool Size=50");
 
-    /// <summary>Starts one. It does not run as root, which PostgreSQL refuses.</summary>
+    /// <summary>Starts a server. It does not run as root, because PostgreSQL refuses that.</summary>
     /// <exception cref="InvalidOperationException">It is not installed, or did not answer within a minute.</exception>
     public static async Task<PostgresServer> StartAsync(string root)
     {

@@ -4,15 +4,15 @@ namespace Kv.Load.Servers;
 [Flags]
 internal enum SecurityKinds
 {
-    /// <summary>Plain text, everybody may do everything.</summary>
+    /// <summary>No TLS and no authentication.</summary>
     None = 0,
 
     /// <summary>Clients are served over TLS.</summary>
     Tls = 1,
 
-    /// <summary>Each client has to show a certificate, over TLS.</summary>
+    /// <summary>TLS with required client certificates.</summary>
     Certificates = 2,
 
-    /// <summary>Auth is on: each call has a user's token, and that user a role for all keys.</summary>
+    /// <summary>Auth is on: each call has the token of a user who may access all keys.</summary>
     Users = 4,
 }

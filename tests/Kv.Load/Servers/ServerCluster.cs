@@ -6,7 +6,7 @@ using Kv.Load.Workloads;
 
 namespace Kv.Load.Servers;
 
-/// <summary>Members of one cluster on loopback, measured as one server: their CPU time is added up, their memory is the largest one's.</summary>
+/// <summary>The members of a cluster on loopback, measured as one server: CPU time is their sum, and memory is their maximum.</summary>
 internal sealed class ServerCluster : StartedServer
 {
     private const string Status = "/etcdserverpb.Maintenance/Status", Put = "/etcdserverpb.KV/Put";
@@ -62,8 +62,8 @@ internal sealed class ServerCluster : StartedServer
         }
     }
 
-    /// <summary>Waits until every member has taken a put, then finds the leader.</summary>
-    /// <exception cref="InvalidOperationException">One ended, or did not take it within a minute.</exception>
+    /// <summary>Waits until every member has accepted a put, then finds the leader.</summary>
+    /// <exception cref="InvalidOperationException">A member exited, or did not accept the put within a minute.</exception>
     public override async Task WaitReadyAsync()
     {
         var started = Stopwatch.GetTimestamp();

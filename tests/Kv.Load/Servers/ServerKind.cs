@@ -5,7 +5,7 @@ namespace Kv.Load.Servers;
 /// <summary>A server program with its arguments.</summary>
 /// <param name="Name">The name in the table of results.</param>
 /// <param name="Program">The executable.</param>
-/// <param name="Arguments">What comes before etcd's flags.</param>
+/// <param name="Arguments">Arguments that precede etcd's flags.</param>
 internal sealed record ServerKind(string Name, string Program, string[] Arguments)
 {
     /// <summary>TLS and users.</summary>

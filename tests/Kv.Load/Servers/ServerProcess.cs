@@ -17,12 +17,12 @@ internal sealed class ServerProcess : StartedServer
     private BackgroundProcess _process;
     private long _launched;
 
-    /// <summary>Starts it at once.</summary>
-    /// <param name="kind">What to start.</param>
-    /// <param name="folder">Its own, empty.</param>
+    /// <summary>Starts the process.</summary>
+    /// <param name="kind">The program.</param>
+    /// <param name="folder">An empty folder for this process.</param>
     /// <param name="member">Its name in the cluster.</param>
     /// <param name="peer">Its peer address.</param>
-    /// <param name="initialCluster">All members as <c>--initial-cluster</c> has them.</param>
+    /// <param name="initialCluster">The value of <c>--initial-cluster</c>.</param>
     public ServerProcess(ServerKind kind, string folder, string member, IPEndPoint peer, string initialCluster)
         : base(kind)
     {
@@ -58,10 +58,13 @@ internal sealed class ServerProcess : StartedServer
         Relaunch(empty);
     }
 
-    /// <summary>kill -9, and waits until it is gone.</summary>
+    /// <summary>Kills the process and waits for its exit.</summary>
     public Task KillAsync() => _process.KillAsync();
 
-    /// <summary>Takes its volume away after <see cref="KillAsync"/>. The files stay until the end: to delete them now would keep the disk busy, which other members share here.</summary>
+    /// <summary>
+    /// Simulates a lost volume after <see cref="KillAsync"/>. The files are deleted only at the end, because deleting them now would load the disk
+    /// that the other members use.
+    /// </summary>
     public void LoseVolume()
     {
         Directory.Move(Folder, $"{Folder}.lost");
@@ -101,7 +104,7 @@ internal sealed class ServerProcess : StartedServer
         }
     }
 
-    /// <summary>For loops that ask a starting server until it answers.</summary>
+    /// <summary>Throws if a starting server will not answer. For polling loops.</summary>
     /// <exception cref="InvalidOperationException">The process ended, or was started over a minute ago.</exception>
     public void ThrowIfEnded()
     {

@@ -9,7 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Load.Servers;
 
-/// <summary>TLS and users of the servers under test, the same for each: certificates, flags, and the way in for clients.</summary>
+/// <summary>The TLS and auth setup that all servers under test share: certificates, flags and client credentials.</summary>
 internal sealed class ServerSecurity : IDisposable
 {
     private const string Auth = "/etcdserverpb.Auth/", User = "load", Root = "root";
@@ -51,11 +51,11 @@ internal sealed class ServerSecurity : IDisposable
     /// <summary>Scheme of the client URLs.</summary>
     public string Scheme => _certificates is null ? "http" : "https";
 
-    /// <summary>The way into a server without users.</summary>
+    /// <summary>Client options for a server without users.</summary>
     public ClientAccess Access { get; } = ClientAccess.Open;
 
-    /// <summary>Adds a user who may read and write all keys, turns auth on, and logs in as that user, if users are asked for.</summary>
-    /// <returns>The way in from then on.</returns>
+    /// <summary>If users are requested: adds a user who may read and write all keys, enables auth, and logs in as that user.</summary>
+    /// <returns>The client options to use from then on.</returns>
     public async Task<ClientAccess> EnableUsersAsync(Target server)
     {
         if ((_kinds & SecurityKinds.Users) == 0)

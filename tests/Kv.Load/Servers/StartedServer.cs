@@ -4,7 +4,7 @@ using Kv.Testing.Processes;
 namespace Kv.Load.Servers;
 
 /// <summary>A server that this program starts and stops: one process, or the members of a cluster.</summary>
-/// <param name="kind">What is started.</param>
+/// <param name="kind">The program.</param>
 internal abstract class StartedServer(ServerKind kind) : Target, IDisposable
 {
     private ClientAccess? _access;
@@ -15,10 +15,10 @@ internal abstract class StartedServer(ServerKind kind) : Target, IDisposable
     /// <inheritdoc/>
     public override ClientAccess Access => _access ?? kind.Security.Access;
 
-    /// <summary>Starts one on an empty folder below <paramref name="root"/> and waits until it is ready.</summary>
-    /// <param name="kind">What to start.</param>
-    /// <param name="root">Where its folder is made.</param>
-    /// <param name="members">How many processes; more than one are a cluster.</param>
+    /// <summary>Starts a server in an empty folder below <paramref name="root"/> and waits until it is ready.</summary>
+    /// <param name="kind">The program.</param>
+    /// <param name="root">The parent of its folder.</param>
+    /// <param name="members">Number of members.</param>
     /// <exception cref="InvalidOperationException">It ended, or did not answer within a minute.</exception>
     public static async Task<StartedServer> StartAsync(ServerKind kind, string root, int members)
     {
@@ -39,14 +39,14 @@ internal abstract class StartedServer(ServerKind kind) : Target, IDisposable
         }
     }
 
-    /// <summary>kill -9, then start again, on the same data or none. Does not wait: see <see cref="WaitReadyAsync"/>.</summary>
+    /// <summary>Kills the server and starts it again, with or without its data. Call <see cref="WaitReadyAsync"/> to wait for it.</summary>
     public abstract Task RelaunchAsync(bool empty);
 
-    /// <summary>Waits until it can be worked with.</summary>
+    /// <summary>Waits until the server is ready.</summary>
     /// <exception cref="InvalidOperationException">It ended, or did not answer within a minute.</exception>
     public abstract Task WaitReadyAsync();
 
-    /// <summary>Waits until an empty one can be worked with, and turns auth on if it is to have users.</summary>
+    /// <summary>Waits until a new server is ready, and enables auth if users are requested.</summary>
     public async Task SecureAsync()
     {
         _access = null;

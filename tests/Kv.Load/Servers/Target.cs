@@ -9,7 +9,7 @@ internal abstract class Target
 {
     private const double TicksPerSecond = 100;                  // USER_HZ, fixed for user space on Linux
 
-    /// <summary>As the table shows it.</summary>
+    /// <summary>The name in the table of results.</summary>
     public abstract string Name { get; }
 
     /// <summary>Address for clients; of a cluster, that of its leader.</summary>
@@ -18,7 +18,7 @@ internal abstract class Target
     /// <summary>Addresses for connections, used in turn: every member's, the leader's first.</summary>
     public virtual IReadOnlyList<IPEndPoint> Clients => [Client];
 
-    /// <summary>The way in for clients.</summary>
+    /// <summary>The clients' TLS options and credentials.</summary>
     public virtual ClientAccess Access => ClientAccess.Open;
 
     /// <summary>Id of the process on this machine; null if unknown, in which case the kernel's figures are NaN.</summary>
@@ -40,7 +40,7 @@ internal abstract class Target
         return (double.Parse(fields[11], CultureInfo.InvariantCulture) + double.Parse(fields[12], CultureInfo.InvariantCulture)) / TicksPerSecond;
     }
 
-    /// <summary>Bytes written so far to the disk that holds its data, by anyone; NaN when that disk is not known.</summary>
+    /// <summary>Bytes that all processes have written to the server's data disk; NaN if that disk is unknown.</summary>
     /// <remarks>
     /// Not <c>write_bytes</c> of <c>/proc/PID/io</c>: that counts whole folios of the page cache as they become dirty. In
     /// a file that was preallocated in large writes a folio has up to 1 MiB, so a synced record of 300 bytes counts as
@@ -51,7 +51,7 @@ internal abstract class Target
     /// <summary>Resident memory in bytes; of a cluster, the largest member's.</summary>
     public virtual double ResidentBytes() => Field("status", "VmRSS:") * 1024;
 
-    /// <summary>The most memory it ever had resident, in bytes; of a cluster, the largest member's.</summary>
+    /// <summary>Peak resident memory in bytes; for a cluster, that of the largest member.</summary>
     public virtual double PeakResidentBytes() => Field("status", "VmHWM:") * 1024;
 
     /// <summary>Number of open file handles.</summary>
@@ -92,10 +92,10 @@ internal abstract class Target
     }
 }
 
-/// <summary>A server that was started by someone else.</summary>
-/// <param name="client">Where it is.</param>
-/// <param name="processId">Its process, when it runs on this machine and its CPU time and memory are wanted.</param>
-/// <param name="folder">Its data folder, when it is on this machine and what is written to its disk is wanted.</param>
+/// <summary>A server that this program did not start.</summary>
+/// <param name="client">Its client address.</param>
+/// <param name="processId">Its local process id, to measure CPU time and memory; otherwise null.</param>
+/// <param name="folder">Its local data folder, to measure disk writes; otherwise null.</param>
 internal sealed class RunningServer(IPEndPoint client, int? processId, string? folder) : Target
 {
     /// <inheritdoc/>

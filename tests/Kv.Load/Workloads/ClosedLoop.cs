@@ -35,7 +35,7 @@ internal sealed class ClosedLoop
     /// <summary>Calls that failed.</summary>
     public long Failed => Interlocked.Read(ref _failed);
 
-    /// <summary>To be asked after a run: a figure of calls that failed is worth nothing.</summary>
+    /// <summary>Call this after a run: measurements that include failed calls are invalid.</summary>
     /// <exception cref="InvalidOperationException">Calls failed.</exception>
     public void ThrowIfFailed(Target server)
     {
@@ -45,9 +45,9 @@ internal sealed class ClosedLoop
         }
     }
 
-    /// <summary>Drives the connections until <paramref name="limit"/> calls were started or <paramref name="duration"/> has passed, whichever is first. Once only.</summary>
+    /// <summary>Runs until <paramref name="limit"/> calls were started or <paramref name="duration"/> has passed. May be called only once.</summary>
     /// <returns>How long it took and every call's latency.</returns>
-    /// <exception cref="TimeoutException">A limit was given and the time was too short for it, or answers stayed out for 30 s.</exception>
+    /// <exception cref="TimeoutException">The limit was not reached in time, or no response arrived for 30 s.</exception>
     /// <exception cref="IOException">A connection broke.</exception>
     public async Task<(TimeSpan Elapsed, Latencies Latencies)> RunAsync(
         IReadOnlyList<GrpcConnection> connections, int outstanding, TimeSpan duration, long limit = long.MaxValue)

@@ -9,7 +9,7 @@ internal static class ClusterWorkloads
     private const int MissedPuts = 200_000, PutsPerSecond = 1000, MostOutstanding = 1000;
     private static readonly TimeSpan CatchUpLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("catch-up-200k", "a follower is killed with -9, misses 200,000 puts, starts again and is timed until its revision is the leader's; an op is one missed put",

@@ -10,7 +10,7 @@ internal static class ConnectWorkloads
     private const string Range = "/etcdserverpb.KV/Range";
     private const int Outstanding = 10;
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("connect-10", "new connections, 10 at a time, with one linearizable get on each; an op is one connection", static server => KvWorkloads.FillAsync(server, "get/", 1), ConnectAsync),

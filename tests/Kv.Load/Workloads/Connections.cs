@@ -10,7 +10,7 @@ internal sealed class Connections : List<GrpcConnection>, IDisposable
     {
     }
 
-    /// <summary>Opens <paramref name="count"/> of them, spread over the members of a cluster, the leader first.</summary>
+    /// <summary>Opens <paramref name="count"/> connections, distributed over the members, starting with the leader.</summary>
     public static async Task<Connections> OpenAsync(Target server, int count, int streamWindow = int.MaxValue)
     {
         var connections = new Connections();

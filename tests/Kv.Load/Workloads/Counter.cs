@@ -1,6 +1,6 @@
 namespace Kv.Load.Workloads;
 
-/// <summary>A counter that many threads increment and one waits on.</summary>
+/// <summary>A counter that many threads increment and one thread waits on.</summary>
 internal sealed class Counter
 {
     private long _value;
@@ -10,7 +10,7 @@ internal sealed class Counter
     /// <summary>The count so far.</summary>
     public long Value => Interlocked.Read(ref _value);
 
-    /// <summary>Raises it.</summary>
+    /// <summary>Increments the counter.</summary>
     public void Add(long count)
     {
         var value = Interlocked.Add(ref _value, count);
@@ -20,7 +20,7 @@ internal sealed class Counter
         }
     }
 
-    /// <summary>Ends the wait under way, and every later one, with <paramref name="failure"/>.</summary>
+    /// <summary>Fails the current wait and all later waits with <paramref name="failure"/>.</summary>
     public void Fail(Exception failure)
     {
         Interlocked.CompareExchange(ref _failure, failure, null);
@@ -32,7 +32,7 @@ internal sealed class Counter
     public async Task UntilAsync(long at, TimeSpan limit)
     {
         var goal = new Goal(at);
-        Interlocked.Exchange(ref _goal, goal);                  // a full fence: whoever adds after this line sees the goal
+        Interlocked.Exchange(ref _goal, goal);                  // a full fence: every later increment sees the goal
         if (Volatile.Read(ref _failure) is { } failure)
         {
             goal.TrySetException(failure);

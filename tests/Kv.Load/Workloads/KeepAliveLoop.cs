@@ -3,9 +3,9 @@ using Kv.Load.Http2;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>Keep-alive streams with one request under way each: every answer starts the next request.</summary>
-/// <param name="leaseOf">The lease that the n-th request of all keeps alive.</param>
-/// <param name="once">A stream for each request, cancelled when its answer is there, as Go's <c>KeepAliveOnce</c> does; else they are held open.</param>
+/// <summary>Keep-alive streams with one request in flight each: every answer starts the next request.</summary>
+/// <param name="leaseOf">Returns the lease for the n-th request.</param>
+/// <param name="once">Whether each request uses a new stream that is cancelled after the answer, like Go's <c>KeepAliveOnce</c>.</param>
 internal sealed class KeepAliveLoop(Func<long, long> leaseOf, bool once = false)
 {
     private const string Path = "/etcdserverpb.Lease/LeaseKeepAlive";
@@ -14,7 +14,7 @@ internal sealed class KeepAliveLoop(Func<long, long> leaseOf, bool once = false)
     private long _sequence = -1;
     private volatile bool _stopping;
 
-    /// <summary>Runs so many streams on each connection for <paramref name="time"/>, then ends them. Once only.</summary>
+    /// <summary>Runs the given number of streams on each connection for <paramref name="time"/>. May be called only once.</summary>
     /// <exception cref="IOException">A stream ended too early, a lease was not there, or a connection broke.</exception>
     public async Task<(TimeSpan Elapsed, Latencies Latencies)> RunAsync(Connections connections, int streamsEach, TimeSpan time)
     {
@@ -23,7 +23,7 @@ internal sealed class KeepAliveLoop(Func<long, long> leaseOf, bool once = false)
         var latencies = new List<Latencies>();
         foreach (var connection in connections)
         {
-            latencies.Add(new Latencies());                     // one a connection: its streams share a read loop
+            latencies.Add(new Latencies());                     // one per connection, because its streams share a read loop
             for (var i = 0; i < streamsEach; i++)
             {
                 new OneStream(this, latencies[^1]).Begin(connection);

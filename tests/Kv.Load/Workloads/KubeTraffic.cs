@@ -5,9 +5,10 @@ namespace Kv.Load.Workloads;
 
 /// <summary>Traffic of the shape that Kubernetes' API servers send to their store, for a given number of nodes.</summary>
 /// <remarks>
-/// Each change is a transaction guarded by the revision that the object had when it was last read, as API servers write. For each node: its lease is renewed every 10 s, its status of 10 to
-/// 30 KB written every 5 minutes; of 1,000 nodes, 20 pods of 3 KB a second are created, changed four times and deleted, with three events of 800 bytes each; 10 objects a second are read
-/// by themselves and one page of 500 pods. What is there already is found by <see cref="StartAsync"/>, so several runs against one server follow each other.
+/// As in an API server, each change is a transaction guarded by the object's last known revision. Each node renews its lease every 10 s and writes
+/// its status (10 to 30 KB) every 5 minutes. Per 1,000 nodes and second, 20 pods of 3 KB are created, changed four times and deleted, with three
+/// events of 800 bytes each; 10 single objects and one page of 500 pods are read. <see cref="StartAsync"/> finds the existing objects, so several
+/// runs can use the same server.
 /// </remarks>
 internal sealed class KubeTraffic : PacedCalls
 {
@@ -109,7 +110,7 @@ internal sealed class KubeTraffic : PacedCalls
                 page.Bytes(2, KvWorkloads.EndOf(s_prefixes[(int)Kind.Pod]));
                 page.Number(3, PageKeys);
                 return page.Written;
-            default:                                            // a read; also for a change whose objects are all under way
+            default:                                            // a read, also used when all objects for a change are busy
                 (path, state) = (Range, null);
                 return KvWorkloads.MakeGet(scratch, s_prefixes[(int)Kind.Node], Sent % Nodes);
         }
@@ -252,7 +253,7 @@ internal sealed class KubeTraffic : PacedCalls
         return calls;
     }
 
-    /// <summary>An object in the store. While a change of it is under way it is in no queue, so that guards hold.</summary>
+    /// <summary>An object in the store. It is in no queue while a change is in flight, so that the revision guards succeed.</summary>
     private sealed record Item(Kind Kind, byte[] Key, long Number)
     {
         public long ModRevision { get; set; }

@@ -8,7 +8,7 @@ internal static class KubeWorkloads
     private const int ApiServers = 3, Connections = 30;
     private const double LimitMicroseconds = 50_000;
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("kube-1000", "what Kubernetes' API servers ask for 1,000 nodes: guarded writes, pages, watches on prefixes, a compaction", KubeTraffic.FillAsync,
@@ -47,7 +47,7 @@ internal static class KubeWorkloads
         }
     }
 
-    /// <summary>Doubles the number of nodes until two runs are too slow, then halves the distance three times.</summary>
+    /// <summary>Doubles the number of nodes until two runs are too slow, then bisects three times.</summary>
     private static async Task<Result> FindMaximumAsync(Target server, TimeSpan time)
     {
         var (borne, refused) = (0, int.MaxValue);
@@ -57,7 +57,7 @@ internal static class KubeWorkloads
             var result = await TryAsync(server, time, nodes);
             if (!IsBorne(result, nodes))
             {
-                result = await TryAsync(server, time, nodes);   // a single pause of the machine decides about the p99 of a short run
+                result = await TryAsync(server, time, nodes);   // retry, because a single pause of the machine determines the p99 of a short run
             }
 
             var isBorne = IsBorne(result, nodes);

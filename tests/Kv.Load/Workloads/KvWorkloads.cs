@@ -9,7 +9,7 @@ internal static class KvWorkloads
     private const int BigKeys = 200_000;
     private static readonly byte[] Value = MakeValue();
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("put-1000", "puts of 256-byte values, 1,000 outstanding over 100 connections", null, (server, time) => Closed(server, time, 100, 1000, Put, static (i, s) => MakePut(s, "put/", i % 100_000))) { InCluster = true },
@@ -37,7 +37,7 @@ internal static class KvWorkloads
         loop.ThrowIfFailed(server);
     }
 
-    /// <summary>Runs a closed loop and turns what the server used into a result.</summary>
+    /// <summary>Runs a closed loop and returns the result with the server's resource use.</summary>
     public static async Task<Result> Closed(Target server, TimeSpan time, int connectionCount, int outstanding, string path, MakeRequest make)
     {
         using var connections = await Connections.OpenAsync(server, connectionCount);

@@ -4,17 +4,17 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>Workloads of leases: kept alive by the thousand, and expiring all at once.</summary>
+/// <summary>Lease workloads: keep-alives and mass expiry.</summary>
 internal static class LeaseWorkloads
 {
     private const string Grant = "/etcdserverpb.Lease/LeaseGrant", Leases = "/etcdserverpb.Lease/LeaseLeases", Put = "/etcdserverpb.KV/Put";
     private const int Live = 100_000, KeysEvery = 10, PutsPerSecond = 1000, HourSeconds = 3600;
     private const double GrantsPerSecondAtLeast = 4000, BeforeSeconds = 8;
     private static readonly TimeSpan ExpiryLimit = TimeSpan.FromSeconds(30);
-    private static readonly long FirstLease = Random.Shared.NextInt64(1L << 32, 1L << 48);     // apart from those of earlier runs against the same server
+    private static readonly long FirstLease = Random.Shared.NextInt64(1L << 32, 1L << 48);     // avoids the ids of earlier runs against the same server
     private static long s_expiryRuns;
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("keepalive-1000", "1,000 keep-alive streams over 100 connections, one request under way on each; 100,000 live leases",
@@ -48,8 +48,10 @@ internal static class LeaseWorkloads
         return meter.Take(latencies.Count, latencies, elapsed);
     }
 
-    /// <summary>Grants leases with shorter and shorter lives, so that all end within the same second, and a steady stream of puts meanwhile.</summary>
-    /// <remarks>Each tenth lease has a key; a watch of those tells when the expiry is nearly over, and then LeaseLeases is asked until it lists none.</remarks>
+    /// <summary>Grants leases with decreasing TTLs, so that all expire in the same second, during a steady stream of puts.</summary>
+    /// <remarks>
+    /// Every tenth lease has a key. A watch on these keys shows when the expiry is nearly over; then LeaseLeases is polled until it is empty.
+    /// </remarks>
     private static async Task<Result> ExpiryAsync(Target server, TimeSpan time)
     {
         var first = FirstLease + (Interlocked.Increment(ref s_expiryRuns) * 10L * Live);
@@ -70,7 +72,7 @@ internal static class LeaseWorkloads
         using var writers = await Connections.OpenAsync(server, 10);
         using var asking = await Connections.OpenAsync(server, 1);
         await using var puts = new PacedPuts(writers, PutsPerSecond, 50, static (i, _, s) => KvWorkloads.MakePut(s, "beside/", i % 10_000));
-        await puts.RunForAsync(TimeSpan.FromSeconds(1));        // settles the writers
+        await puts.RunForAsync(TimeSpan.FromSeconds(1));        // warms up the writers
         puts.TakeLatencies();
         await puts.RunForAsync(TimeSpan.FromSeconds(Math.Max(0, endSeconds - 0.1 - Stopwatch.GetElapsedTime(granting).TotalSeconds)));
         var before = puts.TakeLatencies();

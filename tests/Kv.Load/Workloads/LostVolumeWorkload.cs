@@ -3,7 +3,7 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>A member of a cluster with 1 GB of data loses its volume, and is timed until it votes again. Puts go on meanwhile.</summary>
+/// <summary>Measures the time until a member that lost its volume votes again, in a cluster with 1 GB of data and ongoing puts.</summary>
 internal static class LostVolumeWorkload
 {
     private const string Put = "/etcdserverpb.KV/Put";

@@ -3,7 +3,7 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>Measures what a server has used between two moments.</summary>
+/// <summary>Measures a server's resource use over an interval.</summary>
 internal sealed class Meter(Target target)
 {
     private readonly long _started = Stopwatch.GetTimestamp();

@@ -3,10 +3,10 @@ using Kv.Load.Http2;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>Calls at a steady rate whatever the server does, so that a pause shows in the latencies instead of in the number of calls.</summary>
+/// <summary>Sends calls at a fixed rate, so that a pause of the server increases the latencies instead of reducing the number of calls.</summary>
 /// <remarks>
-/// What is due is looked at every millisecond or so. At most <c>outstanding</c> calls are under way; one that has to
-/// wait for a free place counts from the moment it was due, not from when it was sent.
+/// Due calls are sent about once per millisecond, with at most <c>outstanding</c> in flight. If a call has to wait for a free slot, its latency
+/// counts from the time it was due.
 /// </remarks>
 internal abstract class PacedCalls : ICallHandler, IAsyncDisposable
 {
@@ -29,7 +29,7 @@ internal abstract class PacedCalls : ICallHandler, IAsyncDisposable
     /// <summary>Number of calls started so far.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>Latencies of the calls that were answered since the last call.</summary>
+    /// <summary>Returns the latencies recorded since this method was last called.</summary>
     /// <exception cref="IOException">A call failed, or a connection broke.</exception>
     public Latencies TakeLatencies()
     {
@@ -46,7 +46,7 @@ internal abstract class PacedCalls : ICallHandler, IAsyncDisposable
         }
     }
 
-    /// <summary>Lets so much time pass; ends early, with the reason, when the calls cannot go on.</summary>
+    /// <summary>Waits for the given time. Throws early if the calls cannot continue.</summary>
     public async Task RunForAsync(TimeSpan time)
     {
         if (await Task.WhenAny(_loop, Task.Delay(time)) == _loop)
@@ -98,14 +98,14 @@ internal abstract class PacedCalls : ICallHandler, IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the calls; the last line of a subclass' constructor.</summary>
+    /// <summary>Starts the calls. A subclass calls this at the end of its constructor.</summary>
     protected void Begin() => _loop = LoopAsync();
 
     /// <summary>Makes the next call. Never at the same time as <see cref="Answered"/>.</summary>
-    /// <param name="due">The clock at which it should have been sent; goes into the value when watchers measure from it.</param>
+    /// <param name="due">The time at which the call was due. It is stored in the value if watchers measure their delay from it.</param>
     /// <param name="scratch">Room for the message.</param>
     /// <param name="path">The method to call.</param>
-    /// <param name="state">Comes back with the answer.</param>
+    /// <param name="state">Passed to <see cref="Answered"/> with the answer.</param>
     /// <returns>The request's bytes.</returns>
     protected abstract ReadOnlySpan<byte> Make(long due, Span<byte> scratch, out string path, out object? state);
 

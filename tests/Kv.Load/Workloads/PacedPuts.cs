@@ -4,7 +4,7 @@ namespace Kv.Load.Workloads;
 
 /// <summary>Makes a put that is due at a steady rate.</summary>
 /// <param name="sequence">Counts up from 0.</param>
-/// <param name="due">The clock at which it should have been sent; goes into the value when watchers measure from it.</param>
+/// <param name="due">The time at which the put was due. It is stored in the value if watchers measure their delay from it.</param>
 /// <param name="scratch">Room for the message.</param>
 internal delegate ReadOnlySpan<byte> MakePacedPut(long sequence, long due, Span<byte> scratch);
 

@@ -12,7 +12,7 @@ internal static class ProcessWorkloads
     private const int ManyKeys = 200_000, FirstPuts = 10_000, SyncPuts = 100;
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(3);
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("memory-200k", "resident memory 3 s after 200,000 puts of 256-byte values", null, MemoryAsync) { Fresh = true, InCluster = true },
@@ -93,7 +93,7 @@ internal static class ProcessWorkloads
         return count == ManyKeys ? result : throw new InvalidOperationException($"{server.Name} has {count} of {ManyKeys} acknowledged keys after a crash.");
     }
 
-    /// <summary>Asks until there is an answer, from the moment of the launch on.</summary>
+    /// <summary>Polls a newly launched server until it answers.</summary>
     public static async Task FirstAnswerAsync(ServerProcess process, string path, byte[] request)
     {
         while (true)

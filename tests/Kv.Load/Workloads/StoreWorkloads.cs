@@ -3,7 +3,7 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>The life of a large store in one run: loaded, written to at a steady rate with and without maintenance beside it, killed, started again.</summary>
+/// <summary>Measures a large store in stages: loading, steady writes with and without maintenance, a kill and a restart.</summary>
 /// <param name="keys">Number of keys.</param>
 /// <param name="valueBytes">Size of each value.</param>
 /// <param name="versions">How often each key is put while loading.</param>
@@ -17,7 +17,7 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
 
     private readonly byte[] _value = [.. Enumerable.Range(0, valueBytes).Select(static i => (byte)('a' + (i % 26)))];
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         Of("store-200k", 200_000, 1024),
@@ -47,7 +47,7 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
         var (resident, peak) = (process.ResidentBytes(), process.PeakResidentBytes());
         var alone = await PaceAsync(process, time, static _ => Task.CompletedTask);
         var maintained = await PaceAsync(process, time, connection => MaintainAsync(process, connection));
-        await Task.Delay(Rest);                                // both remove what maintenance has made superfluous in the background
+        await Task.Delay(Rest);                                // both servers delete obsolete data in the background
         var disk = Directory.EnumerateFiles(process.Folder, "*", SearchOption.AllDirectories).Sum(static file => (double)new FileInfo(file).Length);
         await process.RelaunchAsync(empty: false);
         await ProcessWorkloads.FirstAnswerAsync(process, Range, MakeGet(keys - 1));
@@ -92,7 +92,7 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
         return meter.Take(latencies.Count, latencies, elapsed);
     }
 
-    /// <summary>Puts at a steady rate over the keys there are, in an order that leaves few neighbours together.</summary>
+    /// <summary>Puts existing keys at a steady rate, in a scattered order.</summary>
     private async Task<Latencies> PaceAsync(Target server, TimeSpan time, Func<GrpcConnection, Task> beside)
     {
         using var connections = await Connections.OpenAsync(server, 11);
@@ -105,7 +105,10 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
         return puts.TakeLatencies();
     }
 
-    /// <summary>A compaction, and a checkpoint where the server can write one on demand: etcd's defragmentation, which is asked for in the same way, refuses all calls.</summary>
+    /// <summary>
+    /// Runs a compaction and, if the server can write one on demand, a checkpoint. On etcd the same request is a defragmentation, which blocks all
+    /// calls.
+    /// </summary>
     private static async Task MaintainAsync(ServerProcess server, GrpcConnection connection)
     {
         var header = ProtoFields.Find(await UnaryCall.CallAsync(connection, Range, KvWorkloads.MakeGet(new byte[64], Prefix, 0).ToArray()), 1).ToArray();
@@ -132,7 +135,7 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
         return message.Written.ToArray();
     }
 
-    /// <summary>Counts all keys of the server, which has no others.</summary>
+    /// <summary>Counts all keys; the server has only this workload's keys.</summary>
     private static byte[] MakeCount()
     {
         var message = new Message(new byte[16]);

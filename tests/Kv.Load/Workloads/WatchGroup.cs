@@ -4,11 +4,11 @@ using Kv.Load.Servers;
 
 namespace Kv.Load.Workloads;
 
-/// <summary>Writes the key, and the end of the range or nothing, that watcher <paramref name="number"/> watches.</summary>
+/// <summary>Writes the key or the range end for watcher <paramref name="number"/>.</summary>
 internal delegate ReadOnlySpan<byte> MakeKey(long number, Span<byte> scratch);
 
-/// <summary>Many watchers over several connections, as clients multiplex them: one stream a connection, its share of the watchers on it.</summary>
-/// <remarks>Every put they see carries, as the first eight bytes of its value, the clock at which it was started: see <see cref="Stamp"/>.</remarks>
+/// <summary>Many watchers, multiplexed over several connections with one stream each.</summary>
+/// <remarks>The first eight bytes of each watched value hold the start time of its put; see <see cref="Stamp"/>.</remarks>
 internal sealed class WatchGroup : IDisposable
 {
     private const string Path = "/etcdserverpb.Watch/Watch";
@@ -23,13 +23,13 @@ internal sealed class WatchGroup : IDisposable
     public Counter Events { get; } = new();
 
     /// <summary>Opens <paramref name="watchers"/> watchers and waits until the server has created them all.</summary>
-    /// <param name="server">Where.</param>
+    /// <param name="server">The server.</param>
     /// <param name="connectionCount">Connections, each with one watch stream.</param>
     /// <param name="watchers">Watchers over all streams.</param>
-    /// <param name="key">What each watches.</param>
-    /// <param name="rangeEnd">Where each one's range ends; empty for one key.</param>
+    /// <param name="key">Writes each watcher's key.</param>
+    /// <param name="rangeEnd">Writes each watcher's range end; empty for a single key.</param>
     /// <param name="streamWindow">Bytes the server may send on a stream ahead of the reader.</param>
-    /// <param name="asKubernetes">With progress notices and each key's previous value, as API servers watch.</param>
+    /// <param name="asKubernetes">Whether to request progress notifications and previous values, as API servers do.</param>
     public static async Task<WatchGroup> OpenAsync(
         Target server, int connectionCount, int watchers, MakeKey key, ReadOnlyMemory<byte> rangeEnd = default, int streamWindow = int.MaxValue,
         bool asKubernetes = false)
@@ -65,7 +65,7 @@ internal sealed class WatchGroup : IDisposable
         }
     }
 
-    /// <summary>Writes the present moment into the value of a put that watchers of a group will see.</summary>
+    /// <summary>Writes the current time into the value of a put, for the watchers' latency measurement.</summary>
     public static void Stamp(Span<byte> value, long timestamp) =>
         System.Buffers.Binary.BinaryPrimitives.WriteInt64BigEndian(value, timestamp);
 

@@ -12,7 +12,7 @@ internal static class WatchWorkloads
     private const int LargeKeys = 100, LargeBytes = 50_000, ListReaders = 10;
     private static readonly TimeSpan DeliveryLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>All of them, in the order they are run.</summary>
+    /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("watch-1x1000", "1,000 watchers on one key over 100 connections; one writer puts again once all have the event", null, OneKeyAsync),
@@ -65,7 +65,7 @@ internal static class WatchWorkloads
         return meter.Take(watchers.Events.Value, watchers.TakeLatencies(), elapsed);
     }
 
-    /// <summary>An operation is a list of 5 MB; what the workload is about is how late an event comes.</summary>
+    /// <summary>Measures the delay of watch events during large lists. An operation is a list of 5 MB.</summary>
     private static async Task<Result> BehindListsAsync(Target server, TimeSpan time)
     {
         using var watcher = await WatchGroup.OpenAsync(server, 1, 1, static (_, s) => Keys.Write(s, "paced/", 0));
@@ -103,14 +103,14 @@ internal static class WatchWorkloads
         loop.ThrowIfFailed(server);
     }
 
-    /// <summary>The live watchers alone for a third of the time, then with one beside them that watches all keys and reads nothing.</summary>
-    /// <remarks>The store keeps history, so memory grows with puts on any server; what counts is that it grows no faster beside a stalled watcher.</remarks>
+    /// <summary>Runs the active watchers alone for a third of the time, then adds a watcher on all keys that reads nothing.</summary>
+    /// <remarks>The store keeps history, so memory grows with puts on any server. It should grow no faster with a stalled watcher.</remarks>
     private static async Task<Result> StalledAsync(Target server, TimeSpan time)
     {
         using var watchers = await WatchGroup.OpenAsync(server, WatchConnections, StallKeys, static (i, s) => Keys.Write(s, "stall/", i));
         using var writers = await Connections.OpenAsync(server, 10);
         await using var puts = new PacedPuts(writers, StallPutsPerSecond, 100, static (i, due, s) => MakeStampedPut(s, "stall/", i % StallKeys, due));
-        await puts.RunForAsync(time / 2);                       // the first seconds settle heap and caches
+        await puts.RunForAsync(time / 2);                       // the first seconds warm up the heap and the caches
         watchers.TakeLatencies();
 
         var (sent, resident) = (puts.Sent, server.ResidentBytes());

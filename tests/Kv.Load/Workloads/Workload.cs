@@ -3,9 +3,9 @@ using Kv.Load.Servers;
 namespace Kv.Load.Workloads;
 
 /// <summary>A named measurement.</summary>
-/// <param name="Name">As the command line and the table call it.</param>
+/// <param name="Name">The name on the command line and in the table.</param>
 /// <param name="About">One line for the help.</param>
-/// <param name="Prepare">Fills the server before the first run; null when an empty one serves.</param>
+/// <param name="Prepare">Fills the server before the first run; null if the workload uses an empty server.</param>
 /// <param name="Run">Measures for about the given time and leaves the server usable for another run.</param>
 internal sealed record Workload(
     string Name,
@@ -13,16 +13,16 @@ internal sealed record Workload(
     Func<Target, Task>? Prepare,
     Func<Target, TimeSpan, Task<Result>> Run)
 {
-    /// <summary>Each run wants a server that has just started on an empty folder; such a run is not preceded by a warm-up.</summary>
+    /// <summary>Whether each run needs a newly started, empty server. Such a run has no warm-up.</summary>
     public bool Fresh { get; init; }
 
-    /// <summary>A run starts and stops the server itself, so that a warm-up means nothing and an endpoint alone is not enough.</summary>
+    /// <summary>Whether a run starts and stops the server itself. It then has no warm-up and cannot use an external endpoint.</summary>
     public bool OwnsProcess { get; init; }
 
-    /// <summary>Means something of a cluster too.</summary>
+    /// <summary>Whether the workload also applies to a cluster.</summary>
     public bool InCluster { get; init; }
 
-    /// <summary>Means nothing of a server alone.</summary>
+    /// <summary>Whether the workload requires a cluster.</summary>
     public bool ClusterOnly { get; init; }
 
     /// <summary>Whether it can be run on a server of that many members.</summary>

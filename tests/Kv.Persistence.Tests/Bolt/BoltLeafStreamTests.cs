@@ -6,7 +6,7 @@ namespace Kv.Persistence.Tests.Bolt;
 public sealed class BoltLeafStreamTests
 {
     [Fact]
-    public void However_it_is_cut_each_leaf_comes_once_in_order_and_with_its_records()
+    public void Each_leaf_arrives_once_and_in_order_with_its_records_for_any_chunking()
     {
         for (var seed = 1; seed <= 60; seed++)
         {
@@ -56,9 +56,9 @@ public sealed class BoltLeafStreamTests
 
     [Theory]
     [InlineData(0)]           // the page's number
-    [InlineData(15)]          // its overflow: more than there can be
+    [InlineData(15)]          // its overflow count: impossibly large
     [InlineData(13)]          // its overflow: 133 MB, more than a record has
-    public void Bytes_that_are_no_pages_in_a_row_are_refused(int at)
+    public void Bytes_that_are_not_consecutive_pages_are_refused(int at)
     {
         var file = Write(new Random(1), buckets: 1, records: 100);
         file[(3 * BoltWriter.DefaultPageSize) + at] ^= 0x7f;
@@ -67,7 +67,7 @@ public sealed class BoltLeafStreamTests
     }
 
     [Fact]
-    public void A_record_over_the_end_of_its_page_and_a_bucket_are_no_records()
+    public void A_bucket_and_a_record_that_overruns_its_page_are_not_accepted_as_records()
     {
         var file = Write(new Random(1), buckets: 1, records: 1);
         file[(3 * BoltWriter.DefaultPageSize) + BoltPageHeader.Bytes + 14] = 1;        // 64 KiB longer

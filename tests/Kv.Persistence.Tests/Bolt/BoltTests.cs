@@ -28,7 +28,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void Fnv_has_its_known_vectors()
+    public void Fnv_matches_its_known_vectors()
     {
         Assert.Equal(0xcbf29ce484222325UL, BoltMeta.Fnv1A([]));
         Assert.Equal(0xaf63dc4c8601ec8cUL, BoltMeta.Fnv1A("a"u8));
@@ -41,7 +41,7 @@ public sealed class BoltTests
     [InlineData(100)]
     [InlineData(5000)]
     [InlineData(60000)]   // three levels
-    public void What_is_written_is_read_checked_and_sought(int records)
+    public void Written_records_can_be_read_checked_and_sought(int records)
     {
         var file = Write(w =>
         {
@@ -85,7 +85,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void Random_databases_come_back_as_they_were_written()
+    public void Random_databases_are_read_back_unchanged()
     {
         for (var seed = 1; seed <= 60; seed++)
         {
@@ -126,7 +126,7 @@ public sealed class BoltTests
     [InlineData(300)]
     [InlineData(1080)]
     [InlineData(5000)]
-    public void Little_room_is_lost_between_records(int valueBytes)
+    public void Little_space_is_wasted_between_records(int valueBytes)
     {
         var file = Write(w =>
         {
@@ -142,7 +142,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void Keys_out_of_order_empty_and_twice_are_refused()
+    public void Unordered_empty_and_duplicate_keys_are_refused()
     {
         var writer = new BoltWriter(new MemoryStream());
         Assert.Throws<InvalidOperationException>(() => writer.Add("a"u8, default));
@@ -160,7 +160,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void Before_finish_the_bytes_are_no_database()
+    public void An_unfinished_file_is_not_a_database()
     {
         var stream = new MemoryStream();
         var writer = new BoltWriter(stream);
@@ -169,7 +169,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void One_bad_meta_page_is_made_up_for_by_the_other_and_two_are_refused()
+    public void One_bad_meta_page_is_tolerated_and_two_are_refused()
     {
         var file = Write(w => Bucket(w, "a", [("k", "v")]));
         foreach (var meta in new[] { 0, 4096 })
@@ -184,7 +184,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void No_damage_makes_reading_or_checking_fail_other_than_by_a_damage_error()
+    public void Any_damage_causes_only_a_damage_error_when_reading_or_checking()
     {
         var file = Write(w =>
         {
@@ -213,7 +213,7 @@ public sealed class BoltTests
                 BoltCheck.Check(reader);
                 foreach (var name in reader.BucketNames())
                 {
-                    // At most as many steps as a sound file has records, and some: damage may send the cursor in circles.
+                    // Limit the steps to slightly more than the number of records, because damage may send the cursor in a cycle.
                     var cursor = reader.Open(reader.Bucket(name) ?? reader.Root);
                     for (var steps = 0; steps < 100_000 && cursor.MoveNext(); steps++)
                     {
@@ -229,7 +229,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void The_check_sees_pages_that_are_lost_shared_or_out_of_order()
+    public void The_check_detects_lost_shared_and_unordered_pages()
     {
         var file = Write(w =>
         {
@@ -260,7 +260,7 @@ public sealed class BoltTests
     }
 
     [Fact]
-    public void An_inline_bucket_as_bbolt_writes_small_ones_is_read()
+    public void An_inline_bucket_is_read()
     {
         // root leaf (page 3) with one bucket whose page lies in its own record
         var file = new byte[4 * 4096];

@@ -26,7 +26,7 @@ public sealed class CheckpointTests
     }
 
     [Fact]
-    public void Every_cut_and_every_flipped_bit_of_a_checkpoint_is_noticed()
+    public void Every_truncation_and_every_flipped_bit_of_a_checkpoint_is_detected()
     {
         var disk = new SimDisk(1);
         var path = CheckpointFile.Write(disk, "/snap", new CheckpointInfo(Pid, 7, 9), new Source("v").WriteTo);
@@ -61,9 +61,9 @@ public sealed class CheckpointTests
         }
     }
 
-    /// <summary>A part of a checkpoint fills the disk otherwise until the next one is tried, and the log ends for want of room.</summary>
+    /// <summary>Otherwise the partial checkpoint fills the disk until the next attempt, and the log fails for lack of space.</summary>
     [Fact]
-    public void A_checkpoint_that_finds_no_room_gives_back_what_it_took()
+    public void A_checkpoint_that_runs_out_of_space_deletes_its_partial_file()
     {
         var disk = new SimDisk(1);
         CheckpointFile.Write(disk, "/snap", new CheckpointInfo(Pid, 7, 9), new Source("v").WriteTo);
@@ -99,7 +99,7 @@ public sealed class CheckpointTests
         }
     }
 
-    /// <summary>The log's sync waits behind whatever a checkpoint has handed to the disk: never more than a step of it.</summary>
+    /// <summary>The log's sync waits for the checkpoint's pending writes, so these must never exceed one step.</summary>
     [Fact]
     public void A_checkpoint_reaches_the_disk_in_small_steps()
     {
@@ -137,7 +137,7 @@ public sealed class CheckpointTests
         Assert.True(policy.IsDue(0, 1000, 10));
     }
 
-    // From here on the rules of Akka's snapshot store TCK, through its protocol's messages.
+    // The following tests apply the rules of Akka's snapshot store TCK, through its protocol messages.
     internal static async Task Save(Plugin plugin, long number, object snapshot)
     {
         plugin.Snapshots.Tell(new SaveSnapshot(new SnapshotMetadata(Pid, number, Start.AddSeconds(number)), snapshot), plugin.Probe);
@@ -221,9 +221,9 @@ public sealed class CheckpointTests
         }
     }
 
-    /// <summary>Akka gives a save up after its call-timeout and lets it run on: the next one of the same number must not meet it.</summary>
+    /// <summary>Akka abandons a save after its call-timeout but lets it keep running. The next save of the same number must not overlap it.</summary>
     [Fact]
-    public async Task Saves_of_one_id_are_done_one_after_the_other_in_the_order_they_were_asked_for()
+    public async Task Saves_of_one_id_run_sequentially_in_request_order()
     {
         var executor = new HeldSaves();
         await using var plugin = new Plugin(new SimDisk(1), executor);
@@ -232,7 +232,7 @@ public sealed class CheckpointTests
             plugin.Snapshots.Tell(new SaveSnapshot(new SnapshotMetadata(Pid, 7, Start.AddSeconds(second)), state), plugin.Probe);
         }
 
-        Assert.Null(await Load(plugin, SnapshotSelectionCriteria.Latest));   // whatever was asked for before has begun now, if it ever does at once
+        Assert.Null(await Load(plugin, SnapshotSelectionCriteria.Latest));   // by now, an earlier save would have started if saves ran concurrently
         Assert.Equal(1, executor.Waiting);
         await executor.Begin();
         await plugin.Expect<SaveSnapshotSuccess>();
@@ -265,7 +265,7 @@ public sealed class CheckpointTests
     }
 
     [Fact]
-    public async Task Checkpoints_come_back_as_images_two_are_kept_and_a_damaged_one_is_passed_over()
+    public async Task Checkpoints_load_as_images_two_are_kept_and_a_damaged_checkpoint_is_skipped()
     {
         var disk = new SimDisk(1);
         await using var plugin = new Plugin(disk);
@@ -286,9 +286,9 @@ public sealed class CheckpointTests
         Assert.Equal("v3"u8.ToArray(), older.Reader.Get(older.Reader.Bucket("key"u8)!, "k"u8));
     }
 
-    /// <summary>A member failed at every start, with a good checkpoint and all of the log since then beside the sector that was gone.</summary>
+    /// <summary>Otherwise a member fails at every start, although it has an older valid checkpoint and the whole log since then.</summary>
     [Fact]
-    public async Task A_checkpoint_with_a_sector_that_cannot_be_read_is_passed_over()
+    public async Task A_checkpoint_with_an_unreadable_sector_is_skipped()
     {
         var disk = new SimDisk(1);
         await using var plugin = new Plugin(disk);
@@ -322,7 +322,7 @@ public sealed class CheckpointTests
     }
 
     [Fact]
-    public async Task A_damaged_checkpoint_does_not_take_the_place_of_one_to_fall_back_to()
+    public async Task A_damaged_checkpoint_does_not_displace_the_fallback()
     {
         var disk = new SimDisk(1);
         await using var plugin = new Plugin(disk);
@@ -343,7 +343,7 @@ public sealed class CheckpointTests
         Assert.Single(disk.List("/snap"), static name => name.EndsWith(CheckpointFile.BrokenSuffix, StringComparison.Ordinal));
         using (var last = Assert.IsType<OpenCheckpoint>((await Load(plugin, SnapshotSelectionCriteria.Latest))!.Snapshot))
         {
-            Assert.True(last.IsFallback);   // and is told at later starts
+            Assert.True(last.IsFallback);   // later starts also report the fallback
         }
 
         await Save(plugin, 5, new Source("v5"));
@@ -360,7 +360,7 @@ public sealed class CheckpointTests
     [InlineData(0, 2)]
     [InlineData(2, 1)]           // the verified file is damaged
     [InlineData(1, 2)]           // the one before it is
-    public async Task A_checkpoint_verified_ahead_of_its_load_is_taken_only_if_it_is_good(int damaged, int loaded)
+    public async Task A_checkpoint_verified_before_its_load_is_used_only_if_it_is_valid(int damaged, int loaded)
     {
         var disk = new SimDisk(1);
         for (var i = 1; i <= 2; i++)
@@ -377,7 +377,7 @@ public sealed class CheckpointTests
         await using var plugin = new Plugin(disk, verification: verification);
         Assert.Equal(loaded, (await LoadAndLetGo(plugin))!.SequenceNr);
         Damage(disk, loaded);
-        Assert.Equal(damaged == 0 ? 1 : null, (await LoadAndLetGo(plugin))?.SequenceNr);         // it counts for one load
+        Assert.Equal(damaged == 0 ? 1 : null, (await LoadAndLetGo(plugin))?.SequenceNr);         // the verification applies to one load only
     }
 
     internal static void Damage(SimDisk disk, long sequenceNr)

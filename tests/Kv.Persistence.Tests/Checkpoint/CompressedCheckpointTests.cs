@@ -11,7 +11,7 @@ namespace Kv.Persistence.Tests.Checkpoint;
 
 public sealed class CompressedCheckpointTests
 {
-    /// <summary>Earlier releases read no compressed checkpoint: <c>gunzip</c> makes them one that they do.</summary>
+    /// <summary>Earlier releases cannot read a compressed checkpoint, but <c>gunzip</c> converts it for them.</summary>
     [Fact]
     public void A_compressed_checkpoint_is_the_file_itself_in_gzips_format()
     {
@@ -37,7 +37,7 @@ public sealed class CompressedCheckpointTests
     }
 
     [Fact]
-    public void A_checkpoint_that_would_stay_as_large_is_left_as_it_is()
+    public void An_incompressible_checkpoint_is_left_unchanged()
     {
         var disk = new SimDisk(1);
         var value = new byte[10 << 20];
@@ -50,7 +50,7 @@ public sealed class CompressedCheckpointTests
         });
         var pieces = 0;
         Assert.False(CompressedCheckpoint.TryWrite(disk, path, () => ++pieces > 0));
-        Assert.InRange(pieces, 1, 9);                          // it does not take all of the file to see that
+        Assert.InRange(pieces, 1, 9);                          // detected without reading the whole file
         Assert.Equal(path, "/snap/" + Assert.Single(disk.List("/snap")));
     }
 
@@ -98,7 +98,7 @@ public sealed class CompressedCheckpointTests
                 }
                 catch (SimCrashException)
                 {
-                    // as it was meant
+                    // the injected crash
                 }
 
                 disk.Crash();

@@ -15,7 +15,7 @@ public sealed class SnapshotFileTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void What_is_sent_while_it_is_written_arrives_as_it_was_written_however_it_is_cut_and_broken_off(int seed)
+    public void A_snapshot_sent_while_it_is_written_arrives_intact_despite_chunking_and_interruptions(int seed)
     {
         var random = new Random(seed);
         var records = Enumerable.Range(0, random.Next(0, 3000)).Select(i => (Key: BitConverter.GetBytes(i).Reverse().ToArray(), Value: new byte[random.Next(0, 900)])).ToList();
@@ -32,7 +32,7 @@ public sealed class SnapshotFileTests
                 if (random.Next(10) == 0)
                 {
                     part.Dispose();
-                    part = IncomingSnapshotFile.Open(there, Part);     // part of a page is given up: it comes again
+                    part = IncomingSnapshotFile.Open(there, Part);     // a partial page is discarded and sent again
                 }
             }
         }
@@ -58,9 +58,9 @@ public sealed class SnapshotFileTests
         Assert.All(records, record => Assert.Equal(record.Value, reader.Get(bucket, record.Key)));
     }
 
-    /// <summary>A sender that took "whole" for the bytes it had looked up before sent the tail too early.</summary>
+    /// <summary>Otherwise a sender could combine the completion flag with an earlier length, and send the tail too early.</summary>
     [Fact]
-    public void Who_finds_an_image_whole_finds_all_of_its_body()
+    public void A_complete_image_exposes_its_whole_body()
     {
         var disk = NewDisk(5);
         for (var i = 0; i < 100; i++)
@@ -81,9 +81,9 @@ public sealed class SnapshotFileTests
         }
     }
 
-    /// <summary>The leader's log waited two seconds when the system wrote a gigabyte of it at once, and all puts with it.</summary>
+    /// <summary>If the system writes a gigabyte at once, the leader's log and all puts stall for two seconds.</summary>
     [Fact]
-    public void What_is_sent_reaches_the_sender_s_disk_in_small_steps()
+    public void An_outgoing_snapshot_reaches_the_sender_s_disk_in_small_steps()
     {
         var (waiting, most) = (0L, 0L);
         var disk = new SimDisk(6)
@@ -102,7 +102,7 @@ public sealed class SnapshotFileTests
     }
 
     [Fact]
-    public void A_part_that_a_crash_left_with_its_tail_or_with_half_a_page_is_gone_on_with()
+    public void A_partial_file_that_a_crash_left_with_its_tail_or_with_half_a_page_is_resumed()
     {
         var disk = NewDisk(1);
         var outgoing = WriteOutgoing(disk);
@@ -126,7 +126,7 @@ public sealed class SnapshotFileTests
     }
 
     [Fact]
-    public void What_is_not_what_was_sent_is_no_snapshot()
+    public void Data_that_differs_from_the_sent_snapshot_is_refused()
     {
         var disk = NewDisk(2);
         var outgoing = WriteOutgoing(disk);
@@ -159,7 +159,7 @@ public sealed class SnapshotFileTests
     }
 
     [Fact]
-    public void A_received_snapshot_that_rots_is_refused_with_its_name()
+    public void A_received_snapshot_that_is_later_corrupted_is_refused_with_its_name()
     {
         var disk = NewDisk(3);
         WriteOutgoing(disk).Release();

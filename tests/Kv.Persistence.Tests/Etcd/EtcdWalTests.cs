@@ -12,7 +12,7 @@ public sealed class EtcdWalTests
     private const string Second = "/wal/0000000000000001-0000000000000004.wal";
 
     [Fact]
-    public void A_log_says_whose_it_is_where_it_stands_and_what_it_holds()
+    public void A_log_yields_its_identity_its_state_and_its_entries()
     {
         var wal = Read((Segment, new Builder().Restored().Entry(2, 2, data: []).Entry(2, 3, data: [0x22, 0]).State(2, 3).Bytes()));
         Assert.Equal((0x1111UL, 0x2222UL, 2UL, 3UL), (wal.NodeId, wal.ClusterId, wal.Term, wal.Commit));
@@ -30,22 +30,22 @@ public sealed class EtcdWalTests
     }
 
     [Fact]
-    public void A_later_segment_goes_on_with_the_sum_of_the_one_before()
+    public void A_later_segment_continues_the_checksum_of_the_previous_segment()
     {
         var first = new Builder().Restored();
         var second = new Builder(first.Crc).Entry(1, 2, [1]);
         Assert.Equal(2, Read((Segment, first.Bytes()), (Second, second.Bytes())).Entries.Count);
-        // As etcd, which purges old segments: the first one there is may begin with any sum.
-        Assert.Throws<DamagedFileException>(() => Read((Second, second.Bytes())));      // but it must say whose it is
+        // etcd purges old segments, so the first remaining segment may begin with any checksum.
+        Assert.Throws<DamagedFileException>(() => Read((Second, second.Bytes())));      // but it must contain the member's identity
         var other = new Builder(first.Crc + 1).Entry(1, 2, [1]);
         Assert.Throws<DamagedFileException>(() => Read((Segment, first.Bytes()), (Second, other.Bytes())));
     }
 
     [Fact]
-    public void No_log_is_an_error() => Assert.Throws<DamagedFileException>(() => Read());
+    public void A_missing_log_is_an_error() => Assert.Throws<DamagedFileException>(() => Read());
 
     [Fact]
-    public void Every_flipped_bit_of_what_a_record_carries_is_found()
+    public void Every_flipped_bit_in_a_record_s_data_is_detected()
     {
         var builder = new Builder().Restored().Entry(2, 2, [1, 2, 3]).State(2, 2);
         var good = builder.Bytes();
@@ -66,9 +66,9 @@ public sealed class EtcdWalTests
     [InlineData("A2060208012200", true)]          // { 100: …  4: … } a put
     [InlineData("0801120350555418", false)]       // { 1: 1  2: "PUT" … } a bare v2 request of etcd 3.4
     [InlineData("A20602080112020801", false)]     // { 100: …  2: … } a v2 request of etcd 3.4 with a header
-    [InlineData("A20602080AA25105", true)]        // what cannot be read
+    [InlineData("A20602080AA25105", true)]        // unparsable
     [InlineData("A2060208 01A25100", false)]      // { 100: …  1300: … } the cluster's version
-    public void Requests_to_the_store_are_told_from_what_concerns_members(string hex, bool isRequest)
+    public void Store_requests_are_distinguished_from_membership_requests(string hex, bool isRequest)
     {
         var wal = Read((Segment, new Builder().Restored().Entry(1, 2, Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal))).Bytes()));
         Assert.Equal(isRequest, wal.Entries[^1].IsRequest);

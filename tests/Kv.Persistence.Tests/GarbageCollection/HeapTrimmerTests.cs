@@ -17,7 +17,7 @@ public sealed class HeapTrimmerTests : IDisposable
     public void Dispose() => _trimmer.Dispose();
 
     [Fact]
-    public void What_a_burst_took_has_been_free_for_enough_collections_within_a_minute()
+    public void Memory_freed_after_a_burst_gets_enough_collections_within_a_minute()
     {
         _committed = 4 * Small;
         Pass(TimeSpan.FromMinutes(1));
@@ -25,7 +25,7 @@ public sealed class HeapTrimmerTests : IDisposable
     }
 
     [Fact]
-    public void It_is_done_once_for_each_burst()
+    public void The_heap_is_trimmed_once_for_each_burst()
     {
         _committed = 4 * Small;
         Pass(TimeSpan.FromMinutes(1));
@@ -38,7 +38,7 @@ public sealed class HeapTrimmerTests : IDisposable
     }
 
     [Fact]
-    public void A_small_heap_and_one_that_grows_are_left_alone()
+    public void A_small_or_growing_heap_is_not_trimmed()
     {
         Pass(TimeSpan.FromMinutes(1));
         for (var i = 0; i < 60; i++)
@@ -51,7 +51,7 @@ public sealed class HeapTrimmerTests : IDisposable
     }
 
     [Fact]
-    public void Objects_are_moved_together_only_when_they_are_few()
+    public void The_heap_is_compacted_only_when_it_has_few_objects()
     {
         (_committed, _inUse) = (4 * Small, HeapTrimmer.MovableBytes + 1);
         Pass(TimeSpan.FromMinutes(1));
@@ -61,7 +61,7 @@ public sealed class HeapTrimmerTests : IDisposable
         Assert.Equal(1, _compacted);
     }
 
-    /// <summary>A timer that sets itself anew is due once for each time that the clock is moved.</summary>
+    /// <summary>A timer that reschedules itself fires only once each time the clock is advanced.</summary>
     private void Pass(TimeSpan time)
     {
         for (var passed = TimeSpan.Zero; passed < time; passed += HeapTrimmer.StepInterval)

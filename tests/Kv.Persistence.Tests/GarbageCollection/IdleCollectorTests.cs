@@ -51,7 +51,7 @@ public class IdleCollectorTests
     }
 
     [Fact]
-    public void Does_not_collect_all_the_time_when_others_allocate_much()
+    public void Does_not_collect_constantly_when_other_code_allocates_heavily()
     {
         for (var i = 0; i < 10; i++)
         {

@@ -10,14 +10,14 @@ public sealed class NoGcScopeTests
     private const string Name = "loading heap";
 
     [Fact]
-    public void A_small_load_leaves_the_collector_alone()
+    public void A_small_load_does_not_start_a_region()
     {
         using var heap = NoGcScope.Begin(1000);
         Assert.False(heap.IsActive);
     }
 
     [Fact]
-    public void One_load_at_a_time_keeps_the_collector_away_and_another_can_after_it()
+    public void Only_one_load_at_a_time_suspends_collection()
     {
         for (var i = 0; i < 3; i++)
         {
@@ -28,7 +28,7 @@ public sealed class NoGcScopeTests
     }
 
     [Fact]
-    public void A_load_that_takes_more_than_it_said_ends_as_any_other()
+    public void A_load_that_exceeds_its_budget_ends_normally()
     {
         var kept = new List<byte[]>();
         using (NoGcScope.Begin(5 << 20))

@@ -25,7 +25,7 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void Piecewise_and_bit_by_bit_give_the_same_at_every_length()
+    public void Piecewise_and_bitwise_results_agree_at_every_length()
     {
         var data = new byte[300];
         new Random(1).NextBytes(data);

@@ -7,7 +7,7 @@ namespace Kv.Persistence.Tests.Io;
 public sealed class DataDirectoryTests
 {
     [Fact]
-    public void A_new_directory_is_made_and_opens_again()
+    public void A_new_directory_is_created_and_reopened()
     {
         var disk = new SimDisk(1);
         using (var made = DataDirectory.Open(disk, "/data"))
@@ -40,7 +40,7 @@ public sealed class DataDirectoryTests
         Assert.Contains("is missing", Assert.Throws<LostStateException>(() => DataDirectory.Open(lost, "/data")).Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The simulation's seed 23: etcd's raft snapshots were called as ours were, and a start took ours for something that etcd had left.</summary>
+    /// <summary>Found by simulation seed 23: etcd's Raft snapshots had the same names as ours, so a start mistook ours for etcd's leftovers.</summary>
     [Fact]
     public void A_snapshot_from_a_leader_stays_where_it_is_at_the_next_start()
     {
@@ -57,7 +57,7 @@ public sealed class DataDirectoryTests
     }
 
     [Fact]
-    public void A_claimed_directory_of_etcds_is_opened_with_its_files_set_aside_whenever_the_machine_crashed()
+    public void A_claimed_etcd_directory_opens_with_its_files_set_aside_after_a_crash_at_any_point()
     {
         for (var crash = 1L; ; crash++)
         {
@@ -109,7 +109,7 @@ public sealed class DataDirectoryTests
     }
 
     [Fact]
-    public void A_log_elsewhere_is_set_aside_where_it_is()
+    public void A_log_in_a_separate_directory_is_set_aside_there()
     {
         var disk = new SimDisk(1);
         disk.CreateDirectory("/data/member/snap");

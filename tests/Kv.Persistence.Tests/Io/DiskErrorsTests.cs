@@ -20,7 +20,7 @@ public sealed class DiskErrorsTests
     [InlineData("WINDOWS", 0x8007007Au, false, false)]     // ERROR_INSUFFICIENT_BUFFER
     [InlineData("WINDOWS", 0x80070020u, false, true)]      // ERROR_SHARING_VIOLATION
     [InlineData("WINDOWS", 0x80070035u, false, false)]     // ERROR_BAD_NETPATH
-    public void A_code_means_what_it_means_on_its_own_system(string system, uint code, bool isFull, bool isLocked)
+    public void Error_codes_are_interpreted_for_their_operating_system(string system, uint code, bool isFull, bool isLocked)
     {
         var errors = new DiskErrors(OSPlatform.Create(system));
         Assert.Equal((isFull, isLocked), (errors.IsFull((int)code), errors.IsLocked((int)code)));

@@ -10,9 +10,9 @@ public sealed class PhysicalDiskTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    /// <summary>Its mode is not changed afterwards, which somebody might be quicker than.</summary>
+    /// <summary>Changing the mode after creation would leave a window in which another user could open the file.</summary>
     [Fact]
-    public async Task A_new_file_is_its_owners_alone_from_the_first_moment()
+    public async Task A_new_file_is_private_from_its_creation()
     {
         var changes = new List<string>();
         var hasSeenAll = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -42,7 +42,7 @@ public sealed class PhysicalDiskTests : IDisposable
     [Theory]
     [InlineData(10)]
     [InlineData(LargeFile)]
-    public void A_removed_file_can_be_read_to_its_end_by_who_has_it_open(int bytes)
+    public void A_removed_file_stays_readable_through_an_open_handle(int bytes)
     {
         var (path, content) = Create(bytes);
         using var reader = PhysicalDisk.Instance.Open(path, DiskOpen.Read);
@@ -56,7 +56,7 @@ public sealed class PhysicalDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_large_removed_file_gives_its_blocks_back()
+    public async Task A_large_removed_file_frees_its_blocks()
     {
         var (path, _) = Create(LargeFile);
         var reader = PhysicalDisk.Instance.Open(path, DiskOpen.Read);
@@ -70,7 +70,7 @@ public sealed class PhysicalDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task Another_name_of_a_large_removed_file_keeps_its_content()
+    public async Task A_hard_link_to_a_large_removed_file_keeps_its_content()
     {
         var (path, content) = Create(LargeFile);
         var backup = path + ".backup";

@@ -6,7 +6,7 @@ namespace Kv.Persistence.Tests.Io;
 public class UnsyncedDiskTests
 {
     [Fact]
-    public void Nothing_is_synced_and_what_was_written_survives_the_process_but_not_the_machine()
+    public void Unsynced_writes_survive_a_process_crash_but_not_a_power_failure()
     {
         var below = new SimDisk(seed: 7);
         var disk = new UnsyncedDisk(below);

@@ -15,11 +15,11 @@ internal sealed class Plugin : IAsyncDisposable
 
     private readonly Channel<object> _received = Channel.CreateUnbounded<object>();
 
-    /// <param name="disk">What both plugins write to.</param>
-    /// <param name="executor">Who runs the log's own work; threads when left out.</param>
-    /// <param name="hocon">Settings over those below.</param>
-    /// <param name="verification">Of the newest checkpoint, begun ahead.</param>
-    /// <param name="clock">The system's when left out.</param>
+    /// <param name="disk">The disk of both plugins.</param>
+    /// <param name="executor">Runs the log's background work; threads by default.</param>
+    /// <param name="hocon">Settings that override the defaults below.</param>
+    /// <param name="verification">A verification of the newest checkpoint that was started in advance.</param>
+    /// <param name="clock">The system clock by default.</param>
     public Plugin(IDisk disk, BackgroundExecutor? executor = null, string hocon = "", CheckpointVerification? verification = null, TimeProvider? clock = null)
     {
         System = ActorSystem.Create("plugin", ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString("""

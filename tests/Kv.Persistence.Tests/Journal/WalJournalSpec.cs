@@ -50,8 +50,8 @@ public sealed class WalJournalSpec
     [InlineData(2, 5, 2, 2, 3)]                           // bounds and count
     [InlineData(3, 3, long.MaxValue, 3, 3)]               // one
     [InlineData(1, long.MaxValue, 0, 1, 0)]               // a count of none
-    [InlineData(1, 0, long.MaxValue, 1, 0)]               // to below the first
-    [InlineData(5, 4, long.MaxValue, 5, 4)]               // from above to
+    [InlineData(1, 0, long.MaxValue, 1, 0)]               // the upper bound is below the first event
+    [InlineData(5, 4, long.MaxValue, 5, 4)]               // the lower bound is above the upper bound
     [InlineData(6, 7, long.MaxValue, 6, 5)]               // above the last
     public async Task Replay_honours_bounds_and_count(long from, long to, long max, int first, int last)
     {
@@ -61,7 +61,7 @@ public sealed class WalJournalSpec
     }
 
     [Fact]
-    public async Task Deleted_events_are_not_replayed_and_deleting_more_than_there_is_does_no_harm()
+    public async Task Deleted_events_are_not_replayed_and_deleting_beyond_the_end_is_harmless()
     {
         await using var plugin = new Plugin(new SimDisk(1));
         await Write(plugin, 1, 5);
@@ -166,7 +166,7 @@ public sealed class WalJournalSpec
     public sealed class Poison
     {
         /// <summary>Throws.</summary>
-#pragma warning disable CA1065, CA1822 // that it throws, and on an instance, is what it is for
+#pragma warning disable CA1065, CA1822 // the test needs an instance member that throws
         public string Value => throw new NotSupportedException("this event cannot be serialized");
 #pragma warning restore CA1065, CA1822
     }

@@ -5,7 +5,7 @@ namespace Kv.Persistence.Tests.Threading;
 public sealed class BackgroundExecutorTests
 {
     [Fact]
-    public async Task Work_that_comes_piece_by_piece_needs_no_thread_for_each()
+    public async Task Sequential_work_items_reuse_threads()
     {
         var (executor, threads) = (new BackgroundExecutor(), new HashSet<int>());
         for (var i = 0; i < 100; i++)

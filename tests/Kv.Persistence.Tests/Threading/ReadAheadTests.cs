@@ -11,11 +11,11 @@ public sealed class ReadAheadTests
     [InlineData(512)]
     [InlineData(513)]
     [InlineData(100_000)]
-    public void Everything_comes_in_order(int count) =>
+    public void Items_arrive_in_order(int count) =>
         Assert.Equal(Enumerable.Range(0, count), BackgroundExecutor.Threads.Ahead(Enumerable.Range(0, count)));
 
     [Fact]
-    public void What_the_sequence_throws_comes_behind_what_it_gave_before()
+    public void An_exception_arrives_after_the_preceding_items()
     {
         var seen = new List<int>();
         var failure = Assert.Throws<InvalidDataException>(() =>
@@ -30,7 +30,7 @@ public sealed class ReadAheadTests
     }
 
     [Fact]
-    public void Who_stops_early_may_close_what_it_was_read_from()
+    public void A_consumer_that_stops_early_may_close_the_source()
     {
         for (var round = 0; round < 200; round++)
         {
@@ -51,7 +51,7 @@ public sealed class ReadAheadTests
     }
 
     [Fact]
-    public void Nothing_is_read_before_somebody_asks()
+    public void Nothing_is_read_before_the_first_request()
     {
         var asked = false;
         IEnumerable<int> Numbers()

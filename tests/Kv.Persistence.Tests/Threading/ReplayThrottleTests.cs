@@ -11,7 +11,7 @@ public sealed class ReplayThrottleTests
     private readonly ReplayThrottle _throttle = new("p", maxBytes: 100);
 
     [Fact]
-    public async Task Reading_waits_for_what_is_on_its_way_and_for_what_is_being_applied()
+    public async Task Reading_waits_for_events_in_flight_and_entries_being_applied()
     {
         _throttle.Wait(1, 101);
         var second = Next(2);
@@ -23,9 +23,9 @@ public sealed class ReplayThrottleTests
         await second.WaitAsync(PatientTestKit.Patience, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Whether entries are committed may be in an event that is not read yet: waiting for them to be applied would never end.</summary>
+    /// <summary>The commit index may be in an event that is not yet read, so waiting for the entries to be applied would deadlock.</summary>
     [Fact]
-    public async Task Reading_goes_on_when_nothing_is_left_to_apply_without_another_event()
+    public async Task Reading_continues_when_nothing_can_be_applied_without_another_event()
     {
         _throttle.Wait(1, 1000);
         _throttle.Received(1, 10);
@@ -36,7 +36,7 @@ public sealed class ReplayThrottleTests
         await third.WaitAsync(PatientTestKit.Patience, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>All of a long log was in memory at once where applying it took longer than reading it.</summary>
+    /// <summary>Otherwise a long log is held in memory entirely if applying is slower than reading.</summary>
     [Fact]
     public async Task A_journal_sends_no_more_events_than_may_be_unapplied()
     {

@@ -3,7 +3,7 @@ using Kv.Testing;
 
 namespace Kv.Persistence.Tests.Wal;
 
-/// <summary>Tests power loss at any operation: acknowledged records are there, and of others only whole ones from the start of one write.</summary>
+/// <summary>Tests power loss at any operation. All acknowledged records must survive; of the others, only a prefix of whole records of one write may.</summary>
 public sealed class WalCrashTests
 {
     [Theory]
@@ -31,7 +31,7 @@ public sealed class WalCrashTests
     }
 
     [Fact]
-    public void Losing_everything_unsynced_is_the_plain_case()
+    public void Losing_all_unsynced_data_loses_nothing_acknowledged()
     {
         for (var seed = 1; seed <= 50; seed++)
         {
@@ -39,11 +39,14 @@ public sealed class WalCrashTests
         }
     }
 
-    /// <summary>Simulation seed 20, one member: a failed sync, a restart that read the write back from memory, more writes, then no power.</summary>
+    /// <summary>
+    /// Found by simulation seed 20 with one member: a failed sync, a restart that reads the write from the page cache, more writes, then a power
+    /// loss.
+    /// </summary>
     [Theory]
     [InlineData(512)]
     [InlineData(4096)]
-    public void What_a_failed_sync_left_in_memory_is_made_durable_before_anything_follows_it(int sectorBytes)
+    public void Data_left_in_the_page_cache_by_a_failed_sync_is_made_durable_before_further_writes(int sectorBytes)
     {
         for (var failing = 1; failing <= 30; failing++)
         {
@@ -78,7 +81,7 @@ public sealed class WalCrashTests
     }
 
     [Fact]
-    public void A_segment_whose_directory_was_not_synced_is_not_lost_with_what_is_written_to_it_later()
+    public void A_segment_whose_directory_was_not_synced_does_not_lose_later_writes()
     {
         for (var failing = 1L; failing <= 60; failing++)
         {
@@ -110,8 +113,8 @@ public sealed class WalCrashTests
         }
     }
 
-    /// <summary>Commits random batches, crashing as told, and checks the log after each crash.</summary>
-    /// <returns>Operations the disk did.</returns>
+    /// <summary>Commits random batches with the given crashes, and checks the log after each crash.</summary>
+    /// <returns>The number of disk operations.</returns>
     private static long Run(SimDisk disk, int loadSeed, long crash, int rounds, bool keepNothing = false)
     {
         var random = new Random(loadSeed);
@@ -135,7 +138,7 @@ public sealed class WalCrashTests
             }
             catch (SimCrashException)
             {
-                // as planned; what was in flight may or may not be there
+                // the injected crash; writes in flight may or may not survive
             }
 
             disk.Crash(keepNothing);

@@ -69,7 +69,7 @@ public sealed class WalDamageTests
     }
 
     [Fact]
-    public void Every_flipped_bit_is_refused_with_file_and_offset_or_lies_behind_the_end()
+    public void Every_flipped_bit_is_refused_with_file_and_offset_or_lies_after_the_end()
     {
         var (file, records, _, end) = Small();
         for (var bit = 0; bit < file.Length * 8; bit++)
@@ -101,7 +101,7 @@ public sealed class WalDamageTests
     }
 
     [Fact]
-    public void A_lost_sector_is_a_tear_in_the_last_write_and_damage_before_it()
+    public void A_lost_sector_is_a_torn_write_in_the_last_write_and_damage_before_it()
     {
         var (file, records, positions, end) = Small();
         var lastWrite = positions[^2].Offset;
@@ -116,13 +116,13 @@ public sealed class WalDamageTests
                 continue;
             }
 
-            // The sector that also holds the last write's first header takes the only witness with it: a tear, as far as anyone can tell.
+            // If the lost sector also holds the last write's first header, the damage cannot be distinguished from a torn write.
             WalFixture.AssertSame(records.Where((r, i) => positions[i].Offset + WalRecord.Size(r.Length) <= from).ToList(), WalFixture.Replay(With(lost)), $"sector {sector}");
         }
     }
 
     [Fact]
-    public void A_missing_segment_is_refused_whichever_it_is()
+    public void Any_missing_segment_is_refused()
     {
         foreach (var lost in new[] { 1L, 2, 3, 4 })
         {
@@ -188,7 +188,7 @@ public sealed class WalDamageTests
     }
 
     [Fact]
-    public void A_second_log_that_is_done_without_leaves_the_first_where_it_was_set_aside()
+    public void Discarding_a_second_log_keeps_the_first_log_that_was_set_aside()
     {
         var disk = new SimDisk(1);
         for (byte log = 1; log <= 3; log++)

@@ -51,7 +51,7 @@ public sealed class WalRecordTests
     }
 
     [Fact]
-    public void A_header_of_another_version_is_told_apart_from_damage()
+    public void A_header_of_another_version_is_distinguished_from_damage()
     {
         var disk = new SimDisk(1);
         WalLog.Open(disk, WalFixture.Directory, WalFixture.Small, null, null).Dispose();

@@ -81,7 +81,7 @@ public sealed class WalWriterTests
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
-    public async Task Records_of_many_callers_are_all_durable_in_the_order_of_each(bool inline, bool complete)
+    public async Task Records_of_many_callers_are_durable_in_each_caller_s_order(bool inline, bool complete)
     {
         var disk = new SimDisk(1);
         var options = WalFixture.Small with { SegmentBytes = 16384, WriteInline = inline, CompleteInline = complete, PrepareAhead = true };
@@ -94,7 +94,7 @@ public sealed class WalWriterTests
                     await writer.AppendAsync(1, BitConverter.GetBytes((caller * 1000) + i));
                 }
             })));
-            await Task.Yield();   // the writer thread may be here, and cannot close the log
+            await Task.Yield();   // this may be the writer thread, which cannot close the log
         }
 
         var values = WalFixture.Replay(disk, options).Select(b => BitConverter.ToInt32(b)).ToList();
@@ -106,7 +106,7 @@ public sealed class WalWriterTests
     }
 
     [Fact]
-    public async Task A_caller_writes_itself_what_is_short_and_only_while_it_may_wait()
+    public async Task A_caller_writes_inline_only_small_records_and_only_while_it_may_block()
     {
         var mayWait = true;
         var watching = new Watching();
@@ -131,7 +131,7 @@ public sealed class WalWriterTests
         mayWait = false;
         Assert.False(await WritesItself(100));
         mayWait = true;
-        // The writer thread may still be at its last write, and then takes this one as well.
+        // The writer thread may still be finishing its last write, and then handles this write as well.
         var itself = false;
         for (var tries = 0; tries < 1000 && !itself; tries++)
         {
@@ -139,18 +139,18 @@ public sealed class WalWriterTests
         }
 
         Assert.True(itself);
-        await Task.Yield();   // the writer thread may be here, and cannot close the log
+        await Task.Yield();   // this may be the writer thread, which cannot close the log
     }
 
     [Fact]
-    public async Task What_queues_up_during_a_sync_goes_out_as_one_write_and_one_sync()
+    public async Task Appends_queued_during_a_sync_share_one_write_and_one_sync()
     {
         var disk = new SimDisk(1);
         using var release = new SemaphoreSlim(0);
         var watching = new Watching { Hold = release };
         using var writer = WalWriter.Open(disk, WalFixture.Directory, WalFixture.Small with { FirstSegmentBytes = 65536 }, null, watching);
         var queued = new List<Task> { writer.AppendAsync(1, [1]).AsTask() };
-        await watching.Holding.WaitAsync();   // the writer thread stands behind its first sync
+        await watching.Holding.WaitAsync();   // the writer thread is paused after its first sync
         for (var i = 0; i < 50; i++)
         {
             queued.Add(writer.AppendAsync(1, [2]).AsTask());
@@ -211,7 +211,7 @@ public sealed class WalWriterTests
     }
 
     [Fact]
-    public async Task A_full_disk_is_told_as_such_and_the_log_opens_again_once_there_is_room()
+    public async Task A_full_disk_is_reported_and_the_log_reopens_once_there_is_space()
     {
         var disk = new SimDisk(1);
         var watching = new Watching();
@@ -229,11 +229,11 @@ public sealed class WalWriterTests
             });
             Assert.IsType<DiskFullException>(error.InnerException);
             Assert.Contains("no space left", error.Message, StringComparison.Ordinal);
-            Assert.IsType<DiskFullException>(await watching.Housekeeping.Task);   // known before it was needed
+            Assert.IsType<DiskFullException>(await watching.Housekeeping.Task);   // detected before the segment was needed
         }
 
         Assert.InRange(acknowledged.Count, 8, 12);
-        Assert.DoesNotContain(disk.List(WalFixture.Directory), static name => name.EndsWith(".tmp", StringComparison.Ordinal));       // it would keep the blocks that it got
+        Assert.DoesNotContain(disk.List(WalFixture.Directory), static name => name.EndsWith(".tmp", StringComparison.Ordinal));       // a leftover file would keep its blocks
         disk.CapacityBytes = long.MaxValue;
         WalFixture.AssertSame(acknowledged, WalFixture.Replay(disk), "after the disk was full");
     }
@@ -288,9 +288,9 @@ public sealed class WalWriterTests
         Assert.NotEmpty(WalFixture.Replay(disk));
     }
 
-    /// <summary>Every later round failed as well, as the file that it began with was gone, and no segment was removed any more.</summary>
+    /// <summary>Otherwise every later removal fails too, because its first file is already gone, and no more segments are removed.</summary>
     [Fact]
-    public void Removal_goes_on_after_a_sync_that_failed()
+    public void Removal_continues_after_a_failed_sync()
     {
         var disk = new SimDisk(1);
         using var log = WalLog.Open(disk, WalFixture.Directory, WalFixture.Small, null, null);
@@ -328,7 +328,7 @@ public sealed class WalWriterTests
             }
             catch (IOException)
             {
-                // opening, or the note of the removal itself, was hit by the crash
+                // the crash hit the opening of the log or the record of the removal
             }
 
             disk.Crash();
@@ -354,7 +354,7 @@ public sealed class WalWriterTests
     }
 
     [Fact]
-    public async Task A_reader_sees_what_was_durable_from_its_record_on_across_segments()
+    public async Task A_reader_sees_the_durable_records_from_its_start_position_across_segments()
     {
         var disk = new SimDisk(1);
         using var writer = WalWriter.Open(disk, WalFixture.Directory, WalFixture.Small);
@@ -402,7 +402,10 @@ public sealed class WalWriterTests
         Assert.Equal("SegmentBytes must be between 512 and 1099511627776, not 3", error.Message);
     }
 
-    /// <summary>Zeros double what the disk has to write, which counts for large writes; they keep the log's syncs apart from other files, which counts for small ones.</summary>
+    /// <summary>
+    /// Prefilling with zeros doubles the disk writes, which hurts large writes. It isolates the log's syncs from other files, which helps small
+    /// writes.
+    /// </summary>
     [Fact]
     public void The_next_segment_is_filled_with_zeros_after_small_writes_only()
     {

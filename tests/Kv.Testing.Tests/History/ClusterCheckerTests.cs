@@ -23,9 +23,9 @@ public sealed class ClusterCheckerTests
     [Fact]
     public void A_member_that_lags_for_ever_is_found() => Assert.Equal(["member state"], Rules(Right with { Revision = 2 }));
 
-    /// <summary>Seed 700471 of the simulation with users: the members were right, the first explanation was not.</summary>
+    /// <summary>Found by seed 700471 of the simulation with users: the members were correct, but the checker's first explanation was not.</summary>
     [Fact]
-    public void A_revision_that_nobody_saw_is_explained_by_what_the_members_have()
+    public void An_unobserved_revision_is_explained_by_the_members_final_state()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2, lease: 7);
@@ -46,9 +46,9 @@ public sealed class ClusterCheckerTests
         }.Check().Violations.Select(static violation => violation.Rule);
     }
 
-    /// <summary>Seed 48 of the simulation with users: the members' state, which is read at the end, counted as seen at the time of the last call.</summary>
+    /// <summary>Found by seed 48 of the simulation with users: the members' final state was treated as observed at the time of the last call.</summary>
     [Fact]
-    public void What_the_members_have_does_not_say_when_a_lease_ended()
+    public void The_members_final_state_does_not_determine_when_a_lease_expired()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2, lease: 7);

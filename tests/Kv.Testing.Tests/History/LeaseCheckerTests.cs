@@ -9,10 +9,10 @@ public sealed class LeaseCheckerTests
     private const long Lease = 0x77;
 
     [Fact]
-    public void A_lease_that_ends_when_its_time_is_over_passes() => Assert.Empty(Check(KeptAliveAt(4), seenGoneAt: 9.5));
+    public void A_lease_that_expires_after_its_TTL_passes() => Assert.Empty(Check(KeptAliveAt(4), seenGoneAt: 9.5));
 
     [Fact]
-    public void Keys_that_go_before_their_time_are_found() =>
+    public void Keys_that_expire_early_are_found() =>
         Assert.Equal("lease early", Assert.Single(Check(KeptAliveAt(4), seenGoneAt: 8.9)).Rule);
 
     [Fact]
@@ -20,7 +20,7 @@ public sealed class LeaseCheckerTests
         Assert.Empty(Check(KeptAliveAt(4, LeaseAnswer.Unknown), seenGoneAt: 8.9));
 
     [Fact]
-    public void A_lease_that_its_client_revoked_may_go_at_once()
+    public void A_revoked_lease_may_end_immediately()
     {
         var story = Holding();
         story.Known(6, 6.5, new KvRequest.Revoke(Lease), new KvAnswer.Revoke());
@@ -32,7 +32,7 @@ public sealed class LeaseCheckerTests
         Assert.Contains("lease revived", Check(KeptAliveAt(12), seenGoneAt: 9.5).Select(static v => v.Rule));
 
     [Fact]
-    public void A_holder_that_is_told_too_early_that_there_is_no_lease_is_enough()
+    public void An_early_not_found_answer_to_the_holder_is_a_violation()
     {
         var lease = KeptAliveAt(4);
         lease.Add(new LeaseCall("holder", At(6), At(6.1), LeaseAnswer.Gone, TimeSpan.Zero));
@@ -40,7 +40,7 @@ public sealed class LeaseCheckerTests
     }
 
     [Fact]
-    public void A_lease_that_nobody_keeps_must_end()
+    public void An_abandoned_lease_must_expire()
     {
         var (story, lease) = (Holding(), KeptAliveAt(4));
         story.Known(30, 31, new KvRequest.Range("a"), new KvAnswer.Range([Key("a", "1", 2, 2, 1, Lease)], 1), 2);

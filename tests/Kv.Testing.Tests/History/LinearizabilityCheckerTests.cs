@@ -20,7 +20,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_read_of_what_was_overwritten_before_it_was_called_is_stale()
+    public void A_read_of_a_value_overwritten_before_the_call_is_stale()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2);
@@ -51,9 +51,12 @@ public sealed class LinearizabilityCheckerTests
         Assert.Equal(Verdict.NotLinearizable, story.Check().Verdict);
     }
 
-    /// <summary>Simulation, accidents, seed 734: a lease's expiry was taken for a revocation that was called three seconds after its effect had been read.</summary>
+    /// <summary>
+    /// Found by simulation seed 734 with accidents: a lease's expiry was mistaken for a revocation that was called three seconds after its effect was
+    /// read.
+    /// </summary>
     [Fact]
-    public void A_write_of_unknown_fate_did_not_make_what_was_read_before_it_was_called()
+    public void A_write_with_unknown_outcome_cannot_explain_a_read_before_its_call()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2, lease: 7);
@@ -97,7 +100,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_write_of_unknown_fate_may_happen_much_later()
+    public void A_write_with_unknown_outcome_may_happen_much_later()
     {
         var story = new Story();
         story.Unknown(0, new KvRequest.Put("a", "late"));
@@ -109,7 +112,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_write_of_unknown_fate_may_never_happen()
+    public void A_write_with_unknown_outcome_may_never_happen()
     {
         var story = new Story();
         story.Unknown(0, new KvRequest.Put("a", "never"));
@@ -119,7 +122,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_write_of_unknown_fate_happens_once_only()
+    public void A_write_with_unknown_outcome_happens_at_most_once()
     {
         var story = new Story();
         story.Unknown(0, new KvRequest.Put("a", "x"));
@@ -130,7 +133,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_write_of_unknown_fate_does_not_happen_before_its_call()
+    public void A_write_with_unknown_outcome_does_not_happen_before_its_call()
     {
         var story = new Story();
         story.Get(0, 1, "a", 2, Key("a", "x", 2, 2, 1));
@@ -139,7 +142,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void What_a_watcher_saw_tells_which_unknown_write_made_a_revision()
+    public void A_watch_event_identifies_the_unknown_write_that_created_a_revision()
     {
         var story = new Story();
         story.Unknown(0, new KvRequest.Put("a", "x"));
@@ -153,9 +156,9 @@ public sealed class LinearizabilityCheckerTests
         Assert.Equal("y", Assert.IsType<KvRequest.Put>(result.Order[0].Request).Value);
     }
 
-    /// <summary>Simulation, seed 1299: the search put a write of unknown fate where a lease had expired, and a watcher was blamed.</summary>
+    /// <summary>Found by simulation seed 1299: the search placed a write with an unknown outcome where a lease had expired, and blamed a watcher.</summary>
     [Fact]
-    public void What_an_event_shows_of_the_time_before_leaves_no_room_for_an_unknown_write()
+    public void An_event_s_previous_state_rules_out_an_unknown_write_in_between()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2);
@@ -171,9 +174,9 @@ public sealed class LinearizabilityCheckerTests
         Assert.IsType<KvRequest.Revoke>(result.Order[2].Request);
     }
 
-    /// <summary>Simulation, seed 1916: the same, where nothing later showed what the key had been.</summary>
+    /// <summary>Found by simulation seed 1916: the same case, but no later event showed the key's previous state.</summary>
     [Fact]
-    public void Where_a_watch_went_on_without_a_word_an_unknown_write_is_not_believed()
+    public void An_unknown_write_is_not_placed_at_a_revision_that_a_watch_skipped()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2, lease: 7);
@@ -188,9 +191,9 @@ public sealed class LinearizabilityCheckerTests
         Assert.IsType<KvRequest.Revoke>(result.Order[1].Request);
     }
 
-    /// <summary>An acknowledged write has its place: that the watch left it out is for the watch's checker to say.</summary>
+    /// <summary>An acknowledged write has a fixed revision. The watch checker reports that the watch omitted it.</summary>
     [Fact]
-    public void Where_a_watch_went_on_without_a_word_an_acknowledged_write_stays_where_it_is()
+    public void An_acknowledged_write_stays_at_a_revision_that_a_watch_skipped()
     {
         var story = new Story();
         story.Put(0, 1, "k", "1", 2);
@@ -223,7 +226,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void Keys_of_a_lease_go_in_one_revision()
+    public void Keys_of_a_lease_are_deleted_in_one_revision()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2, lease: 7);
@@ -236,7 +239,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void Half_of_a_lease_cannot_go()
+    public void A_lease_s_keys_cannot_be_partly_deleted()
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2, lease: 7);
@@ -247,7 +250,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void Without_revisions_keys_are_checked_apart()
+    public void Without_revisions_keys_are_checked_separately()
     {
         var story = new Story();
         story.Put(0, 10, "a", "1");
@@ -262,7 +265,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_search_that_is_too_long_is_undecided_and_that_is_not_well()
+    public void A_search_that_is_too_long_is_undecided_and_fails()
     {
         var story = new Story();
         for (var i = 0; i < 12; i++)

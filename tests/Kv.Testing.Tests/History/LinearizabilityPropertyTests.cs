@@ -74,7 +74,7 @@ public sealed class LinearizabilityPropertyTests
     }
 
     [Fact]
-    public void The_verdict_is_that_of_trying_every_order()
+    public void The_verdict_matches_an_exhaustive_search()
     {
         var verdicts = new int[2];
         for (var seed = 0; seed < 4000; seed++)

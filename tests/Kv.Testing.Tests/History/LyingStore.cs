@@ -35,7 +35,7 @@ internal sealed class LyingStore(int seed, Lie lie, bool lies)
 
     private KvState State => _states[^1];
 
-    /// <summary>All that its clients saw.</summary>
+    /// <summary>Runs the clients and returns their history.</summary>
     public RunHistory Run()
     {
         _watch.Open("m1");

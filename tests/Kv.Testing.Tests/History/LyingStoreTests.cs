@@ -2,20 +2,20 @@ using Xunit;
 
 namespace Kv.Testing.Tests.History;
 
-/// <summary>Tests that the checkers find stores with known kinds of bugs from the clients' histories alone, and soon.</summary>
+/// <summary>Tests that the checkers quickly detect known kinds of bugs from the clients' histories alone.</summary>
 public sealed class LyingStoreTests
 {
     [Theory]
     [InlineData(Lie.StaleRead)]             // a leader that was deposed answers from its own state
     [InlineData(Lie.LostWrite)]             // acknowledged, then gone with the leader
     [InlineData(Lie.DoubleApply)]           // sent again after a time-out, applied twice
-    [InlineData(Lie.AbortedRead)]           // shows a write that never was
+    [InlineData(Lie.AbortedRead)]           // shows a write that never happened
     [InlineData(Lie.SplitTransaction)]      // a read between the halves of a transaction
     [InlineData(Lie.LostUpdate)]            // a compare that looked at an older state
     [InlineData(Lie.WatchSkips)]            // a revision is left out at catch-up
     [InlineData(Lie.WatchRepeats)]          // a revision is sent again after resuming
     [InlineData(Lie.LeaseEndsEarly)]        // an old leader's clock
-    public void It_is_caught(Lie lie)
+    public void The_bug_is_detected(Lie lie)
     {
         const int Runs = 25;
         var caught = 0;
@@ -26,6 +26,6 @@ public sealed class LyingStoreTests
             caught += result.Ok ? 0 : 1;
         }
 
-        Assert.InRange(caught, Runs * 8 / 10, Runs);        // a lie may be about something that nobody looked at
+        Assert.InRange(caught, Runs * 8 / 10, Runs);        // a wrong answer may go unobserved
     }
 }

@@ -16,7 +16,7 @@ public sealed class PastReadCheckerTests
     }
 
     [Fact]
-    public void Any_earlier_state_is_right()
+    public void Any_earlier_state_is_valid()
     {
         Read(4, 5, 3, Key("a", "2", 2, 3, 2), "m1");
         Read(4, 5, 2, Key("a", "1", 2, 2, 1), "m2");
@@ -26,7 +26,7 @@ public sealed class PastReadCheckerTests
     }
 
     [Fact]
-    public void A_state_that_never_was_is_found()
+    public void A_state_that_never_existed_is_found()
     {
         Read(4, 5, 2, Key("a", "2", 2, 3, 2), "m1");
         Assert.Equal(["past read"], Rules());
@@ -39,7 +39,7 @@ public sealed class PastReadCheckerTests
         Assert.Equal(["past read"], Rules());
     }
 
-    /// <summary>Seed 6200, second round: a history that goes on from a state knows nothing of what was before it.</summary>
+    /// <summary>Found by seed 6200, second round: a history that starts from a given state has no information about earlier states.</summary>
     [Fact]
     public void A_read_at_a_revision_from_before_the_history_is_not_checked()
     {
@@ -60,7 +60,7 @@ public sealed class PastReadCheckerTests
     }
 
     [Fact]
-    public void One_connection_does_not_go_back()
+    public void Reads_on_one_connection_never_see_an_older_state()
     {
         Read(4, 5, 3, Key("a", "2", 2, 3, 2), "m1");
         Read(6, 7, 2, Key("a", "1", 2, 2, 1), "m1");
@@ -68,7 +68,7 @@ public sealed class PastReadCheckerTests
     }
 
     [Fact]
-    public void Two_reads_at_once_on_one_connection_may_go_either_way()
+    public void Concurrent_reads_on_one_connection_may_be_in_either_order()
     {
         Read(4, 7, 3, Key("a", "2", 2, 3, 2), "m1");
         Read(6, 8, 2, Key("a", "1", 2, 2, 1), "m1");

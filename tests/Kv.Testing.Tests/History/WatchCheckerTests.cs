@@ -35,7 +35,7 @@ public sealed class WatchCheckerTests
     public void An_event_left_out_is_found() => Assert.Contains("watch complete", Rules(Check(Right.RemoveAt(2))));
 
     [Fact]
-    public void An_event_that_was_still_to_come_is_found() => Assert.Contains("watch complete", Rules(Check(Right.RemoveAt(3))));
+    public void A_missing_final_event_is_found() => Assert.Contains("watch complete", Rules(Check(Right.RemoveAt(3))));
 
     [Fact]
     public void Half_a_revision_is_found() => Assert.Contains("watch atomic", Rules(Check(Right.SetItem(1, Batch(3, PutA(3))))));
@@ -45,7 +45,7 @@ public sealed class WatchCheckerTests
         Assert.Contains("watch atomic", Rules(Check(Right.SetItem(1, Batch(3, PutA(3))).Insert(2, Batch(3, PutB(3))))));
 
     [Fact]
-    public void A_revision_in_two_fragments_is_right() =>
+    public void A_revision_in_two_fragments_is_valid() =>
         Assert.Empty(Check(Right.SetItem(1, Batch(3, PutA(3)) with { Fragment = true }).Insert(2, Batch(3, PutB(3)))));
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class WatchCheckerTests
     public void A_wrong_value_is_found() => Assert.Contains("watch truth", Rules(Check(Right.SetItem(3, Batch(5, new WatchEvent(false, Key("a", "4", 5, 5, 1), null))))));
 
     [Fact]
-    public void A_creation_that_is_none_is_found() =>
+    public void A_false_creation_is_found() =>
         Assert.Contains("watch truth", Rules(Check(Right.SetItem(3, Batch(5, new WatchEvent(false, Key("a", "3", 2, 5, 3), null))))));
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class WatchCheckerTests
     public void A_progress_notice_ahead_of_an_event_is_found() => Assert.Contains("watch complete", Rules(Check(Right.Insert(1, Batch(4)))));
 
     [Fact]
-    public void A_progress_notice_behind_all_events_is_right() => Assert.Empty(Check(Right.Add(Batch(5))));
+    public void A_progress_notice_after_all_events_is_valid() => Assert.Empty(Check(Right.Add(Batch(5))));
 
     [Fact]
     public void A_watch_resumes_on_another_member_without_gap_or_repeat()
@@ -98,7 +98,7 @@ public sealed class WatchCheckerTests
     }
 
     [Fact]
-    public void What_was_compacted_need_not_be_sent()
+    public void Compacted_events_need_not_be_sent()
     {
         var watch = new WatchLog("w", "", "\0", prevKv: true);
         watch.Open("m1");

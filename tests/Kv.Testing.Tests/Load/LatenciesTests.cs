@@ -8,7 +8,7 @@ public sealed class LatenciesTests
 {
     /// <summary>A histogram step is a 64th, so a quantile may lie that much below the true value and never above it.</summary>
     [Fact]
-    public void Quantiles_are_at_most_a_64th_below_the_sorted_truth()
+    public void Quantiles_are_at_most_a_64th_below_the_exact_value()
     {
         var seed = Environment.TickCount;
         var random = new Random(seed);
@@ -28,7 +28,7 @@ public sealed class LatenciesTests
     }
 
     [Fact]
-    public void Merged_histograms_are_as_one()
+    public void Merged_histograms_equal_a_single_histogram()
     {
         var (low, high, both) = (new Latencies(), new Latencies(), new Latencies());
         for (var i = 1; i <= 100; i++)
@@ -48,7 +48,7 @@ public sealed class LatenciesTests
     }
 
     [Fact]
-    public void Nothing_has_no_quantile_and_a_clock_that_went_back_counts_as_zero()
+    public void An_empty_histogram_has_no_quantile_and_a_negative_duration_counts_as_zero()
     {
         var latencies = new Latencies();
         Assert.True(double.IsNaN(latencies.Quantile(0.5)));

@@ -31,7 +31,7 @@ public sealed class MessageTests
     [InlineData(128)]
     [InlineData(long.MaxValue)]
     [InlineData(-1)]
-    public void Numbers_go_there_and_back(long number)
+    public void Numbers_round_trip(long number)
     {
         var message = new Message(new byte[32]);
         message.Number(2, number);

@@ -18,7 +18,7 @@ public sealed class RequestHeadersTests
     }
 
     [Fact]
-    public void Another_path_is_inserted_and_moves_the_others_on()
+    public void Another_path_is_inserted_and_shifts_the_other_indexes()
     {
         var headers = new RequestHeaders("h:1");
         Write(headers, "/a");
@@ -26,7 +26,7 @@ public sealed class RequestHeadersTests
         Assert.Equal("8386" + "C3" + "C2C1C0BF", Write(headers, "/a"));
     }
 
-    /// <summary>RFC 7541, section 5.1: a length of 127 or more goes on in a second byte.</summary>
+    /// <summary>RFC 7541, section 5.1: a length of 127 or more continues in a second byte.</summary>
     [Theory]
     [InlineData(126, "7E")]
     [InlineData(127, "7F00")]

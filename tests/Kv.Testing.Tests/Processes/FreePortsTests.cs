@@ -5,8 +5,7 @@ using Xunit;
 namespace Kv.Testing.Tests.Processes;
 
 /// <summary>
-/// Tests that ports are never given out twice. Random ones once were: a member could not listen, and another of the same cluster
-/// answered instead.
+/// Tests that no port is returned twice. Otherwise a member may fail to listen while another member answers on its port.
 /// </summary>
 public sealed class FreePortsTests
 {
@@ -17,9 +16,9 @@ public sealed class FreePortsTests
         Assert.Equal(ports.Length, ports.Distinct().Count());
     }
 
-    /// <summary>A test that took one port and used those beside it found another test's server there.</summary>
+    /// <summary>A test that uses consecutive ports must not find another test's server on one of them.</summary>
     [Fact]
-    public void No_port_of_a_row_is_given_out_to_another()
+    public void No_port_of_a_reserved_block_is_returned_again()
     {
         var ports = new ConcurrentBag<int>();
         Parallel.For(0, 200, i =>
