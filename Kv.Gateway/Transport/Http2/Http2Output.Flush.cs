@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Gateway.Http2;
 
-/// Writes frames and queued data to the network, one flush at a time, on the calling thread or the thread pool.
+/// <content>Writes frames and queued data to the network, one flush at a time, on the calling thread or the thread pool.</content>
 internal sealed partial class Http2Output : IThreadPoolWorkItem
 {
     /// <summary>Maximum bytes of queued data in one write.</summary>
