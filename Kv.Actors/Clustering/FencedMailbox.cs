@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
+using Kv.Actors.Dispatch;
 
 namespace Kv.Actors.Clustering;
 
@@ -10,37 +11,42 @@ namespace Kv.Actors.Clustering;
 internal sealed class FencedMailbox(Akka.Actor.Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<UnboundedMessageQueue>
 {
     /// <inheritdoc/>
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => FencedQueue.FenceOf(owner, system) is { } fence ? new FencedQueue(new UnboundedMessageQueue(), fence, owner) : new UnboundedMessageQueue();
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) =>
+        FencedQueue.SetupFor(owner, system) is { } setup ? new FencedQueue(new UnboundedMessageQueue(), setup, owner) : new UnboundedMessageQueue();
 }
 
 /// <summary>The same for actors that stash messages.</summary>
 internal sealed class FencedDequeMailbox(Akka.Actor.Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<UnboundedDequeMessageQueue>
 {
     /// <inheritdoc/>
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => FencedQueue.FenceOf(owner, system) is { } fence ? new FencedDeque(new UnboundedDequeMessageQueue(), fence, owner) : new UnboundedDequeMessageQueue();
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) =>
+        FencedQueue.SetupFor(owner, system) is { } setup ? new FencedDeque(new UnboundedDequeMessageQueue(), setup, owner) : new UnboundedDequeMessageQueue();
 }
 
 /// <summary>A queue behind a <see cref="ClusterFence"/>.</summary>
-internal class FencedQueue(IMessageQueue queue, ClusterFence fence, IActorRef owner) : IMessageQueue, IUnboundedMessageQueueSemantics
+internal class FencedQueue(IMessageQueue queue, JudgeActorSetup setup, IActorRef owner) : IMessageQueue, IPacedQueue, IUnboundedMessageQueueSemantics
 {
-    /// <summary>The actor.</summary>
+    /// <inheritdoc/>
     public IActorRef Owner => owner;
 
-    /// <summary>The actor's turns, where they are paced.</summary>
+    /// <inheritdoc/>
+    public ActorPacer? Pacer => setup.Pacer;
+
+    /// <inheritdoc/>
     public PacedTurns? Turns { get; set; }
 
     /// <inheritdoc/>
-    public bool HasMessages => queue.HasMessages && fence.LetsPass(owner);
+    public bool HasMessages => queue.HasMessages && setup.Fence.LetsPass(owner);
 
     /// <inheritdoc/>
     public int Count => queue.Count;
 
-    /// <summary>Finds the fence for an actor's mailbox; null for Akka's own actors, and in a system that is in no cluster of this kind.</summary>
-    public static ClusterFence? FenceOf(IActorRef? owner, ActorSystem system)
+    /// <summary>Finds the setup with the fence for an actor's mailbox; null for Akka's own actors, and in a system that is in no cluster of this kind.</summary>
+    public static JudgeActorSetup? SetupFor(IActorRef? owner, ActorSystem system)
     {
         var setup = system.Settings.Setup.Get<JudgeActorSetup>();
         return setup.HasValue && owner?.Path.Elements is [var root, var top, ..] path && (root == "user" || (path.Count > 2 && top == system.Settings.Config.GetString("akka.cluster.sharding.guardian-name", "sharding")))
-            ? setup.Value.Fence
+            ? setup.Value
             : null;
     }
 
@@ -50,7 +56,7 @@ internal class FencedQueue(IMessageQueue queue, ClusterFence fence, IActorRef ow
     /// <inheritdoc/>
     public bool TryDequeue(out Envelope envelope)
     {
-        if (Turns is not { IsOver: true } && fence.LetsPass(owner) && queue.TryDequeue(out envelope))
+        if (Turns is not { IsOver: true } && setup.Fence.LetsPass(owner) && queue.TryDequeue(out envelope))
         {
             Turns?.CountMessage();
             return true;
@@ -65,7 +71,8 @@ internal class FencedQueue(IMessageQueue queue, ClusterFence fence, IActorRef ow
 }
 
 /// <summary>A queue with two ends behind a <see cref="ClusterFence"/>.</summary>
-internal sealed class FencedDeque(UnboundedDequeMessageQueue queue, ClusterFence fence, IActorRef owner) : FencedQueue(queue, fence, owner), IUnboundedDequeBasedMessageQueueSemantics
+internal sealed class FencedDeque(UnboundedDequeMessageQueue queue, JudgeActorSetup setup, IActorRef owner)
+    : FencedQueue(queue, setup, owner), IUnboundedDequeBasedMessageQueueSemantics
 {
     /// <inheritdoc/>
     public void EnqueueFirst(Envelope envelope) => queue.EnqueueFirst(envelope);

@@ -1,4 +1,5 @@
 using Akka.Actor.Setup;
+using Kv.Actors.Dispatch;
 
 namespace Kv.Actors.Clustering;
 

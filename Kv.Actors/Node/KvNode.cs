@@ -1,17 +1,21 @@
 using Akka.Actor;
-using Kv.Actors.Apply;
+using Kv.Actors.AkkaCluster;
 using Kv.Actors.Auth;
-using Kv.Actors.Backups;
+using Kv.Actors.Backup;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.EventStore;
 using Kv.Actors.Extensions;
+using Kv.Actors.Integrity;
+using Kv.Actors.Lineages;
 using Kv.Actors.Membership;
-using Kv.Actors.Messaging;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Raft;
+using Kv.Actors.Repair;
 using Kv.Actors.Replication;
+using Kv.Actors.Requests;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
@@ -34,84 +38,37 @@ public sealed partial class KvNode : IAsyncDisposable
     public const string SystemName = "kv";
 
     private readonly NodeSetup _setup;
-    private readonly NodeActors _actors;
+    private readonly NodeParts _parts;
     private readonly DataDirectory _directory;
-    private readonly TopLevelActors _topLevel;
-    private readonly bool _isSystemOwn;
+    private readonly bool _ownsSystem;
     private readonly TemporarySnapshots _snapshots;
-    private readonly LeaderTransfer _transfer;
-    private readonly MemberHashes _hashes;
     private readonly ExtensionHost _extensions;
-    private readonly AkkaClusterHost? _akka;
-    private readonly SurplusRemoval? _removal;
+    private readonly IntegrityFeature _integrity;
+    private readonly NodeFeature[] _features;
     private readonly CancellationTokenSource _stopping = new();
-    private int _isUpdatingLineage;
 
-    internal KvNode(ActorSystem system, NodeSetup setup, NodeActors actors, DataDirectory directory, TopLevelActors topLevel, bool isSystemOwn)
+    /// <summary>Wires the requests and features to a member's running core. <see cref="Start"/> starts them.</summary>
+    internal KvNode(ActorSystem system, ActorSystemPlan plan, NodeSetup setup, NodeActors actors, DataDirectory directory, TopLevelActors topLevel)
     {
-        (System, _setup, _actors, _directory, _topLevel, _isSystemOwn) = (system, setup, actors, directory, topLevel, isSystemOwn);
-        _snapshots = new TemporarySnapshots(StorageExtension.For(system).Disk, directory.SnapPath, setup.Shared.Executor);
-        _transfer = new LeaderTransfer(setup, actors.Raft);
-        _transfer.ServeTo(setup.Handlers);
-        Reads = new LinearizableReader(actors.Raft, Status, PublishedState, Settings.RequestTimeout, setup.Shared.Clock, Metrics,
-            Akka.Event.Logging.GetLogger(system, nameof(LinearizableReader)), _stopping.Token);
-        Leases = new LeaseClient(setup, actors, Reads, _stopping.Token);
-        _extensions = new ExtensionHost(system, topLevel, setup, Reads, Leases);
-        _akka = RuntimeBuild.LoadsCode && setup.AkkaCluster is { } parts
-            ? new AkkaClusterHost(parts, new MemberClusterStore(_extensions.Services), MemberPacer.Create(setup, system), setup.Shared.Clock, Akka.Event.Logging.GetLogger(system, nameof(AkkaClusterHost)))
-            : null;
-        setup.Host.Akka?.Judge.Pacer = MemberPacer.Create(setup, system);
-        LeaseForwarder.ServeTo(setup.Handlers, Leases, setup.Member, setup.Shared.Clock);
-        var dependencies = new MembershipDependencies(
-            setup.Proposer.ProposeConfChangeAsync,
-            member => setup.AskAsync<MemberProgress?>(actors.Raft, answer => new RaftCommand.AskProgress(member.Value, answer)),
-            setup.AskLeader(actors));
-        Membership = new MembershipService(Settings, Status, PublishedState, Peers, dependencies, setup.Shared.Clock);
-        Membership.ServeTo(setup.Handlers);
-        Takeover = new TakeoverReplicator(setup, StorageExtension.For(system).Disk, directory.SnapPath);
-        NodeGauges.Connect(this, StorageExtension.For(system).Disk, directory);
-        NodeExtension.For(system).Node = this;
-        if (setup.Host.Akka is { } side)
-        {
-            NodeExtension.For(side.System).Node = this;
-        }
-
-        // Whatever ends the node, nobody waits for parts that are no more.
-        setup.Ended.Task.ContinueWith(_ => Refuse(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        _hashes = new MemberHashes(actors.Peers, setup.Member, setup.Shared.Executor);
-        _hashes.ServeTo(setup.Handlers);
-        if (setup.Identity.Rejoined)
-        {
-            var membership = Membership;
-            topLevel.Start(ActorProps.Of(() => new RejoinedMemberActor(membership, setup)), "rejoined");
-        }
-
-        if (Settings.ManagesMembers)
-        {
-            topLevel.Start(ActorProps.Of(() => new DifferingMemberActor(setup)), "differing-member");
-            var size = new ClusterSize(Settings.Size, setup.Host, Akka.Event.Logging.GetLogger(system, nameof(ClusterSize)));
-            new MemberAdmission(
-                Settings, setup.Member, size, Membership, (lost, learner) => actors.Raft.Tell(new RaftCommand.Replace(lost, learner, Settings.MaxLearners), ActorRefs.NoSender), setup.AskLeader(actors),
-                setup.Shared.Clock).ServeTo(setup.Handlers);
-            if (Settings.Size.IsGiven)
-            {
-                var removal = _removal = new SurplusRemoval(setup, size, Membership, _transfer, actors.Peers, Akka.Event.Logging.GetLogger(system, nameof(SurplusRemoval)));
-                SurplusRemovalActor.ServeTo(setup.Handlers, topLevel.Start(ActorProps.Of(() => new SurplusRemovalActor(removal)), "surplus-members"), Settings.Size);
-            }
-        }
-
-        if (Settings.Backup is { Directory.Length: > 0 } backup)
-        {
-            var writer = new BackupWriter(setup.Host.Disk, backup, BackupOwner.Of(Settings, Status.Cluster), setup.Shared.Clock, BackupFile.LogOf(setup.Identity.Log));
-            var (member, shared) = (setup.Member, setup.Shared);
-            topLevel.Start(ActorProps.Of(() => new BackupActor(backup, writer, member, shared, status => setup.Backup = status)), "backup");
-        }
-
-        if (Settings.Corruption is var checks && (checks.KeysPerSecond > 0 || checks.KeysInterval > TimeSpan.Zero || checks.ComparesCompactions))
-        {
-            var (hashes, reads) = (_hashes, Reads);
-            topLevel.Start(ActorProps.Of(() => new CorruptionCheckActor(checks, hashes, reads, setup)), "corruption-check");
-        }
+        var disk = StorageExtension.For(system).Disk;
+        (_setup, _directory, _ownsSystem) = (setup, directory, plan.OwnsSystem);
+        _parts = NodeParts.Create(system, setup, actors, topLevel, _stopping.Token);
+        _snapshots = new TemporarySnapshots(disk, directory.SnapPath, setup.Shared.Executor);
+        Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
+        Backup = new BackupFeature(_parts);
+        _integrity = new IntegrityFeature(_parts);
+        _extensions = new ExtensionHost(_parts, plan.Extensions, areInCluster: plan.Cluster is not null);
+        AkkaCluster = new AkkaClusterFeature(_parts, plan.Cluster, _extensions, Attach);
+        _features =
+        [
+            new RepairFeature(_parts),
+            Backup,
+            _integrity,
+            new LineageFeature(_parts),
+            new EventStoreFeature(_parts, _extensions.Services),
+            _extensions,
+            AkkaCluster,
+        ];
     }
 
     /// <summary>The node's settings.</summary>
@@ -136,13 +93,13 @@ public sealed partial class KvNode : IAsyncDisposable
     public NodeMetrics Metrics => _setup.Shared.Metrics;
 
     /// <summary>Finds the state for linearizable reads.</summary>
-    public LinearizableReader Reads { get; }
+    public LinearizableReader Reads => _parts.Reads;
 
     /// <summary>Calls about leases.</summary>
-    public LeaseClient Leases { get; }
+    public LeaseClient Leases => _parts.Leases;
 
     /// <summary>Adds, changes and removes members.</summary>
-    public MembershipService Membership { get; }
+    public MembershipService Membership => _parts.Membership;
 
     /// <summary>The service as an extension uses it, for actors that whoever started the node runs beside it.</summary>
     public KvContext Context => _extensions.Context;
@@ -151,7 +108,7 @@ public sealed partial class KvNode : IAsyncDisposable
     internal NodeSetup Setup => _setup;
 
     /// <summary>The node's actors.</summary>
-    internal NodeActors Actors => _actors;
+    internal NodeActors Actors => _parts.Actors;
 
     /// <summary>Reads and writes for the plug-ins of Akka.Persistence.</summary>
     internal ExtensionServices Services => _extensions.Services;
@@ -163,10 +120,16 @@ public sealed partial class KvNode : IAsyncDisposable
     public PeerRpcHandlers Handlers => _setup.Handlers;
 
     /// <summary>The actor system, for extensions and tests.</summary>
-    public ActorSystem System { get; }
+    public ActorSystem System => _parts.System;
 
     /// <summary>This member's actor system in the Akka cluster; null when there is none, or for the moment in which a new one takes its place.</summary>
-    internal ActorSystem? ClusterSystem => _akka?.System ?? _setup.Host.Akka?.System;
+    internal ActorSystem? ClusterSystem => AkkaCluster.System;
+
+    /// <summary>The member's part in the Akka cluster.</summary>
+    internal AkkaClusterFeature AkkaCluster { get; }
+
+    /// <summary>Scheduled backups.</summary>
+    internal BackupFeature Backup { get; }
 
     /// <summary>Completes with the reason when the node cannot continue; never while it runs.</summary>
     public Task<NodeExitReason> Ended => _setup.Ended.Task;
@@ -221,81 +184,9 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>Whether a member has started on this data directory before, so that it needs no member list. The start itself finds out if the identity is damaged.</summary>
     public static bool HasIdentity(string dataDir) => PhysicalDisk.Instance.FileExists(IdentityFile.PathIn(dataDir)) && !UnusableData.HasFounded(PhysicalDisk.Instance, dataDir);
 
-    /// <summary>Waits for a leader and publishes this member's name, client URLs and API version to the cluster; then the member is ready, and its extensions start.</summary>
-    /// <returns>None, or why it could not be published. Time-outs are no reason: applying a long log again takes its time, and
-    /// so may the other members until a majority is there.</returns>
-    public async Task<KvError> PublishAsync()
-    {
-        var agreement = new LineageAgreement(_setup, Akka.Event.Logging.GetLogger(System, nameof(LineageAgreement)));
-        if (Status.Lineage.IsPending && await BeginLineageAsync(agreement).ConfigureAwait(false) is var failed and not KvError.None)
-        {
-            return failed;
-        }
-
-        var attributes = new MemberAttributes { MemberId = Status.Self.Value, Name = Settings.Name, DataVersion = DataVersion.Latest };
-        attributes.ClientUrls.AddRange(Settings.AdvertiseClientUrls);
-        var error = await _setup.Proposer.PublishAsync(() => new InternalRaftRequest { MemberAttributes = attributes }).ConfigureAwait(false);
-        if (error == KvError.None && PublishedState.Current.ClusterVersion != ApiVersion)
-        {
-            error = await PublishVersionAsync().ConfigureAwait(false);
-        }
-
-        if (error == KvError.None)
-        {
-            if (Settings.ForceNewCluster)
-            {
-                ForcedCluster.Done(_setup.Host.Disk, Settings);
-            }
-
-            if (!agreement.IsDone && Interlocked.Exchange(ref _isUpdatingLineage, 1) == 0)
-            {
-                _topLevel.Start(ActorProps.Of(() => new LineageUpdateActor(agreement)), "lineage-update");
-            }
-
-            _extensions.Start();
-            _setup.Host.Akka?.Judge.Store.TrySetResult(new MemberClusterStore(_extensions.Services));
-            _akka?.Start(cluster =>
-            {
-                NodeExtension.For(cluster).Node = this;
-                _extensions.StartIn(cluster);
-            });
-        }
-
-        return error;
-    }
-
-    private Task<KvError> PublishVersionAsync() =>
-        _setup.Proposer.PublishAsync(static () => new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSet { Version = ApiVersion } });
-
-    /// <summary>Agrees on a new lineage. The entry before it only waits for a leader, and shows whether another member has been faster.</summary>
-    private async Task<KvError> BeginLineageAsync(LineageAgreement agreement)
-    {
-        try
-        {
-            return await PublishVersionAsync().ConfigureAwait(false) is var error and not KvError.None ? error : await agreement.AdvanceAsync().ConfigureAwait(false);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            _setup.Ended.TrySetResult(new NodeExitReason($"the member's identity could not be written: {failure.Message}"));
-            return KvError.Stopped;
-        }
-    }
-
     /// <summary>Compares this member's data with the others', where <c>kv.corruption.initial-check</c> asks for it. To be done when it is published, and before it serves.</summary>
     /// <returns>Null, or etcd's words when they differ: the member must not serve then.</returns>
-    public async Task<string?> FindInconsistencyAsync()
-    {
-        if (!Settings.Corruption.AtStart)
-        {
-            return null;
-        }
-
-        var (_, own) = await _hashes.TakeAsync(0).ConfigureAwait(false);
-        var others = await _hashes.AskAsync(own.Hash.HashRevision).ConfigureAwait(false);
-        return CorruptionChecker.FindConflicts(own.Hash, others.Where(static other => other.Error == KvError.None).Select(static other => other.Hash)).Any()
-            ? $"{Status.Self} found data inconsistency with peers"
-            : null;
-    }
+    public Task<string?> FindInconsistencyAsync() => _integrity.FindInconsistencyAsync();
 
     /// <summary>Attributes an exception that nobody caught to the extension that it comes from, which starts again.</summary>
     /// <returns>Whether it was an extension's: the process may go on.</returns>
@@ -336,14 +227,14 @@ public sealed partial class KvNode : IAsyncDisposable
     public Task<Outcome<MemberSet>> ProposeConfChangeAsync(ConfChange change) => _setup.Proposer.ProposeConfChangeAsync(change);
 
     /// <summary>Opens a watch stream whose responses are passed to <paramref name="write"/>, one batch at a time.</summary>
-    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => WatchHubActor.OpenAsync(_actors.WatchHub, write, _setup.Shared.Executor);
+    public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => WatchHubActor.OpenAsync(Actors.WatchHub, write, _setup.Shared.Executor);
 
     /// <summary>Hands leadership over to another voter, and waits until this member follows it.</summary>
     /// <returns>
     /// None; <see cref="KvError.NotLeader"/>; <see cref="KvError.BadLeaderTransferee"/> for a learner or a stranger; or
     /// <see cref="KvError.LeaderTransferTimeout"/> when it was not done before <paramref name="cancel"/> or the request timeout.
     /// </returns>
-    public Task<KvError> TransferLeaderAsync(NodeId target, CancellationToken cancel) => _transfer.TransferAsync(target, cancel);
+    public Task<KvError> TransferLeaderAsync(NodeId target, CancellationToken cancel) => _parts.Transfer.TransferAsync(target, cancel);
 
     /// <summary>Writes a checkpoint now and waits until it is on disk, which is all that a defragmentation has to do here.</summary>
     /// <exception cref="IOException">It could not be written.</exception>
@@ -351,7 +242,7 @@ public sealed partial class KvNode : IAsyncDisposable
     public async Task CheckpointAsync(CancellationToken cancel)
     {
         var done = _setup.Shared.Executor.Promise();
-        _actors.Raft.Tell(new RaftCommand.Checkpoint(done), ActorRefs.NoSender);
+        Actors.Raft.Tell(new RaftCommand.Checkpoint(done), ActorRefs.NoSender);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, _stopping.Token);
         await done.Task.WaitAsync(either.Token).ConfigureAwait(false);
     }
@@ -360,7 +251,7 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <typeparam name="T">The answer.</typeparam>
     /// <param name="hash">Computes it.</param>
     /// <param name="cancel">Until it has begun.</param>
-    public Task<T> HashAsync<T>(Func<T> hash, CancellationToken cancel) => _hashes.RunAsync(hash, cancel);
+    public Task<T> HashAsync<T>(Func<T> hash, CancellationToken cancel) => _integrity.Hashes.RunAsync(hash, cancel);
 
     /// <summary>Writes a state to a bbolt file for etcd's tools; the file is deleted when the stream is closed. There are few at a time: others wait.</summary>
     /// <param name="cancel">Ends the wait.</param>
@@ -380,5 +271,5 @@ public sealed partial class KvNode : IAsyncDisposable
     /// timeout. Returns when that is done, or could not be within two election timeouts.
     /// </summary>
     /// <returns>Whether there was anything to hand over, and anybody to hand it to.</returns>
-    public Task<bool> TransferLeadershipOnShutdownAsync() => _transfer.TransferLeadershipOnShutdownAsync();
+    public Task<bool> TransferLeadershipOnShutdownAsync() => _parts.Transfer.TransferLeadershipOnShutdownAsync();
 }

@@ -39,7 +39,7 @@ public sealed class MemberInsight
     public RevisionTimes Times { get; } = new(_keptNotes, (long)(6 * NoteInterval).TotalMilliseconds);
 
     /// <summary>The last look at the directory for backups; null without one, and before the first.</summary>
-    public BackupStatus? Backup => _node.Setup.Backup;
+    public BackupStatus? Backup => _node.Backup.Status;
 
     /// <summary>Notes revision and time, in memory and on disk. To be called each <see cref="NoteInterval"/>, by one caller.</summary>
     /// <returns>Completes when it is done. While a disk hangs nothing further is noted.</returns>
@@ -49,7 +49,7 @@ public sealed class MemberInsight
     public Task Noting => _noting;
 
     /// <summary>Returns what this member knows of the Akka cluster; null where it is in none.</summary>
-    public AkkaClusterReport? FindAkkaCluster() => AkkaClusterReport.Of(_node);
+    public AkkaClusterReport? FindAkkaCluster() => _node.AkkaCluster.Report();
 
     /// <summary>Has the leader hand leadership over to another voter.</summary>
     /// <returns>As <see cref="KvNode.TransferLeaderAsync"/>, or why the leader could not be asked.</returns>

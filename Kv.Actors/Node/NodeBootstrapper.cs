@@ -1,6 +1,4 @@
 using Akka.Actor;
-using Akka.Actor.Internal;
-using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Streams;
@@ -9,12 +7,15 @@ using Kv.Actors.Auth;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Extensions;
 using Kv.Actors.Lease;
+using Kv.Actors.Lineages;
 using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Metrics;
 using Kv.Actors.Model;
+using Kv.Actors.Monitoring;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
+using Kv.Actors.Requests;
 using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
@@ -39,10 +40,7 @@ internal sealed class NodeBootstrapper
     private readonly HostServices _host;
     private readonly NodeMetrics _metrics;
     private KvSettings _settings;
-    private readonly Config _config;
-    private readonly Config _clusterConfig;
-    private readonly IReadOnlyList<ExtensionType> _extensions;
-    private readonly bool _hasAkkaCluster;
+    private readonly ActorSystemPlan _systems;
     private readonly IDisk _disk;
     private readonly DiskWait _wait;
     private readonly ValuePlacement _values;
@@ -55,23 +53,14 @@ internal sealed class NodeBootstrapper
     private CheckpointPreload? _preload;
     private IncarnationFile? _incarnationFile;
     private PeerTransport? _transport;
-    private readonly ActorSystem? _given;
     private ActorSystem? _system;
     private TopLevelActors? _topLevel;
 
     private NodeBootstrapper(Config config, ActorSystem? given, NodeMetrics metrics, HostServices host)
     {
-        (_host, _metrics, _wait, _given) = (host, metrics, new DiskWait(host.Clock), given);
+        (_host, _metrics, _wait) = (host, metrics, new DiskWait(host.Clock));
         _settings = KvSettings.Read(config);
-        _extensions = ExtensionLoader.Load(_settings.Extensions, _settings.ExtensionDir);
-        _hasAkkaCluster = given is null && ReferenceConfig.HasRemoting(_settings, config) && host.Transport is null;
-        if (_hasAkkaCluster && !RuntimeBuild.LoadsCode)
-        {
-            throw RuntimeBuild.Refuse("akka.actor.provider", "an Akka cluster");
-        }
-
-        _config = new MergedConfig(ReferenceConfig.For(_settings, config, _hasAkkaCluster).WithFallback(ExtensionDispatcher.Defaults(_extensions)));
-        _clusterConfig = config;
+        _systems = new ActorSystemPlan(config, _settings, given, host);
         _disk = _settings.UnsafeNoFsync ? new UnsyncedDisk(host.Disk) : host.Disk;
         _values = new ValuePlacement(_disk, _settings.ValueMemoryBytes);
     }
@@ -109,7 +98,6 @@ internal sealed class NodeBootstrapper
 
     private async Task<KvNode> StartAsync()
     {
-        var akka = ComposeAkka();
         UnreleasedFormat.Refuse(_disk, _settings.DataDir, _settings.WalDir);
         ReleaseFile.Check(_disk, _settings.DataDir);
         _migrated = EtcdDataMigration.Run(_disk, _settings, _host.Clock);
@@ -129,21 +117,27 @@ internal sealed class NodeBootstrapper
 
         _preload = _unusable is not null ? null : CheckpointPreload.Begin(_disk, _directory.SnapPath, RaftActor.Id, _values, _host.Executor);
         _transport = OpenTransport();
-        ConnectAkka(akka?.Streams ?? _host.Akka?.Streams);
+        if (_transport is not null)
+        {
+            _systems.ConnectCluster(_transport);
+        }
+
         var listening = _transport is null ? Task.CompletedTask : Task.Run(_transport.ListenAsync);
-        _system = _given ?? CreateSystem();
+        _system = _systems.OpenSystem(_transport);
         var transport = _host.Transport ?? _transport ?? (IPeerTransport)new NoPeerTransport();
         transport.Attach(_system);   // first, as a simulation needs the system to notice its end
         await listening.ConfigureAwait(false);
         _ = _system.Materializer();  // its supervisor starts in a turn of its own, and the first stream would hold up its thread for that
         ConnectStorage(_system);
         (identity, var incarnations, var incarnationFile) = await IdentifyAsync(_system, transport, identity).ConfigureAwait(false);
-        var setup = Compose(identity, incarnations, incarnationFile, transport) with { AkkaCluster = akka };
+        var setup = Compose(identity, incarnations, incarnationFile, transport);
         _transport?.Status = setup.Member.Status;
         transport.Identify(identity.Cluster, identity.Member, incarnations.Current);
         _topLevel = new TopLevelActors(_system);
         _topLevel.Start(ActorProps.Of(() => new NodeSupervisorActor(setup)), "node");
-        return new KvNode(_system, setup, await setup.Started.Task.ConfigureAwait(false), _directory, _topLevel, isSystemOwn: _given is null);
+        var node = new KvNode(_system, _systems, setup, await setup.Started.Task.ConfigureAwait(false), _directory, _topLevel);
+        node.Start();
+        return node;
     }
 
     /// <summary>Whether the cluster may take this member in again without its data.</summary>
@@ -233,51 +227,6 @@ internal sealed class NodeBootstrapper
         var network = _host.Network ?? throw new InvalidDataException(
             "A setting cannot be used: kv.peer.listen-urls names URLs, but this node was started without a network; [] is nowhere");
         return new PeerTransport(network(_settings), _settings.Peers, _connectPause + _settings.ElectionTimeout, _host.Clock);
-    }
-
-    /// <summary>Creates the actor system as <see cref="ActorSystem.Create(string, ActorSystemSetup)"/> does, which looks for an app.config too: XML and nine libraries.</summary>
-    private ActorSystemImpl CreateSystem()
-    {
-        var setup = _host.Akka is { } side ? ActorSystemSetup.Create(side.Loggers)
-            : RuntimeBuild.LoadsCode && _hasAkkaCluster && _transport is not null && Uri.TryCreate(_settings.AdvertisePeerUrls[0], UriKind.Absolute, out var address)
-                ? ActorSystemSetup.Create(new AkkaTransportSetup(new MemberAkkaStreams(address).Attach(_transport), _settings.MaxPeerMessageBytes))
-            : ActorSystemSetup.Empty;
-        var system = new ActorSystemImpl(KvNode.SystemName, _config, setup);
-        system.Start();
-        return system;
-    }
-
-    /// <summary>Prepares the actor system that the member has in the Akka cluster; null where it has none, or the application's is.</summary>
-    /// <exception cref="InvalidDataException">There can be none here; the message says why.</exception>
-    private AkkaClusterParts? ComposeAkka()
-    {
-        if (!_settings.Akka.IsCluster || _host.Transport is not null || _host.Akka is not null)
-        {
-            return null;
-        }
-
-        if (!RuntimeBuild.LoadsCode)
-        {
-            throw RuntimeBuild.Refuse("kv.akka.cluster", "an Akka cluster");
-        }
-
-        if (_given is not null)
-        {
-            throw new InvalidDataException("A setting cannot be used: kv.akka.cluster is on, but this node runs in an actor system of the application's: WithKvNode() of the package Kv.Hosting makes that system a node of the Akka cluster");
-        }
-
-        var config = ReferenceConfig.ClusterRequirements.WithFallback(_clusterConfig).WithFallback(ReferenceConfig.ClusterDefaults).WithFallback(ReferenceConfig.EventPlugins).WithFallback(ExtensionDispatcher.Defaults(_extensions));
-        return new AkkaClusterParts(_settings.Akka.System, new MergedConfig(config), new MemberAkkaStreams(_settings.AkkaAddress), _settings.MaxPeerMessageBytes, _settings.Akka.Lease);
-    }
-
-    /// <summary>Lets the actor system in the Akka cluster use this member's network.</summary>
-    private void ConnectAkka(MemberAkkaStreams? streams)
-    {
-        if (streams is not null && _transport is { } transport)
-        {
-            transport.AkkaGuard = new TrustedSenders(_settings.Akka.Nodes, transport.HasMemberAt).WhyNot;
-            streams.Attach(transport);
-        }
     }
 
     private void ConnectStorage(ActorSystem system)
@@ -473,8 +422,7 @@ internal sealed class NodeBootstrapper
             Lessor = new SynchronizedLessor(clock, _settings.Lessor),
             DiskWait = _wait,
             Transport = transport,
-            HasAkkaCluster = _hasAkkaCluster,
-            Extensions = _extensions,
+            HasExtensionRemoting = _systems.HasExtensionRemoting,
         };
         _values.ReadFailed = failure => setup.Ended.TrySetResult(NodeExitReason.ValueLost(failure.Message));
         return setup;
@@ -484,7 +432,7 @@ internal sealed class NodeBootstrapper
     {
         if (_system is not null)
         {
-            await (_given is null ? _system.Terminate() : _topLevel?.StopAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            await (_systems.OwnsSystem ? _system.Terminate() : _topLevel?.StopAsync() ?? Task.CompletedTask).ConfigureAwait(false);
             StorageExtension.For(_system).TakeLog()?.Dispose();
         }
 

@@ -5,30 +5,10 @@ namespace Kv.Actors.Node;
 /// <summary>Finds the node of an actor system.</summary>
 internal sealed class NodeExtension : IExtension
 {
-    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile KvNode? _node;
 
     /// <summary>The node; null until it has started.</summary>
-    public KvNode? Node
-    {
-        get => _node;
-        set
-        {
-            _node = value;
-            _started.TrySetResult();
-        }
-    }
-
-    /// <summary>Returns the node when it has started, for those who may come before it.</summary>
-    public async ValueTask<KvNode> WaitAsync()
-    {
-        if (_node is null)
-        {
-            await _started.Task.ConfigureAwait(false);
-        }
-
-        return _node!;
-    }
+    public KvNode? Node { get => _node; set => _node = value; }
 
     /// <summary>Returns the extension of an actor system.</summary>
     public static NodeExtension For(ActorSystem system) => (NodeExtension)system.RegisterExtension(Provider.Instance)!;

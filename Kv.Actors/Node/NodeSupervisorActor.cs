@@ -1,14 +1,18 @@
 using Akka.Actor;
 using Akka.Event;
+using Kv.Actors.AkkaCluster;
 using Kv.Actors.Apply;
+using Kv.Actors.AutoCompaction;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
+using Kv.Actors.Monitoring;
 using Kv.Actors.Peers;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
+using Kv.Actors.Requests;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
@@ -157,11 +161,11 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         setup.Proposer.Open(raft);
         var (wait, waiting, clock) = (setup.DiskWait, setup.Member.Waiting, setup.Shared.Clock);
         Context.ActorOf(ActorProps.Of(() => new DiskStallActor(wait, waiting, settings, clock)), "disk-stall");
-        if (RuntimeBuild.LoadsCode && setup.HasAkkaCluster)
+        if (RuntimeBuild.LoadsCode && setup.HasExtensionRemoting)
         {
             var (published, metrics) = (setup.Member.PublishedState, setup.Shared.Metrics);
             var known = Known;
-            Context.ActorOf(ActorProps.Of(() => new AkkaClusterActor(published, known, metrics)), "cluster");
+            Context.ActorOf(ActorProps.Of(() => new ExtensionRemotingActor(published, known, metrics)), "cluster");
         }
 
         if (settings.AutoCompactionPeriod > TimeSpan.Zero || settings.AutoCompactionRevisions > 0)

@@ -79,5 +79,6 @@ public partial class ClockAndRandomTests
     private static partial Regex Blocking { get; }
 
     private static bool IsShell(SourceFile file) =>
-        file.Folder is "Settings" or "Remoting" or "Bootstrap" or "Extensions" or "Node" || _shellEndings.Any(ending => file.Name.EndsWith(ending, StringComparison.Ordinal));
+        file.Folder is "Settings" or "Remoting" or "Bootstrap" or "Extensions" or "Node" or "Dispatch" or "Requests"
+        || file.Folder.StartsWith("Features/", StringComparison.Ordinal) || _shellEndings.Any(ending => file.Name.EndsWith(ending, StringComparison.Ordinal));
 }

@@ -49,15 +49,15 @@ public sealed class SnapshotInstallTests : PatientTestKit
         store.Tell(Apply(11, "behind", "eleven"), raft.Ref);
         store.Tell(new StoreCommand.Install(twenty), raft.Ref);
         await executor.Asked.Task.WaitAsync(TimeSpan.FromSeconds(20));
-        Assert.Equal(("one", 1ul), (Requests.Value(_roots.Current, "k"), _roots.Current.AppliedIndex));
+        Assert.Equal(("one", 1ul), (TestRequests.Value(_roots.Current, "k"), _roots.Current.AppliedIndex));
 
         executor.Release();
         Assert.Equal(ten, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);
         Assert.Equal(11ul, (await raft.NextAsync<RaftCommand.Applied>()).Root.AppliedIndex);
         Assert.Equal(twenty, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);
         Assert.Equal(["k"], _roots.Current.LeaseKeys.KeysOf(new LeaseId(7)).Select(System.Text.Encoding.UTF8.GetString));
-        Assert.Equal(("twenty", 20ul), (Requests.Value(_roots.Current, "k"), _roots.Current.AppliedIndex));
-        Assert.Null(Requests.Value(_roots.Current, "behind"));     // of a history that the second snapshot replaced
+        Assert.Equal(("twenty", 20ul), (TestRequests.Value(_roots.Current, "k"), _roots.Current.AppliedIndex));
+        Assert.Null(TestRequests.Value(_roots.Current, "behind"));     // of a history that the second snapshot replaced
         foreach (var told in (Type[])[typeof(WatchHubCommand.Applied), typeof(WatchHubCommand.Replaced), typeof(WatchHubCommand.Applied), typeof(WatchHubCommand.Replaced)])
         {
             Assert.IsType(told, await hub.NextAsync<WatchHubCommand>());
@@ -79,12 +79,12 @@ public sealed class SnapshotInstallTests : PatientTestKit
         var store = Sys.ActorOf(StoreProps(disk, hub.Ref, BackgroundExecutor.Threads));
         store.Tell(new StoreCommand.Install(meta, arrived.Loader), raft.Ref);
         Assert.Equal(meta, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);
-        Assert.Equal(new string('v', 20_000), Requests.Value(_roots.Current, "k"));
+        Assert.Equal(new string('v', 20_000), TestRequests.Value(_roots.Current, "k"));
         Assert.Equal(7, _roots.Current.Kv.Get("k"u8)!.Lease.Value);
         Assert.False(_roots.Current.Leases.InOrder() is []);
         store.Tell(Apply(11, "k", "eleven"), raft.Ref);
         Assert.Equal(11UL, (await raft.NextAsync<RaftCommand.Applied>()).Root.AppliedIndex);
-        Assert.Equal("eleven", Requests.Value(_roots.Current, "k"));
+        Assert.Equal("eleven", TestRequests.Value(_roots.Current, "k"));
     }
 
     /// <summary>A member that came back was ready a request's time-out later when what it had told of itself was in the snapshot already.</summary>
@@ -94,7 +94,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         var (disk, raft) = (NewDisk(1), new Recorder(Sys));
         var meta = Write(disk, "k", "ten", index: 10, member: new ClusterMember(_self, "one", ["http://a:2380"], ["http://a:2379"], IsLearner: false));
         var store = Sys.ActorOf(StoreProps(disk, ActorRefs.Nobody, BackgroundExecutor.Threads));
-        var (told, other, put) = (Told("http://a:2379"), Told("http://b:2379"), Wait<PutResponse>(Requests.Put("k", "v")));
+        var (told, other, put) = (Told("http://a:2379"), Told("http://b:2379"), Wait<PutResponse>(TestRequests.Put("k", "v")));
         store.Tell(new StoreCommand.Install(meta), raft.Ref);
         Assert.Equal(KvError.None, (await told.Answered.WaitAsync(Patience)).Error);
         Assert.Equal(meta, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);
@@ -119,7 +119,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         Assert.Equal(1ul, (await raft.NextAsync<RaftCommand.Applied>()).Root.AppliedIndex);
         store.Tell(new StoreCommand.Install(meta), raft.Ref);
         Assert.Contains(path, (await failed.Task.WaitAsync(TimeSpan.FromSeconds(20))).Message, StringComparison.Ordinal);
-        Assert.Equal("one", Requests.Value(_roots.Current, "k"));
+        Assert.Equal("one", TestRequests.Value(_roots.Current, "k"));
         Assert.Empty((await raft.TakeAsync()).OfType<RaftCommand.Applied>());
     }
 
@@ -161,7 +161,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
             var store = Sys.ActorOf(StoreProps(disk, ActorRefs.Nobody, BackgroundExecutor.Threads));
             store.Tell(new StoreCommand.Install(meta), raft.Ref);
             Assert.Equal(meta, (await raft.NextAsync<RaftCommand.Applied>()).Root.Meta);
-            Assert.Equal(new string('v', 20_000), Requests.Value(_roots.Current, "k"));
+            Assert.Equal(new string('v', 20_000), TestRequests.Value(_roots.Current, "k"));
             Sys.Stop(store);
             if (!crashed)
             {
@@ -190,8 +190,8 @@ public sealed class SnapshotInstallTests : PatientTestKit
             machine.Apply(new InternalRaftRequest { MemberAttributes = new MemberAttributes { MemberId = member.Id.Value, Name = member.Name, ClientUrls = { member.ClientUrls } } });
         }
 
-        machine.Apply(Requests.Grant(7, 100));
-        machine.Apply(Requests.Put(key, value, lease: 7));
+        machine.Apply(TestRequests.Grant(7, 100));
+        machine.Apply(TestRequests.Put(key, value, lease: 7));
         var root = machine.Publish(index, 1);
         var meta = new SnapshotMeta(index, 1, root.ConfState);
         OutgoingSnapshotFile.Create(disk, new ReceivedSnapshots(disk, Snapshots).PathOf(meta))
@@ -199,7 +199,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         return meta;
     }
 
-    private static StoreCommand.Apply Apply(ulong index, string key, string value) => new(new LogSlice(Requests.Entry(index, Requests.Put(key, value))), 1);
+    private static StoreCommand.Apply Apply(ulong index, string key, string value) => new(new LogSlice(TestRequests.Entry(index, TestRequests.Put(key, value))), 1);
 
     private Proposal<EmptyResponse> Told(string clientUrl) => Wait<EmptyResponse>(
         new InternalRaftRequest { MemberAttributes = new MemberAttributes { MemberId = _self.Value, Name = "one", ClientUrls = { clientUrl } } });

@@ -10,7 +10,7 @@ using Kv.Actors.State;
 using Kv.Persistence.Checkpoint;
 using Kv.Testing;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Apply;
 

@@ -16,7 +16,7 @@ using Kv.Persistence.Threading;
 using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Apply;
 

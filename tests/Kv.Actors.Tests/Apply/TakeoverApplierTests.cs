@@ -12,7 +12,7 @@ using Kv.Actors.State;
 using Kv.Actors.Tests.State;
 using Kv.Testing;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Apply;
 

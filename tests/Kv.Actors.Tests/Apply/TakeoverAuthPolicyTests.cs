@@ -5,7 +5,7 @@ using Kv.Actors.Protos.Authpb;
 using Kv.Actors.State;
 using Kv.Actors.Tests.State;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Apply;
 

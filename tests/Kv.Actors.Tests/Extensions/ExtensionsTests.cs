@@ -5,7 +5,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Tests.Node;
 using Kv.Testing;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Extensions;
 

@@ -87,7 +87,7 @@ public sealed class KeySliceTests
         var machine = new StateMachine(new NodeId(1), 0);
         for (var i = 0; i < 10; i++)
         {
-            machine.Apply(Apply.Requests.Put($"k{i}", "v"));
+            machine.Apply(Apply.TestRequests.Put($"k{i}", "v"));
         }
 
         var root = machine.Publish(10, 1);

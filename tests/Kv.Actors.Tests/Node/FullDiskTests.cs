@@ -2,7 +2,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Persistence.Io;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 

@@ -3,7 +3,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Settings;
 using Kv.Testing;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 

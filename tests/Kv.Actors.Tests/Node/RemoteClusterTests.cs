@@ -6,7 +6,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
 using Kv.Testing.Scheduling;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 

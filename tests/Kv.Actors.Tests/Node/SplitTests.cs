@@ -5,7 +5,7 @@ using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Testing.Processes;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 

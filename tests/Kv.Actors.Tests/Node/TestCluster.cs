@@ -10,7 +10,7 @@ using Kv.Persistence.Io;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 

@@ -51,7 +51,7 @@ internal sealed class SnapshotTransferFixture
             machine.Apply(new ConfChange(ConfChangeType.AddNode, member, new ClusterMember(new NodeId(member), "", [$"http://m{member}:1"], [], IsLearner: false).ToJson()).AsV2());
         }
 
-        machine.Apply(Requests.Put("k", new string('v', 20_000)));
+        machine.Apply(TestRequests.Put("k", new string('v', 20_000)));
         var root = machine.Publish(index, 1);
         return (root, SnapshotSource.Create(Sender, [id], root));
     }

@@ -13,7 +13,7 @@ public class ProposalTableTests
     public void A_caller_is_taken_once_and_only_by_its_own_id()
     {
         var table = new ProposalTable(new NodeId(1), 0, 10);
-        var proposal = Requests.Waiting<PutResponse>(table, Requests.Put("a", "1"));
+        var proposal = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "1"));
         Assert.Null(table.Take(new RequestId(proposal.Id.Value + 1)));
         Assert.Equal(1, table.Count);
         Assert.Same(proposal, table.Take(proposal.Id));
@@ -25,9 +25,9 @@ public class ProposalTableTests
     public void A_full_table_refuses_and_a_place_that_is_given_back_can_be_taken_again()
     {
         var table = new ProposalTable(new NodeId(1), 0, 2);
-        var first = Requests.Waiting<PutResponse>(table, Requests.Put("a", "1"));
-        Requests.Waiting<PutResponse>(table, Requests.Put("a", "2"));
-        var third = new Proposal<PutResponse>(With(table, Requests.Put("a", "3")), default);
+        var first = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "1"));
+        TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "2"));
+        var third = new Proposal<PutResponse>(With(table, TestRequests.Put("a", "3")), default);
         Assert.False(table.TryAdd(third));
         Assert.Equal(2, table.Count);
         table.Take(first.Id);
@@ -38,8 +38,8 @@ public class ProposalTableTests
     public async Task A_sweep_fails_those_who_have_waited_since_before_the_deadline_and_counts_them()
     {
         var table = new ProposalTable(new NodeId(1), 0, 10);
-        var old = Requests.Waiting<PutResponse>(table, Requests.Put("a", "1"), new MonotonicTime(10));
-        var young = Requests.Waiting<PutResponse>(table, Requests.Put("a", "2"), new MonotonicTime(20));
+        var old = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "1"), new MonotonicTime(10));
+        var young = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "2"), new MonotonicTime(20));
         table.Sweep(new MonotonicTime(20), KvError.Timeout);
         Assert.Equal(KvError.Timeout, (await old.Answered).Error);
         Assert.False(young.Answered.IsCompleted);
@@ -53,7 +53,7 @@ public class ProposalTableTests
     public async Task An_answer_that_comes_after_the_failure_changes_nothing()
     {
         var table = new ProposalTable(new NodeId(1), 0, 10);
-        var proposal = Requests.Waiting<PutResponse>(table, Requests.Put("a", "1"));
+        var proposal = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "1"));
         table.Fail(proposal.Id, KvError.Timeout);
         proposal.Answer(new PutResponse(), KvError.None);
         proposal.Complete();

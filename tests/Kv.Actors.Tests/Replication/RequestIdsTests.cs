@@ -29,7 +29,7 @@ public class RequestIdsTests
     public void A_header_in_front_is_found_as_well()
     {
         var header = new InternalRaftRequest { Header = new RequestHeader { Id = 77 } }.ToByteArray();
-        var body = Requests.Put("key", "value").ToByteArray();
+        var body = TestRequests.Put("key", "value").ToByteArray();
         Assert.Equal(new RequestId(77), RequestIds.Read((byte[])[.. header, .. body]));
         Assert.Equal(new RequestId(77), RequestIds.Read((byte[])[.. body, .. header]));
     }
@@ -46,7 +46,7 @@ public class RequestIdsTests
     [Fact]
     public void A_request_without_header_has_no_id()
     {
-        Assert.Equal(default, RequestIds.Read(Requests.Put("a", "b").ToByteArray()));
+        Assert.Equal(default, RequestIds.Read(TestRequests.Put("a", "b").ToByteArray()));
         Assert.Equal(default, RequestIds.Read(default));
     }
 

@@ -16,7 +16,7 @@ using Kv.Persistence.Threading;
 using Kv.Persistence.Wal;
 using Kv.Testing;
 using Xunit;
-using static Kv.Actors.Tests.Apply.Requests;
+using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Snapshots;
 

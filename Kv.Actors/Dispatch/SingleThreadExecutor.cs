@@ -1,0 +1,115 @@
+using Akka.Dispatch;
+using Kv.Actors.Node;
+using Kv.Persistence.Threading;
+
+namespace Kv.Actors.Dispatch;
+
+/// <summary>Runs a dispatcher's actors on one dedicated thread, which sleeps while there is nothing to do.</summary>
+/// <remarks>Akka's fork-join-executor spins before it sleeps: with a lone client that took a third of a cluster's CPU time (<c>put-1</c>, three members).</remarks>
+internal sealed class SingleThreadExecutor : ExecutorService
+{
+    private readonly Lock _gate = new();
+    private readonly AutoResetEvent _work = new(initialState: false);
+    private Queue<IRunnable> _waiting = new();
+    private readonly bool _givesWay;
+    private readonly bool _gathersWrites;
+    private bool _isAsleep;
+    private bool _isOver;
+
+    /// <summary>Starts the thread.</summary>
+    /// <param name="id">The dispatcher's, and the thread's name.</param>
+    /// <param name="givesWay">Whether other threads come first when the processors are busy.</param>
+    /// <param name="gathersWrites">Whether it takes work for <see cref="AfterTurns"/>.</param>
+    public SingleThreadExecutor(string id, bool givesWay = false, bool gathersWrites = false)
+        : base(id)
+    {
+        (_givesWay, _gathersWrites) = (givesWay, gathersWrites);
+        new Thread(Run) { IsBackground = true, Name = id }.Start();
+    }
+
+    /// <inheritdoc/>
+    public override void Execute(IRunnable run)
+    {
+        bool isAsleep;
+        lock (_gate)
+        {
+            _waiting.Enqueue(run);
+            (isAsleep, _isAsleep) = (_isAsleep, false);
+        }
+
+        Wake(isAsleep);
+    }
+
+    /// <summary>Stops the thread after the queued work.</summary>
+    public override void Shutdown()
+    {
+        bool isAsleep;
+        lock (_gate)
+        {
+            _isOver = true;
+            (isAsleep, _isAsleep) = (_isAsleep, false);
+        }
+
+        Wake(isAsleep);
+    }
+
+    /// <summary>Wakes the thread. Called outside the lock, which the thread would have to wait for.</summary>
+    private void Wake(bool isAsleep)
+    {
+        if (isAsleep)
+        {
+            _work.Set();
+        }
+    }
+
+    private void Run()
+    {
+        if (_givesWay)
+        {
+            LowPriority.Enter();
+        }
+
+        if (_gathersWrites)
+        {
+            AfterTurns.Allow();
+        }
+
+        var turns = new Queue<IRunnable>();
+        while (TryTake(ref turns))
+        {
+            while (turns.TryDequeue(out var turn))
+            {
+                turn.Run();
+            }
+
+            AfterTurns.Run();
+        }
+
+        _work.Dispose();
+    }
+
+    /// <summary>Takes the whole queue, in order, in exchange for an empty one.</summary>
+    private bool TryTake(ref Queue<IRunnable> turns)
+    {
+        while (true)
+        {
+            lock (_gate)
+            {
+                if (_waiting.Count > 0)
+                {
+                    (turns, _waiting) = (_waiting, turns);
+                    return true;
+                }
+
+                if (_isOver)
+                {
+                    return false;
+                }
+
+                _isAsleep = true;
+            }
+
+            _work.WaitOne();
+        }
+    }
+}

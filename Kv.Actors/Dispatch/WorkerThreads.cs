@@ -1,0 +1,124 @@
+using Akka.Dispatch;
+using Kv.Persistence.Threading;
+
+namespace Kv.Actors.Dispatch;
+
+/// <summary>Runs a dispatcher's actors on threads of their own, apart from the process's thread pool, and gives way to the store. There are as many as processors.</summary>
+/// <remarks>If work waits and none of them takes any for a tenth of a second, because actors block them, one more is started. A thread that has been idle for a while ends.</remarks>
+internal sealed class WorkerThreads : ExecutorService
+{
+    private const int MaxThreads = 256;
+    private static readonly TimeSpan _idleTime = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
+
+    private readonly object _gate = new();                     // Monitor can wait, Lock cannot
+    private readonly Queue<IRunnable> _waiting = new();
+    private readonly Timer _check;
+    private int _threads;
+    private int _asleep;
+    private bool _isChecking;
+    private bool _hasTaken;
+    private bool _isOver;
+
+    /// <summary>Starts no thread yet.</summary>
+    /// <param name="id">The dispatcher's, and the threads' name.</param>
+    public WorkerThreads(string id)
+        : base(id) => _check = new Timer(static threads => ((WorkerThreads)threads!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+
+    /// <inheritdoc/>
+    public override void Execute(IRunnable run)
+    {
+        lock (_gate)
+        {
+            _waiting.Enqueue(run);
+            Monitor.Pulse(_gate);
+            if (_asleep >= _waiting.Count || _isOver)
+            {
+                return;
+            }
+
+            if (_threads < Environment.ProcessorCount)
+            {
+                Start();
+            }
+            else if (!_isChecking)
+            {
+                (_isChecking, _hasTaken) = (true, false);
+                _check.Change(_patience, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    /// <summary>Ends the threads after the queued work.</summary>
+    public override void Shutdown()
+    {
+        lock (_gate)
+        {
+            _isOver = true;
+            Monitor.PulseAll(_gate);
+            _check.Dispose();
+        }
+    }
+
+    private void Start()
+    {
+        _threads++;
+        new Thread(Run) { IsBackground = true, Name = Id }.Start();
+    }
+
+    /// <summary>Starts one more thread if all others are blocked.</summary>
+    private void Check()
+    {
+        lock (_gate)
+        {
+            _isChecking = _waiting.Count > 0 && !_isOver;
+            if (!_isChecking)
+            {
+                return;
+            }
+
+            if (!_hasTaken && _threads < MaxThreads)
+            {
+                Start();
+            }
+
+            _hasTaken = false;
+            _check.Change(_patience, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private void Run()
+    {
+        LowPriority.Enter();
+        while (TryTake(out var work))
+        {
+            work.Run();
+        }
+    }
+
+    private bool TryTake(out IRunnable work)
+    {
+        lock (_gate)
+        {
+            while (!_waiting.TryDequeue(out work!))
+            {
+                var wasWoken = false;
+                if (!_isOver)
+                {
+                    _asleep++;
+                    wasWoken = Monitor.Wait(_gate, _idleTime);
+                    _asleep--;
+                }
+
+                if (_waiting.Count == 0 && (_isOver || !wasWoken))
+                {
+                    _threads--;
+                    return false;
+                }
+            }
+
+            _hasTaken = true;
+            return true;
+        }
+    }
+}

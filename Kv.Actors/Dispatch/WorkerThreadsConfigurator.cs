@@ -1,0 +1,12 @@
+using Akka.Configuration;
+using Akka.Dispatch;
+using Kv.Actors.Dispatch;
+
+namespace Kv.Actors.Node;
+
+/// <summary>Creates the <see cref="WorkerThreads"/> of a dispatcher. HOCON names this class in the key <c>executor</c>.</summary>
+internal sealed class WorkerThreadsConfigurator(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
+{
+    /// <inheritdoc/>
+    public override ExecutorService Produce(string id) => new PacedExecutor(new WorkerThreads(id));
+}

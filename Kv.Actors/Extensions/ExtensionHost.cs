@@ -1,0 +1,147 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Streams;
+using Kv.Actors.Apply;
+using Kv.Actors.Messaging;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Requests;
+using Kv.Actors.Settings;
+
+namespace Kv.Actors.Extensions;
+
+/// <summary>Gives extensions the node's parts, and starts them when the node is ready.</summary>
+internal sealed class ExtensionHost : NodeFeature
+{
+    private readonly NodeSetup _setup;
+    private readonly LinearizableReader _reads;
+    private readonly Lazy<IActorRef> _actor;
+    private readonly bool _areInCluster;
+    private volatile IActorRef? _inCluster;
+    private readonly Lazy<KvContext> _context;
+
+    /// <summary>Starts nothing yet.</summary>
+    /// <param name="areInCluster">Whether the extensions run in the member's actor system in the Akka cluster, instead of the node's own.</param>
+    public ExtensionHost(NodeParts node, IReadOnlyList<ExtensionType> extensions, bool areInCluster)
+    {
+        var (system, actors, setup, reads, leases) = (node.System, node.TopLevel, node.Setup, node.Reads, node.Leases);
+        (_setup, _reads, Types) = (setup, reads, extensions);
+        var services = new ExtensionServices(setup.Member.PublishedState, setup.Member.Status, setup.Shared.Clock, setup.Shared.Executor, setup.Shared.Metrics.Extensions)
+        {
+            MaxRequests = setup.Settings.MaxExtensionWrites,
+            Memory = MemoryGuard.OfProcess(),
+            Read = reads.LinearizableAsync,
+            Commit = CommitAsync,
+            Grant = ttl => ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = leases.NextId().Value, TTL = ttl } }),
+            KeepAlive = leases.KeepAliveAsync,
+            Audience = setup.Member.Audience,
+            Revoke = lease => ProposeAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }),
+        };
+        Services = services;
+        _areInCluster = areInCluster;
+        var types = _areInCluster ? [] : Types;
+        _actor = new(() =>
+        {
+            setup.Member.Audience.Join();                      // they may wait for the next change without a word
+            return actors.Start(ActorProps.Of(() => new ExtensionsActor(services, types)), "extensions");
+        });
+        _context = new(() => new KvContext(
+            services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), new Lazy<ActorMaterializer>(() => system.Materializer()), failure => Logging.GetLogger(system, nameof(KvContext)).Error(failure, "a stream of changes failed: {0}", failure.Message)));
+    }
+
+    /// <summary>The operator's actors.</summary>
+    public IReadOnlyList<ExtensionType> Types { get; }
+
+    /// <summary>The parts of the node that extensions reach.</summary>
+    public ExtensionServices Services { get; }
+
+    /// <summary>The context of whoever started the node.</summary>
+    public KvContext Context => _context.Value;
+
+    /// <summary>Starts the extensions, if there are any. Repeating it changes nothing.</summary>
+    public override void AfterPublish()
+    {
+        if (Types.Count > 0 && !_areInCluster)
+        {
+            _ = _actor.Value;
+        }
+    }
+
+    /// <summary>Starts the extensions in the member's actor system in the Akka cluster, with which they end.</summary>
+    public void StartIn(ActorSystem cluster)
+    {
+        if (Types.Count > 0)
+        {
+            if (_inCluster is null)
+            {
+                _setup.Member.Audience.Join();
+            }
+
+            var (services, types) = (Services, Types);
+            _inCluster = cluster.ActorOf(ActorProps.Of(() => new ExtensionsActor(services, types)), "extensions");
+        }
+    }
+
+    /// <summary>The extensions' supervisor; null while there is none.</summary>
+    public IActorRef? Supervisor => _actor.IsValueCreated ? _actor.Value : null;
+
+    /// <summary>Stops the extensions, and waits for some seconds until they have ended.</summary>
+    /// <param name="isLast">Whether one that has not is left behind, and the log says so.</param>
+    /// <returns>Whether all have ended.</returns>
+    public Task<bool> StopExtensionsAsync(bool isLast)
+    {
+        if (Types.Count == 0 || Supervisor is not { } supervisor)
+        {
+            return Task.FromResult(true);
+        }
+
+        var done = _setup.Shared.Executor.Promise<bool>();
+        supervisor.Tell(new ExtensionsCommand.Stop(done, isLast), ActorRefs.NoSender);
+        return done.Task;
+    }
+
+    /// <summary>Stops the extension that an exception comes from which nobody caught, on a thread of its own or in an <c>async void</c> method. It starts again like one that failed.</summary>
+    /// <returns>Whether there is one, so that the process may go on.</returns>
+    public bool TakeUnhandled(Exception failure) => RuntimeBuild.LoadsCode && StopCulprit(failure);
+
+    [RequiresUnreferencedCode("It looks for the extension's methods in the stack trace.")]
+    private bool StopCulprit(Exception failure)
+    {
+        var classes = new System.Diagnostics.StackTrace(failure).GetFrames().Select(static frame => frame.GetMethod()?.DeclaringType).OfType<Type>().ToList();
+        var culprit = Types.FirstOrDefault(extension => classes.Exists(type => IsPartOf(type, extension.Actor)))
+            ?? Types.FirstOrDefault(extension => classes.Exists(type => type.Assembly == extension.Actor.Assembly));
+        if (culprit is null)
+        {
+            return false;
+        }
+
+        (_inCluster ?? _actor.Value).Tell(new ExtensionsCommand.Failed(culprit.Name, 0, failure), ActorRefs.NoSender);
+        return true;
+
+        // The compiler puts the code of async methods and lambdas into nested classes.
+        static bool IsPartOf(Type? type, Type actor) => type is not null && (type == actor || IsPartOf(type.DeclaringType, actor));
+    }
+
+    private async Task<Outcome<TxnResponse>> CommitAsync(TxnRequest txn)
+    {
+        var error = RequestValidation.CheckTxn(txn, int.MaxValue);    // the limit of operations is for clients
+        if (error != KvError.None)
+        {
+            return error;
+        }
+
+        if (!RequestValidation.IsReadOnly(txn))
+        {
+            return await ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn }).ConfigureAwait(false);
+        }
+
+        var root = await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
+        return root.Ok ? KvApplier.ReadTxn(root.Value.Kv, txn) : root.Error;
+    }
+
+    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request)
+        where TResponse : class => _setup.Proposer.ProposeForExtensionAsync<TResponse>(request);
+}

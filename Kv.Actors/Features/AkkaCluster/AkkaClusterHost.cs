@@ -1,0 +1,115 @@
+using Akka.Actor;
+using Akka.Actor.Internal;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+using Kv.Actors.Clustering;
+using Kv.Actors.Dispatch;
+using Kv.Actors.Remoting;
+
+namespace Kv.Actors.AkkaCluster;
+
+/// <summary>The parts of the actor system that a member has in the Akka cluster.</summary>
+/// <param name="Name">The cluster's name for its systems.</param>
+/// <param name="Config">The system's configuration.</param>
+/// <param name="Streams">The streams of its Akka.Remote.</param>
+/// <param name="MaxBytes">Size limit of a message.</param>
+/// <param name="Lease">Time after its last sign of life at which others take it for gone.</param>
+internal sealed record AkkaClusterParts(string Name, Config Config, MemberAkkaStreams Streams, int MaxBytes, TimeSpan Lease);
+
+/// <summary>Runs the member's actor system in the Akka cluster, apart from the node's own. When it has to leave the cluster, a new one takes its place; Raft notices none of that.</summary>
+internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore store, ActorPacer? pacer, TimeProvider clock, ILoggingAdapter log)
+{
+    private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(30);
+
+    /// <summary>Time for an actor system to hand its shards and singletons over when the member stops.</summary>
+    private static readonly TimeSpan _leaveTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private Task? _running;
+
+    /// <summary>The current actor system; null between two.</summary>
+    public ActorSystem? System { get; private set; }
+
+    /// <summary>Starts it. Repeating this changes nothing.</summary>
+    /// <param name="started">Called with each new actor system, before it joins the cluster.</param>
+    public void Start(Action<ActorSystem> started) => _running ??= Task.Run(() => RunAsync(started));
+
+    /// <summary>Leaves the cluster in order.</summary>
+    public async Task StopAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await (_running ?? Task.CompletedTask).ConfigureAwait(false);
+    }
+
+    private async Task RunAsync(Action<ActorSystem> started)
+    {
+        var pause = _shortestPause;
+        while (!_stopping.IsCancellationRequested)
+        {
+            var began = clock.GetTimestamp();
+            try
+            {
+                await RunOnceAsync(started).ConfigureAwait(false);
+            }
+            catch (Exception failure) when (failure is not OutOfMemoryException)          // anything that Akka or an extension throws: the store goes on
+            {
+                log.Error(failure, "the actor system in the Akka cluster failed, and is started again: {0}", failure.GetBaseException().Message);
+            }
+
+            pause = clock.GetElapsedTime(began) > _longestPause ? _shortestPause : pause;
+            await Task.Delay(pause, clock, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            pause = pause * 2 < _longestPause ? pause * 2 : _longestPause;
+        }
+    }
+
+    /// <summary>Runs one actor system until it ends, or the member stops.</summary>
+    private async Task RunOnceAsync(Action<ActorSystem> started)
+    {
+        var judge = new JudgeActorSetup(parts.Lease, clock) { Pacer = pacer };
+        var system = new ActorSystemImpl(parts.Name, parts.Config, ActorSystemSetup.Create(new AkkaTransportSetup(parts.Streams, parts.MaxBytes), judge));
+        system.Start();
+        try
+        {
+            System = system;
+            started(system);
+            judge.Store.SetResult(store);
+            await system.WhenTerminated.WaitAsync(_stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!system.WhenTerminated.IsCompleted)
+            {
+                Task left = CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
+                await left.WaitAsync(_leaveTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        finally
+        {
+            System = null;
+            if (await TerminateAsync(system).ConfigureAwait(false))
+            {
+                await judge.ReleaseAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Ends an actor system. While one of its actors does not end, its lease is kept as long as the store renews it: nobody else may do that actor's work.</summary>
+    /// <returns>False when the process stops without it.</returns>
+    private async Task<bool> TerminateAsync(ActorSystem system)
+    {
+        var ended = system.Terminate();
+        while (true)
+        {
+            await ended.WaitAsync(_leaveTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (ended.IsCompleted)
+            {
+                return true;
+            }
+
+            log.Warning("an actor in the Akka cluster does not stop: its handler has not returned for {0} s", (long)_leaveTimeout.TotalSeconds);
+            if (_stopping.IsCancellationRequested)
+            {
+                return false;
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using Google.Protobuf;
+using Kv.Actors.Clustering;
+using Kv.Actors.Extensions;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
+
+namespace Kv.Actors.AkkaCluster;
+
+/// <summary>The Akka cluster's nodes in the store of this member.</summary>
+internal sealed class MemberClusterStore(ExtensionServices services) : IClusterStore
+{
+    private static readonly KeyRange _keys = KeyRange.Prefix(ClusterNode.Prefix);
+
+    /// <inheritdoc/>
+    public ClusterView Current => ViewOf(services.PublishedState.Current.Kv);
+
+    /// <inheritdoc/>
+    public async Task<ClusterView> ReadAsync() => ViewOf(Unwrap(await services.Read(CancellationToken.None).ConfigureAwait(false)).Kv);
+
+    /// <inheritdoc/>
+    public async Task<IClusterLease> GrantAsync(TimeSpan ttl)
+    {
+        var asked = MonotonicTime.Now(services.Clock);
+        var granted = Unwrap(await services.Grant((long)ttl.TotalSeconds).ConfigureAwait(false));
+        var lease = new LeaseId(granted.ID);
+        return new RenewedLease(granted.ID, TimeSpan.FromSeconds(granted.TTL), asked, () => RenewAsync(lease), () => services.Revoke(lease), services.Clock);
+    }
+
+    /// <inheritdoc/>
+    public async Task<long> WriteAsync(ClusterWrite write)
+    {
+        var txn = new TxnRequest();
+        if (write.IsFirst)
+        {
+            txn.Compare.Add(new Compare
+            {
+                Key = ByteString.CopyFrom(_keys.Key),
+                RangeEnd = ByteString.CopyFrom(_keys.End ?? []),
+                Target = Compare.Types.CompareTarget.Create,
+                Result = Compare.Types.CompareResult.Equal,
+                CreateRevision = 0,
+            });
+        }
+
+        foreach (var node in write.Unchanged)
+        {
+            txn.Compare.Add(new Compare
+            {
+                Key = ByteString.CopyFromUtf8(node.Key),
+                Target = Compare.Types.CompareTarget.Mod,
+                Result = Compare.Types.CompareResult.Equal,
+                ModRevision = node.Modified,
+            });
+        }
+
+        txn.Success.Add(new RequestOp
+        {
+            RequestPut = new PutRequest
+            {
+                Key = ByteString.CopyFromUtf8(write.Node.Key),
+                Value = ByteString.CopyFrom(write.Node.ToJson()),
+                Lease = write.Lease,
+                IgnoreLease = write.Lease == 0,
+            },
+        });
+        var done = Unwrap(await services.Commit(txn).ConfigureAwait(false));
+        return done.Succeeded ? done.Header.Revision : 0;
+    }
+
+    private async Task<long> RenewAsync(LeaseId lease)
+    {
+        var kept = await services.KeepAlive(lease).ConfigureAwait(false);
+        return kept.Error == KvError.None ? Math.Max(0, kept.TtlSeconds) : -1;
+    }
+
+    private static ClusterView ViewOf(MvccRoot root)
+    {
+        var entries = new KvState(root).Range(_keys);
+        return ClusterView.Of(root.CurrentRevision, entries.Select(static entry => (entry.Key.ToString(), ClusterNode.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision))));
+    }
+
+    private static T Unwrap<T>(Outcome<T> outcome)
+        where T : class => outcome.Ok ? outcome.Value : throw new IOException($"the store answers {outcome.Error}");
+}

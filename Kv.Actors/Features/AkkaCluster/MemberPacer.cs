@@ -1,0 +1,26 @@
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Dispatch;
+using Kv.Actors.Requests;
+using Kv.Persistence.Threading;
+
+namespace Kv.Actors.AkkaCluster;
+
+/// <summary>Connects an <see cref="ActorPacer"/> with the store of this member.</summary>
+internal static class MemberPacer
+{
+    /// <summary>Creates the pacer; null where it is turned off, or the operating system does not tell what it needs.</summary>
+    /// <param name="setup">The member.</param>
+    /// <param name="system">The node's own actor system, for the log.</param>
+    public static ActorPacer? Create(NodeSetup setup, ActorSystem system)
+    {
+        var (rest, metrics) = (setup.Settings.Akka.BusyActorRest, setup.Shared.Metrics);
+        if (rest == TimeSpan.Zero || ThreadUsage.OfSystem is not { } usage)
+        {
+            return null;
+        }
+
+        var queue = new BusyActorQueue<PacedTurns>(Environment.ProcessorCount, rest);
+        return new ActorPacer(queue, () => metrics.ServedRequests.Value, usage, setup.Shared.Clock, metrics.HeldTurns, Logging.GetLogger(system, nameof(ActorPacer)));
+    }
+}

@@ -1,0 +1,88 @@
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Apply;
+using Kv.Actors.Messaging;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
+using Kv.Actors.Requests;
+using Kv.Actors.Settings;
+using Kv.Actors.State;
+
+namespace Kv.Actors.AutoCompaction;
+
+/// <summary>Runs <see cref="AutoCompactor"/> by a timer and proposes the compactions that it decides on.</summary>
+internal sealed class AutoCompactActor : HandlerActor, IWithTimers
+{
+    private readonly AutoCompactor _compactor;
+    private readonly Proposer _proposer;
+    private readonly NodeStatus _status;
+    private readonly PublishedState _published;
+    private readonly TimeProvider _clock;
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>Starts the timer.</summary>
+    public AutoCompactActor(KvSettings settings, Proposer proposer, NodeStatus status, PublishedState published, TimeProvider clock)
+    {
+        (_proposer, _status, _published, _clock) = (proposer, status, published, clock);
+        var now = MonotonicTime.Now(clock);
+        _compactor = settings.AutoCompactionRevisions > 0
+            ? AutoCompactor.Revisions(settings.AutoCompactionRevisions, now)
+            : AutoCompactor.Periodic(settings.AutoCompactionPeriod, now);
+        Receive<Check>(_ => CheckNow());
+        Receive<Compacted>(Done);
+    }
+
+    /// <inheritdoc/>
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <inheritdoc/>
+    protected override void PreStart()
+    {
+        base.PreStart();
+        CheckNow();
+    }
+
+    private void CheckNow()
+    {
+        if (_status.Raft.IsLeader)
+        {
+            _compactor.Resume();
+        }
+        else
+        {
+            _compactor.Pause();
+        }
+
+        var now = MonotonicTime.Now(_clock);
+        if (_compactor.Decide(now, _published.Current.Kv.CurrentRevision) is { } revision)
+        {
+            _log.Info("starting auto {0} compaction: revision {1}", _compactor.Mode, revision);
+            _proposer.ProposeOwnAsync<CompactionResponse>(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } })
+                .PipeTo(Self, success: outcome => new Compacted(revision, outcome.Error), failure: _ => new Compacted(revision, KvError.Stopped));
+        }
+
+        var wait = _compactor.NextCheck.Since(MonotonicTime.Now(_clock));
+        Timers.StartSingleTimer(Check.Instance, Check.Instance, wait > TimeSpan.Zero ? wait : TimeSpan.FromMilliseconds(1));
+    }
+
+    private void Done(Compacted compacted)
+    {
+        if (compacted.Error is KvError.None or KvError.Compacted)
+        {
+            _compactor.Succeeded(compacted.Revision);
+            _log.Info("completed auto {0} compaction: revision {1}", _compactor.Mode, compacted.Revision);
+            return;
+        }
+
+        _log.Warning("failed auto {0} compaction: revision {1}: {2}", _compactor.Mode, compacted.Revision, compacted.Error);
+    }
+
+    private sealed record Check
+    {
+        public static readonly Check Instance = new();
+    }
+
+    private sealed record Compacted(long Revision, KvError Error);
+}

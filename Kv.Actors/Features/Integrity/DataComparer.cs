@@ -1,0 +1,110 @@
+using Kv.Actors.Apply;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Replication;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Integrity;
+
+/// <summary>Compares the keys of all members on the leader, one slice with each call. One call at a time.</summary>
+internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, MemberState member, SharedServices shared)
+{
+    /// <summary>Calls for which a difference without a majority waits for members that do not answer: after a restart they may decide it.</summary>
+    private const int Patience = 60;
+
+    private readonly KeyWalk _walk = new(keysPerSlice);
+    private int _undecided;
+
+    /// <summary>Compares the next slice.</summary>
+    /// <returns>Who differs, if somebody does for whom there is no alarm yet.</returns>
+    public async Task<DataDifference?> CompareNextAsync()
+    {
+        var (root, self) = (member.PublishedState.Current, member.Status.Self);
+        var others = root.Members.All.Where(other => other.Id != self && !root.Alarms.Contains(other.Id, AlarmType.Corrupt)).ToList();
+        var asked = others.Where(other => member.Connected.ConnectedSince(other.Id) is not null).ToList();
+        if (asked.Count == 0 || await shared.Executor.Run("slice", () => _walk.Take(root), CancellationToken.None).ConfigureAwait(false) is not { } slice)
+        {
+            return null;
+        }
+
+        var answers = await Task.WhenAll(asked.Select(other => hashes.AskAsync(other.Id, slice))).ConfigureAwait(false);
+        List<(NodeId Member, uint Hash, bool IsVoter)> compared = [(self, slice.Hash, true)];
+        compared.AddRange(asked.Zip(answers).Where(static other => other.Second is not null).Select(static other => (other.First.Id, other.Second!.Value, !other.First.IsLearner)));
+        var outvoted = CorruptionChecker.FindOutvoted(compared, root.Members.All.Count(static each => !each.IsLearner));
+        if (outvoted is null)
+        {
+            return null;                                       // too few have answered: the same slice once more
+        }
+
+        var isKnown = outvoted.All(each => root.Alarms.Contains(each, AlarmType.Corrupt));
+        if (isKnown)
+        {
+            _undecided = 0;
+            if (_walk.Advance(slice))
+            {
+                shared.Metrics.KeysCompared.Set((shared.Clock.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalSeconds);
+            }
+
+            return null;
+        }
+
+        if (outvoted is [{ Value: 0 }] && compared.Count <= others.Count && ++_undecided < Patience)
+        {
+            return null;
+        }
+
+        var other = compared.Find(each => each.Hash != slice.Hash).Member;
+        return await NarrowAsync(slice, other).ConfigureAwait(false) is var (where, hash) ? new DataDifference(outvoted, where, self, other, hash) : null;
+    }
+
+    /// <summary>Halves a slice that differs until one key is left, or the other member can no longer tell.</summary>
+    /// <returns>The first keys that differ, and the other member's hash of them; null if they do not differ after all.</returns>
+    private async Task<(KeySlice Where, uint Hash)?> NarrowAsync(KeySlice slice, NodeId other)
+    {
+        uint? differing = null;
+        while (true)
+        {
+            var half = await TakeAsync(slice.Range, Math.Max(1, slice.Keys / 2)).ConfigureAwait(false);
+            if (half is null || await hashes.AskAsync(other, half).ConfigureAwait(false) is not { } hash)
+            {
+                return differing is { } last ? (slice, last) : null;
+            }
+
+            if (hash != half.Hash)
+            {
+                if (half.Keys <= 1)
+                {
+                    return (half, hash);
+                }
+
+                (slice, differing) = (half, hash);
+            }
+            else if (half.Range == slice.Range || await TakeAsync(new KeyRange(half.Range.End!, slice.Range.End), int.MaxValue).ConfigureAwait(false) is not { } rest)
+            {
+                return null;
+            }
+            else
+            {
+                (slice, differing) = (rest, null);
+            }
+        }
+
+        async Task<KeySlice?> TakeAsync(KeyRange range, int maxKeys) =>
+            (await shared.Executor.Run("slice", () => member.PublishedState.Current.Kv.Slice(range, slice.Revision, maxKeys), CancellationToken.None).ConfigureAwait(false)).Value;
+    }
+}
+
+/// <summary>Members whose data differ, and the first keys for which they do.</summary>
+/// <param name="Members">Those that differ from the majority; member 0 where there is none.</param>
+/// <param name="Where">The keys, and this member's hash of them.</param>
+/// <param name="Self">This member.</param>
+/// <param name="Other">A member with another hash.</param>
+/// <param name="Hash">That hash.</param>
+internal sealed record DataDifference(IReadOnlyList<NodeId> Members, KeySlice Where, NodeId Self, NodeId Other, uint Hash)
+{
+    /// <inheritdoc/>
+    public override string ToString() => string.Create(
+        System.Globalization.CultureInfo.InvariantCulture,
+        $"the first keys that differ are from {RequestText.Of(Where.Range.Key)} to before {(Where.Range.IsFromKey ? "the end" : RequestText.Of(Where.Range.End!))}, at revision {Where.Revision}: hash {Where.Hash:x8} on member {Self}, {Hash:x8} on member {Other}");
+}

@@ -1,0 +1,86 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Akka.Event;
+using Kv.Actors.Apply;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Requests;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Lineages;
+
+/// <summary>Gives a lineage its id: proposes a random one unless another member has, and stores the one that is committed in the member's identity.</summary>
+/// <param name="setup">The member.</param>
+/// <param name="log">Gets one line when the id is stored.</param>
+internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
+{
+    /// <summary>Whether the member's lineage has its id.</summary>
+    public bool IsDone => Own.Id != 0;
+
+    private Lineage Own => setup.Member.Status.Lineage;
+
+    /// <summary>Draws a number that no other lineage has. A simulation's seed makes it repeatable.</summary>
+    public static ulong Draw(ulong? seed, NodeId member, Incarnation run)
+    {
+        var number = seed is { } fixedSeed
+            ? new Prng(fixedSeed ^ new Prng(member.Value).NextULong() ^ run.RequestIdBase).NextULong()
+            : BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        return Math.Max(number, LineageTag.EmptyBasis + 1);
+    }
+
+    /// <summary>Whether a member with this lineage may serve from a state: the state has the member, and is of that lineage.</summary>
+    public static bool IsCurrent(StoreRoot root, Lineage own, NodeId self) =>
+        root.Members.Find(self) is not null
+        && (own == Lineage.None || IsCommitted(root, own) || (own.Tag == Lineage.Empty.Tag && root.Members.All.Any(InitialCluster.IsBootstrapped)));
+
+    /// <summary>Proposes and stores what is due. A new lineage is due before its first member is published; that of released data when all members are updated.</summary>
+    /// <remarks>The caller has seen a proposal of its own applied, so the state is recent.</remarks>
+    /// <returns>None, also if nothing is due yet; or why the proposal failed.</returns>
+    /// <exception cref="IOException">The identity cannot be written.</exception>
+    public async Task<KvError> AdvanceAsync()
+    {
+        var root = setup.Member.PublishedState.Current;
+        if (!IsCommitted(root, Own) && Next(root) is { } next)
+        {
+            var entry = new LineageSet { Lineage = next.ToJson(), Replaces = root.Lineage.Id };
+            if (await setup.Proposer.PublishAsync(() => new InternalRaftRequest { LineageSet = entry }).ConfigureAwait(false) is var error and not KvError.None)
+            {
+                return error;
+            }
+
+            root = setup.Member.PublishedState.Current;
+        }
+
+        if (!IsDone && IsCommitted(root, Own))
+        {
+            var agreed = root.Lineage;
+            await setup.Shared.Executor.Run("identity", () => setup.ChangeIdentity(identity => identity with { Lineage = agreed })).ConfigureAwait(false);
+            setup.Member.Status.Lineage = agreed;
+            log.Info("the members have agreed on a lineage", [("lineage", agreed.Description), ("revision", root.Kv.CurrentRevision)]);
+        }
+
+        return KvError.None;
+    }
+
+    private static bool IsCommitted(StoreRoot root, Lineage own) => root.Lineage.Id != 0 && own.Matches(root.Lineage.Tag);
+
+    /// <summary>Returns the lineage to propose; null while a member may be of a release that cannot apply it.</summary>
+    private Lineage? Next(StoreRoot root)
+    {
+        var isMixedBootstrap = Own.Tag == Lineage.Empty.Tag && (setup.Member.HasPeerWithoutLineage || root.Members.All.Any(InitialCluster.IsBootstrapped));
+        var next = Own.IsPending && !isMixedBootstrap ? Own
+            : root.DataVersion >= DataVersion.HasLineage && root.Lineage.Id == 0 ? Lineage.None
+            : null;
+        return next is null ? null : next.Replacing(root.Lineage) with
+        {
+            Id = Draw(~setup.Host.Seed, setup.Identity.Member, setup.Incarnations.Current),
+            CreatedAt = Math.Max(0, setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
+            Cluster = setup.Identity.Cluster,
+            Token = next.Token.Length > 0 ? next.Token : HasOriginalToken ? setup.Settings.ClusterToken : "",
+        };
+    }
+
+    /// <summary>Whether the token in the settings is the one that the ids were computed with. A member that was added later does not have it.</summary>
+    private bool HasOriginalToken => setup.Identity.Founders is [var first, ..] && MemberIds.Founding(first.PeerUrls, setup.Settings.ClusterToken) == first.Id;
+}

@@ -1,0 +1,101 @@
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Messaging;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Replication;
+using Kv.Actors.Requests;
+
+namespace Kv.Actors.Repair;
+
+/// <summary>Asks for this member's vote, after it was taken in as a learner without data, until it has it; and clears the alarms for its old id.</summary>
+internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
+{
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+
+    private readonly MembershipService _membership;
+    private readonly MemberState _member;
+    private readonly Proposer _proposer;
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly bool _staysLearner;
+    private bool _wasLearner;
+
+    /// <summary>Begins after a first pause.</summary>
+    public RejoinedMemberActor(MembershipService membership, NodeSetup setup)
+    {
+        (_membership, _member, _proposer, _staysLearner) = (membership, setup.Member, setup.Proposer, setup.Identity.StaysLearner);
+        Receive<Ask>(_ => AskForVote());
+        Receive<Answered>(_ => AskLater());                    // the leader refuses until this member has most of its log
+    }
+
+    /// <inheritdoc/>
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <inheritdoc/>
+    protected override void PreStart()
+    {
+        base.PreStart();
+        AskLater();
+    }
+
+    private void AskLater() => Timers.StartSingleTimer(Ask.Instance, Ask.Instance, _pause);
+
+    private void AskForVote()
+    {
+        switch (_member.PublishedState.Current.Members.Find(_member.Status.Self))
+        {
+            case null:                                         // its log has not come as far as its own addition
+                AskLater();
+                return;
+            case { IsLearner: true }:
+                _wasLearner = true;
+                if (!ClearAlarms() && _staysLearner)
+                {
+                    Context.Stop(Self);
+                    return;
+                }
+
+                if (_staysLearner)
+                {
+                    AskLater();
+                    return;
+                }
+
+                _membership.PromoteAsync(_member.Status.Self).PipeTo(Self, success: static _ => Answered.Instance, failure: static _ => Answered.Instance);
+                return;
+            default:
+                if (_wasLearner)
+                {
+                    _log.Info("this member has caught up, and votes: {0}", _member.Status.Self);
+                }
+
+                Context.Stop(Self);
+                return;
+        }
+    }
+
+    /// <summary>Clears what was raised for members that are gone, this one's old id among them: an alarm for differing data stops all writes.</summary>
+    /// <returns>Whether there were any.</returns>
+    private bool ClearAlarms()
+    {
+        var root = _member.PublishedState.Current;
+        var outdated = root.Alarms.Of(AlarmType.Corrupt).Where(alarm => root.Members.WasRemoved(new NodeId(alarm.MemberID))).ToList();
+        foreach (var alarm in outdated)
+        {
+            _proposer.SetCorruptAsync(alarm.MemberID, isCorrupt: false);           // if it is lost, the next turn repeats it
+        }
+
+        return outdated.Count > 0;
+    }
+
+    private sealed record Ask
+    {
+        public static readonly Ask Instance = new();
+    }
+
+    private sealed record Answered
+    {
+        public static readonly Answered Instance = new();
+    }
+}

@@ -1,0 +1,127 @@
+using System.Text;
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Bootstrap;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Peers;
+using Kv.Actors.Requests;
+
+namespace Kv.Actors.Repair;
+
+/// <summary>Removes surplus members, one at a time, while the rest stays a healthy majority. The leader does it, and hands over first if it is surplus itself.</summary>
+/// <param name="setup">This member.</param>
+/// <param name="size">Which members there shall be.</param>
+/// <param name="membership">Removes them.</param>
+/// <param name="transfer">Hands leadership over.</param>
+/// <param name="peers">Calls the other members.</param>
+/// <param name="log">Gets a line for each removal, and one when it has to wait.</param>
+internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, MembershipService membership, LeaderTransfer transfer, IActorRef peers, ILoggingAdapter log)
+{
+    private static readonly TimeSpan _askAgain = TimeSpan.FromMilliseconds(500), _sizeAge = TimeSpan.FromSeconds(1);
+
+    private readonly MonotonicTime _started = MonotonicTime.Now(setup.Shared.Clock);
+    private string _told = "";
+
+    /// <summary>Takes the next step, if this member leads.</summary>
+    /// <param name="maxAge">Age up to which an earlier answer of the StatefulSet will do.</param>
+    /// <returns>Whether a member was removed: another may follow at once.</returns>
+    public async Task<bool> StepAsync(TimeSpan maxAge)
+    {
+        var member = setup.Member;
+        if (!member.Status.Raft.IsLeader || await size.ReadAsync(maxAge).ConfigureAwait(false) is not { } wanted)
+        {
+            return false;
+        }
+
+        var members = member.PublishedState.Current.Members;
+        var surplus = SurplusMembers.Find(members, wanted, SilentFor);
+        var health = membership.Rules();
+        if (surplus.FirstOrDefault(each => health.MayLeave(each.Id) == KvError.None) is not { } next)
+        {
+            Tell(surplus.IsEmpty ? "" : "the cluster has more members than it shall have: one leaves as soon as the rest is a healthy majority");
+            return false;
+        }
+
+        if (!wanted.HasNames && await FindOtherSizeAsync(members).ConfigureAwait(false) is { } other)
+        {
+            Tell($"the cluster has more members than kv.cluster.size says here, {setup.Settings.Size}: one leaves as soon as all members say the same: {other}");
+            return false;
+        }
+
+        if (next.Id == member.Status.Self)
+        {
+            var staying = members.All.Where(each => !each.IsLearner && !surplus.Contains(each)).Select(static each => each.Id);
+            if (member.Connected.LongestConnected(staying) is { } heir)
+            {
+                log.Info("this member is surplus and hands over leadership before it leaves: to member {0}", heir);
+                await transfer.TransferAsync(heir, CancellationToken.None).ConfigureAwait(false);
+            }
+
+            return false;                                      // the next leader removes it
+        }
+
+        log.Info("removing a surplus member: {0} ({1}): the cluster shall have {2} members and has {3}", next.Id, WantedMembers.NameOf(next), wanted.Count, members.Count);
+        _told = "";
+        return (await membership.RemoveSurplusAsync(next.Id).ConfigureAwait(false)).Ok;
+    }
+
+    /// <summary>Has this member leave the cluster before its process ends, if its StatefulSet has it no more. Every other stop is none of the cluster's business.</summary>
+    /// <returns>Completes when it is removed, or need not be. Kubernetes ends the process if it takes too long, and the leader removes the member later.</returns>
+    public async Task LeaveAsync()
+    {
+        if (!size.HasNames || await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false) is not { } wanted || !wanted.IsSurplus(setup.Settings.Name))
+        {
+            return;
+        }
+
+        log.Info("this member leaves the cluster before it ends: {0} has {1} members", setup.Settings.Size, wanted.Count);
+        while (!setup.Ended.Task.IsCompleted && setup.Member.PublishedState.Current.Members.Count > 1)
+        {
+            _ = Ask(default);
+            await Task.WhenAny(setup.Ended.Task, Task.Delay(_askAgain, setup.Shared.Clock)).ConfigureAwait(false);
+            if (await size.ReadAsync(_sizeAge).ConfigureAwait(false) is { } now && !now.IsSurplus(setup.Settings.Name))
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>Finds a connected member that is set to another number, or does not say; null when all agree.</summary>
+    private async Task<string?> FindOtherSizeAsync(MemberSet members)
+    {
+        foreach (var other in members.All.Where(each => setup.Member.Connected.ConnectedSince(each.Id) is not null).ToList())
+        {
+            var reply = await Ask(other.Id).ConfigureAwait(false);
+            var said = Encoding.UTF8.GetString(reply.Body.Span);
+            if (reply.Error != KvError.None || said != setup.Settings.Size.ToString())
+            {
+                return $"{WantedMembers.NameOf(other)} says {(reply.Error == KvError.None ? said : "nothing")}";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Has a member, or the leader, look for surplus members; the answer is its own setting.</summary>
+    private Task<PeerReply> Ask(NodeId member)
+    {
+        var reply = setup.Shared.Executor.Promise<PeerReply>();
+        peers.Tell(new PeerCommand.Call(member, PeerRpc.Size, default, reply), ActorRefs.NoSender);
+        return reply.Task;
+    }
+
+    private TimeSpan SilentFor(NodeId member) =>
+        member == setup.Member.Status.Self ? TimeSpan.Zero : MonotonicTime.Now(setup.Shared.Clock).Since(setup.Member.Connected.LastHeard(member) ?? _started);
+
+    private void Tell(string why)
+    {
+        if (why.Length > 0 && why != _told)
+        {
+            log.Warning("{0}", why);
+        }
+
+        _told = why;
+    }
+}

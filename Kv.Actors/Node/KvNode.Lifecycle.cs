@@ -1,0 +1,132 @@
+using Akka.Actor;
+using Kv.Actors.Bootstrap;
+using Kv.Actors.Model;
+using Kv.Actors.Requests;
+using Kv.Persistence.Plugins;
+
+namespace Kv.Actors.Node;
+
+/// <content>The order in which a member's features start, and in which the member stops.</content>
+public sealed partial class KvNode
+{
+    /// <summary>Starts the features, and begins to answer other members' calls.</summary>
+    internal void Start()
+    {
+        _parts.ServePeers();
+        NodeGauges.Connect(this, StorageExtension.For(System).Disk, _directory);
+        Attach(System);
+        if (_setup.Host.Akka is { } side)
+        {
+            Attach(side.System);
+        }
+
+        // However the node ends, callers must not wait for actors that have stopped.
+        Ended.ContinueWith(_ => Refuse(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        foreach (var feature in _features)
+        {
+            feature.Start();
+        }
+    }
+
+    /// <summary>
+    /// Waits for a leader and publishes this member's name, client URLs and API version to the cluster. Then the member is ready, and its extensions start.
+    /// </summary>
+    /// <returns>None, or why the member could not be published. It never times out: replaying a long log or waiting for a majority may take long.</returns>
+    public async Task<KvError> PublishAsync()
+    {
+        foreach (var feature in _features)
+        {
+            if (await feature.BeforePublishAsync().ConfigureAwait(false) is var failed and not KvError.None)
+            {
+                return failed;
+            }
+        }
+
+        if (await MemberPublisher.PublishAsync(_setup).ConfigureAwait(false) is var error and not KvError.None)
+        {
+            return error;
+        }
+
+        if (Settings.ForceNewCluster)
+        {
+            ForcedCluster.Done(_setup.Host.Disk, Settings);
+        }
+
+        foreach (var feature in _features)
+        {
+            feature.AfterPublish();
+        }
+
+        return KvError.None;
+    }
+
+    /// <summary>
+    /// Leaves the cluster if it was scaled down, transfers leadership, stops every part and waits. Callers that still wait get <see cref="KvError.Stopped"/>.
+    /// </summary>
+    public async ValueTask DisposeAsync()
+    {
+        WriteReleaseFile();                                    // before the first await: a simulation cannot repeat work on the thread pool
+        foreach (var feature in _features)
+        {
+            await feature.StopAsync().ConfigureAwait(false);
+        }
+
+        // Extensions stop in two steps: first while their last writes still succeed, and again when their waiting requests have failed.
+        var haveEnded = await _extensions.StopExtensionsAsync(isLast: false).ConfigureAwait(false);
+        if (!Ended.IsCompleted)
+        {
+            await TransferLeadershipOnShutdownAsync().ConfigureAwait(false);
+        }
+
+        Refuse();
+        haveEnded = haveEnded || await _extensions.StopExtensionsAsync(isLast: true).ConfigureAwait(false);
+        if (_ownsSystem && haveEnded)
+        {
+            await System.Terminate().ConfigureAwait(false);
+        }
+        else
+        {
+            await _parts.TopLevel.StopAsync(leftBehind: haveEnded ? null : _extensions.Supervisor).ConfigureAwait(false);
+            _ = _ownsSystem ? System.Terminate() : Task.CompletedTask;             // not awaited: a blocked extension would delay it
+        }
+
+        if (_setup.Transport is IAsyncDisposable transport)
+        {
+            await transport.DisposeAsync().ConfigureAwait(false);
+        }
+
+        await _setup.IncarnationFile.DrainAsync(_setup.Shared.Clock).ConfigureAwait(false);        // before another process can lock the directory
+        _setup.IncarnationFile.Dispose();
+        _directory.Dispose();
+    }
+
+    /// <summary>Lets the actors of an actor system find this node.</summary>
+    private void Attach(ActorSystem system)
+    {
+        NodeExtension.For(system).Node = this;
+        foreach (var feature in _features)
+        {
+            feature.Attach(system);
+        }
+    }
+
+    /// <summary>Records which release the data needs, for an older program that may be started here next.</summary>
+    private void WriteReleaseFile()
+    {
+        try
+        {
+            ReleaseFile.Write(_setup.Host.Disk, _directory.Root, PublishedState.Current.DataVersion);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return;                                            // the disk may be full; an older program then stops when it reads the log
+        }
+    }
+
+    /// <summary>Fails all waiting callers and refuses new ones, as stopped.</summary>
+    private void Refuse()
+    {
+        _setup.Proposer.Close();
+        _stopping.Cancel();
+    }
+}

@@ -1,0 +1,25 @@
+using Kv.Actors.Apply;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Requests;
+
+/// <summary>Publishes a member's attributes to the cluster. Each proposal is retried until it is applied or the node stops.</summary>
+internal static class MemberPublisher
+{
+    /// <summary>Publishes the member's name, client URLs and data version, and the API version unless the cluster has it already.</summary>
+    public static async Task<KvError> PublishAsync(NodeSetup setup)
+    {
+        var attributes = new MemberAttributes { MemberId = setup.Member.Status.Self.Value, Name = setup.Settings.Name, DataVersion = DataVersion.Latest };
+        attributes.ClientUrls.AddRange(setup.Settings.AdvertiseClientUrls);
+        var error = await setup.Proposer.PublishAsync(() => new InternalRaftRequest { MemberAttributes = attributes }).ConfigureAwait(false);
+        return error == KvError.None && setup.Member.PublishedState.Current.ClusterVersion != EtcdMetadata.Version
+            ? await PublishVersionAsync(setup).ConfigureAwait(false)
+            : error;
+    }
+
+    /// <summary>Publishes the API version.</summary>
+    public static Task<KvError> PublishVersionAsync(NodeSetup setup) =>
+        setup.Proposer.PublishAsync(static () => new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSet { Version = EtcdMetadata.Version } });
+}

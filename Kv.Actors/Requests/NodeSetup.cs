@@ -1,0 +1,102 @@
+using Akka.Actor;
+using Kv.Actors.Apply;
+using Kv.Actors.Auth;
+using Kv.Actors.Bootstrap;
+using Kv.Actors.Lease;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Peers;
+using Kv.Actors.Remoting;
+using Kv.Actors.Replication;
+using Kv.Actors.Settings;
+using Kv.Actors.Snapshots;
+
+namespace Kv.Actors.Requests;
+
+/// <summary>The settings, state and services that a member's actors, requests and features share.</summary>
+/// <param name="Settings">Limits and everything else that is configured.</param>
+/// <param name="Member">This member's state.</param>
+/// <param name="Shared">Clock, executor and metrics.</param>
+/// <param name="Host">The disk, clock, network and threads.</param>
+internal sealed record NodeSetup(KvSettings Settings, MemberState Member, SharedServices Shared, HostServices Host)
+{
+    private readonly Lock _identityGate = new();
+    private MemberIdentity? _storedIdentity;
+
+    /// <summary>The identity of this member at its start.</summary>
+    public required MemberIdentity Identity { get; init; }
+
+    /// <summary>This incarnation of the member, and those it heard of from others.</summary>
+    public required IncarnationRecord Incarnations { get; init; }
+
+    /// <summary>Persists newer records of incarnations.</summary>
+    public required IncarnationFile IncarnationFile { get; init; }
+
+    /// <summary>The store, empty.</summary>
+    public required StateMachine Machine { get; init; }
+
+    /// <summary>The newest checkpoint's keys, which are being loaded; null for a small one.</summary>
+    public CheckpointPreload? Preload { get; init; }
+
+    /// <summary>Replicates requests.</summary>
+    public required Proposer Proposer { get; init; }
+
+    /// <summary>Tokens of users who logged in.</summary>
+    public required SimpleTokens Tokens { get; init; }
+
+    /// <summary>Keeps the leases' deadlines on the leader.</summary>
+    public required SynchronizedLessor Lessor { get; init; }
+
+    /// <summary>Measures how long the current write to the log has taken.</summary>
+    public required DiskWait DiskWait { get; init; }
+
+    /// <summary>Carries messages to other members.</summary>
+    public required IPeerTransport Transport { get; init; }
+
+    /// <summary>Whether the node's own actor system uses Akka.Remote, so that extensions on different members reach each other.</summary>
+    public bool HasExtensionRemoting { get; init; }
+
+    /// <summary>The handlers of other members' calls.</summary>
+    public PeerRpcHandlers Handlers { get; } = new();
+
+    /// <summary>Completes when all actors have started, or fails with the reason.</summary>
+    public TaskCompletionSource<NodeActors> Started { get; } = Shared.Executor.Promise<NodeActors>();
+
+    /// <summary>Completes with the reason when the node cannot continue.</summary>
+    public TaskCompletionSource<NodeExitReason> Ended { get; } = Shared.Executor.Promise<NodeExitReason>();
+
+    /// <summary>Changes the stored identity; it is durable when this returns. Thread-safe, and blocks.</summary>
+    public void ChangeIdentity(Func<MemberIdentity, MemberIdentity> change)
+    {
+        lock (_identityGate)
+        {
+            var changed = change(_storedIdentity ?? Identity);
+            IdentityFile.Write(Host.Disk, Settings.DataDir, changed);
+            _storedIdentity = changed;
+        }
+    }
+
+    /// <summary>Asks an actor, for as long as a request may take.</summary>
+    /// <param name="actor">Who is asked.</param>
+    /// <param name="question">Makes the message around the promise of its answer.</param>
+    /// <param name="cancel">Gives up earlier.</param>
+    /// <exception cref="TimeoutException">It is too busy to answer, or stopped.</exception>
+    public Task<T> AskAsync<T>(IActorRef actor, Func<TaskCompletionSource<T>, object> question, CancellationToken cancel = default)
+    {
+        var answer = Shared.Executor.Promise<T>();
+        actor.Tell(question(answer), ActorRefs.NoSender);
+        return answer.Task.WaitAsync(Settings.RequestTimeout, Shared.Clock, cancel);
+    }
+
+    /// <summary>Returns the function that sends a call to the current leader and returns its answer.</summary>
+    public Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> AskLeader(NodeActors actors) => (call, body) =>
+    {
+        var reply = Shared.Executor.Promise<PeerReply>();
+        actors.Peers.Tell(new PeerCommand.Call(default, call, body, reply), ActorRefs.NoSender);
+        return reply.Task;
+    };
+}
+
+/// <summary>The actors used by the node's handle.</summary>
+internal sealed record NodeActors(IActorRef Raft, IActorRef Store, IActorRef Lessor, IActorRef WatchHub, IActorRef Peers);

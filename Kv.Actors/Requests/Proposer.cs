@@ -1,0 +1,216 @@
+using Akka.Actor;
+using Kv.Actors.Apply;
+using Kv.Actors.Auth;
+using Kv.Actors.Lease;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Raft;
+using Kv.Actors.Replication;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Requests;
+
+/// <summary>Replicates requests on behalf of the gateway, the lessor and extensions. Thread-safe.</summary>
+internal sealed class Proposer(ProposalTable waiting, NodeStatus status, PublishedState published, long quotaBytes, int maxRequestBytes, long minLeaseTtlSeconds, TimeProvider clock)
+{
+    private readonly Lock _gate = new();
+    private readonly RequestMemory _memory = new();
+    private Task<Outcome<AlarmResponse>>? _raising;
+    private volatile IActorRef? _raft;
+    private volatile bool _stopped;
+
+    /// <summary>Quota of persisted events, in bytes.</summary>
+    public long EventQuotaBytes { get; init; } = long.MaxValue / 2;
+
+    /// <summary>Number of proposals that wait for an answer.</summary>
+    public long Waiting => waiting.Count;
+
+    /// <summary>Number of proposals that failed since the start.</summary>
+    public long Failed => waiting.Failed;
+
+    /// <summary>Accepts proposals and sends them to the Raft actor from now on; before that they are refused as stopped.</summary>
+    public void Open(IActorRef raft) => _raft = raft;
+
+    /// <summary>Refuses new proposals from now on and fails those that wait.</summary>
+    public void Close()
+    {
+        _stopped = true;
+        waiting.FailAll(KvError.Stopped);
+    }
+
+    /// <summary>Replicates a client's request and returns the result of applying it, or the error if it was not accepted.</summary>
+    /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
+    /// <param name="request">The request.</param>
+    /// <param name="caller">The user whose permissions count where it is applied.</param>
+    public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
+        where TResponse : class
+    {
+        ArgumentNullException.ThrowIfNull(caller);
+        return AdmitAsync<TResponse>(request, new RequestHeader { User = caller.User, AuthRevision = caller.Revision });
+    }
+
+    /// <summary>Replicates an extension's request. Alarms, quota and load count as for a client's; permissions do not.</summary>
+    /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
+    public Task<Outcome<TResponse>> ProposeForExtensionAsync<TResponse>(InternalRaftRequest request)
+        where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true });
+
+    private Task<Outcome<TResponse>> AdmitAsync<TResponse>(InternalRaftRequest request, RequestHeader header)
+        where TResponse : class
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        if (request.LeaseGrant is { } grant)
+        {
+            grant.TTL = Math.Max(grant.TTL, minLeaseTtlSeconds);       // not where it is applied: members' election timeouts may differ, and with them the minimum
+        }
+
+        if (RequestValidation.CheckName(request) is var tooLong and not KvError.None)
+        {
+            return Refused<TResponse>(tooLong);
+        }
+
+        if (status.CommitIndex > status.AppliedIndex + Limits.MaxApplyGap)
+        {
+            return Refused<TResponse>(KvError.RequestTooManyRequests);
+        }
+
+        var root = published.Current;
+        var refusal = WriteAdmission.Check(request, root.Takeover, root.Alarms);
+        var cost = WriteCost.Of(request);
+        if (refusal == KvError.None && WriteAdmission.IsOverQuota(cost, root.Kv.Stats, quotaBytes))
+        {
+            return NoSpaceAsync<TResponse>();
+        }
+
+        if (refusal == KvError.None && WriteAdmission.IsOverEventQuota(cost, root.Kv.Stats, EventQuotaBytes))
+        {
+            return Refused<TResponse>(KvError.EventsFull);
+        }
+
+        if (refusal == KvError.None && request.Txn is { } txn && TxnValueLimit.IsTooMuch(root.Kv, txn))
+        {
+            return Refused<TResponse>(KvError.TooManyOps);
+        }
+
+        // A follower may not have heard yet that an alarm was cleared; the check is repeated where the request is applied.
+        return refusal != KvError.None && status.Raft.IsLeader
+            ? Refused<TResponse>(refusal)
+            : ProposeAsync<TResponse>(request, header, term: 0);
+    }
+
+    /// <summary>Replicates a request of the node itself, which needs no permissions and is accepted even while an earlier run's log is being applied.</summary>
+    /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
+    /// <param name="request">The request.</param>
+    /// <param name="term">The only term in which it may be proposed, by this member as its leader; 0 for any.</param>
+    public Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request, ulong term = 0)
+        where TResponse : class
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return ProposeAsync<TResponse>(request, new RequestHeader { Internal = true }, term);
+    }
+
+    /// <summary>Replicates a request of the node itself, and repeats it after each time-out.</summary>
+    /// <returns>None, or why it was refused.</returns>
+    public async Task<KvError> PublishAsync(Func<InternalRaftRequest> request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        while (true)
+        {
+            var answer = await ProposeOwnAsync<EmptyResponse>(request()).ConfigureAwait(false);
+            if (answer.Error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost or KvError.DeadlineExceeded))
+            {
+                return answer.Error;
+            }
+        }
+    }
+
+    /// <summary>Replicates a membership change and returns the members after it, or the error.</summary>
+    public Task<Outcome<MemberSet>> ProposeConfChangeAsync(ConfChange change)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        var proposal = new MembershipProposal(change with { Id = waiting.NextId().Value }, MonotonicTime.Now(clock));
+        return Send(proposal, maxRequestBytes) is var refused and not KvError.None ? Task.FromResult<Outcome<MemberSet>>(refused) : proposal.Answered;
+    }
+
+    private Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, RequestHeader header, ulong term)
+        where TResponse : class
+    {
+        header.Id = waiting.NextId().Value;
+        request.Header = header;
+        var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), RequestEncoder.Encode(request, _memory)) { RequiredTerm = term };
+        // A step of a take-over may hold the largest request that another etcd took, and what came before it.
+        var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
+        return Send(proposal, maxBytes) is var refused and not KvError.None ? Refused<TResponse>(refused) : proposal.Answered;
+    }
+
+    private KvError Send(Proposal proposal, int maxBytes)
+    {
+        if (_stopped || _raft is not { } raft)
+        {
+            return KvError.Stopped;
+        }
+
+        if (RequestValidation.CheckSize(proposal.Bytes.Length, maxBytes) is var tooLarge and not KvError.None)
+        {
+            return tooLarge;
+        }
+
+        if (!waiting.TryAdd(proposal))
+        {
+            return KvError.RequestTooManyRequests;
+        }
+
+        raft.Tell(proposal, ActorRefs.NoSender);
+        if (_stopped)
+        {
+            waiting.Fail(proposal.Id, KvError.Stopped);        // Close ran after the check above, so nobody else fails this proposal
+        }
+
+        return KvError.None;
+    }
+
+    /// <summary>Creates the lessor's functions for proposals.</summary>
+    public LessorProposals ForLessor() => new(
+        (term, leases) => Task.WhenAll(leases.Select(lease =>
+            ProposeAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }, new RequestHeader { Internal = true }, (ulong)term))),
+        async (term, leases) =>
+        {
+            var request = new LeaseCheckpointRequest();
+            request.Checkpoints.AddRange(leases.Select(static lease =>
+                new LeaseCheckpoint { ID = lease.Id.Value, RemainingTTL = lease.RemainingSeconds }));
+            return (await ProposeAsync<LeaseCheckpointResponse>(new InternalRaftRequest { LeaseCheckpoint = request }, new RequestHeader { Internal = true }, (ulong)term).ConfigureAwait(false)).Error;
+        });
+
+    /// <summary>Refuses a request that exceeds this member's quota, after raising the alarm; nothing of the request enters the log.</summary>
+    private async Task<Outcome<TResponse>> NoSpaceAsync<TResponse>()
+        where TResponse : class
+    {
+        await RaiseNoSpaceAsync().ConfigureAwait(false);
+        return KvError.NoSpace;
+    }
+
+    /// <summary>Raises the alarm that this member's quota is used up, once for all requests that meet it meanwhile.</summary>
+    public Task<Outcome<AlarmResponse>> RaiseNoSpaceAsync()
+    {
+        lock (_gate)
+        {
+            if (_raising is null || _raising.IsCompleted)
+            {
+                var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace, MemberID = status.Self.Value };
+                _raising = ProposeOwnAsync<AlarmResponse>(new InternalRaftRequest { Alarm = alarm });
+            }
+
+            return _raising;
+        }
+    }
+
+    /// <summary>Raises the alarm for a member whose data differ from the others', or clears it. Whoever needs it repeats a call that was refused or lost.</summary>
+    public Task<Outcome<AlarmResponse>> SetCorruptAsync(ulong member, bool isCorrupt) => ProposeOwnAsync<AlarmResponse>(new InternalRaftRequest
+    {
+        Alarm = new AlarmRequest { Action = isCorrupt ? AlarmRequest.Types.AlarmAction.Activate : AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Corrupt, MemberID = member },
+    });
+
+    private static Task<Outcome<TResponse>> Refused<TResponse>(KvError error)
+        where TResponse : class => Task.FromResult<Outcome<TResponse>>(error);
+}

@@ -1,0 +1,154 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+using Kv.Actors.Clustering;
+using Kv.Actors.Dispatch;
+using Kv.Actors.Metrics;
+using Kv.Actors.Settings;
+using Kv.Actors.Tests.Node;
+using Kv.Persistence.Threading;
+using Kv.Testing;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Kv.Actors.Tests.Dispatch;
+
+/// <summary>Tests real actors beside a store that needs the only processor. Time passes only while an actor computes, or when a test says so.</summary>
+public sealed class PacedExecutorTests : IDisposable
+{
+    private static readonly TimeSpan _rest = TimeSpan.FromMilliseconds(200);
+
+    private readonly FakeTimeProvider _clock = new();
+    private readonly Counter _held = new MetricsRegistry().Counter("held_total", "Held turns.");
+    private readonly CrowdedProcessor _processor;
+    private readonly ActorSystem _system;
+    private long _idleFrom = long.MaxValue;
+
+    public PacedExecutorTests()
+    {
+        _processor = new CrowdedProcessor(_clock);
+        var pacer = new ActorPacer(new BusyActorQueue<PacedTurns>(processors: 1, _rest), Requests, _processor, _clock, _held, NoLogger.Instance);
+        var config = ConfigurationFactory.ParseString("""
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local, actor.default-dispatcher.executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors" }
+            own-thread.executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
+            """).WithFallback(ReferenceConfig.ClusterRequirements);
+        _system = ActorSystem.Create("paced", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new JudgeActorSetup(TimeSpan.FromSeconds(3), _clock) { Pacer = pacer }));
+    }
+
+    public void Dispose()
+    {
+        IdleStore();
+        _system.Dispose();
+    }
+
+    [Theory]
+    [InlineData("akka.actor.default-dispatcher")]
+    [InlineData("own-thread")]
+    public async Task A_busy_actor_gets_one_turn_for_each_rest_while_another_on_its_threads_answers_at_once(string dispatcher)
+    {
+        await StartBusyAsync(dispatcher, messages: 1000);
+        var before = _processor.Messages;
+        Assert.InRange(before, 51, 54);
+        _clock.Advance(_rest - BusyActorQueue<PacedTurns>.Window);
+        var other = _system.ActorOf(Props.Create(() => new Worker(_processor)).WithDispatcher(dispatcher));
+        Assert.Equal("there?", await other.Ask<string>("there?", PatientTestKit.Patience));
+        Assert.Equal(before, _processor.Messages);
+
+        _clock.Advance(BusyActorQueue<PacedTurns>.Window);
+        await TestCluster.UntilAsync(() => _held.Value == 2);
+        Assert.Equal(before + 1, _processor.Messages);
+    }
+
+    [Fact]
+    public async Task It_goes_on_when_the_store_is_idle_and_loses_no_message()
+    {
+        await StartBusyAsync("akka.actor.default-dispatcher", messages: 1000);
+        IdleStore();
+        await TestCluster.UntilAsync(() => _processor.Messages == 1000);
+        Assert.Equal(1, _held.Value);
+    }
+
+    [Fact]
+    public async Task It_catches_up_with_a_few_messages_that_arrive_while_it_waits()
+    {
+        var busy = await StartBusyAsync("akka.actor.default-dispatcher", messages: 60);
+        for (var i = 0; i < 20; i++)
+        {
+            busy.Tell(1);
+        }
+
+        _clock.Advance(_rest);
+        await TestCluster.UntilAsync(() => _processor.Messages == 80);
+        Assert.Equal(1, _held.Value);
+    }
+
+    [Fact]
+    public async Task It_stops_at_its_next_turn()
+    {
+        var busy = await StartBusyAsync("akka.actor.default-dispatcher", messages: 1000);
+        var (before, ended) = (_processor.Messages, busy.WatchAsync());
+        _system.Stop(busy);
+        await _system.ActorSelection("/user").ResolveOne(PatientTestKit.Patience);        // the guardian has passed the order on
+        _clock.Advance(_rest);
+        await ended.WaitAsync(PatientTestKit.Patience);
+        Assert.Equal(before, _processor.Messages);
+    }
+
+    /// <summary>One for each tick of the clock, until the store is idle.</summary>
+    private long Requests() => Math.Min(_clock.GetTimestamp(), Volatile.Read(ref _idleFrom));
+
+    private void IdleStore()
+    {
+        Volatile.Write(ref _idleFrom, Requests());
+        _clock.Advance(BusyActorQueue<PacedTurns>.Window);     // this one still had requests
+        _clock.Advance(BusyActorQueue<PacedTurns>.Window);
+    }
+
+    /// <summary>Starts an actor that has so many messages to handle, and waits until it is held back.</summary>
+    private async Task<IActorRef> StartBusyAsync(string dispatcher, int messages)
+    {
+        var busy = _system.ActorOf(Props.Create(() => new Worker(_processor)).WithDispatcher(dispatcher));
+        busy.Tell(messages);
+        await TestCluster.UntilAsync(() => _held.Value == 1);
+        return busy;
+    }
+
+    /// <summary>A processor for which another thread always waits.</summary>
+    private sealed class CrowdedProcessor(FakeTimeProvider clock) : ThreadUsage
+    {
+        private long _messages;
+        private long _yields;
+
+        public long Messages => Volatile.Read(ref _messages);
+
+        public void Compute()
+        {
+            clock.Advance(TimeSpan.FromMilliseconds(1));
+            Interlocked.Increment(ref _messages);
+        }
+
+        public override TimeSpan Time() => TimeSpan.FromMilliseconds(Messages);
+
+        public override long Preemptions() => Volatile.Read(ref _yields);
+
+        public override void Yield() => Interlocked.Increment(ref _yields);
+    }
+
+    /// <summary>Counts a number down, a message and a millisecond for each step, and returns a text at no cost.</summary>
+    private sealed class Worker : ReceiveActor
+    {
+        public Worker(CrowdedProcessor processor)
+        {
+            Receive<string>(text => Sender.Tell(text));
+            Receive<int>(left =>
+            {
+                processor.Compute();
+                if (left > 1)
+                {
+                    Self.Tell(left - 1);
+                }
+            });
+        }
+    }
+}

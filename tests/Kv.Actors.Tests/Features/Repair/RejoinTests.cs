@@ -1,0 +1,225 @@
+using System.Text;
+using Akka.Actor;
+using Google.Protobuf;
+using Kv.Actors.Apply;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Peers;
+using Kv.Actors.Protos.Raft;
+using Kv.Actors.Tests.Node;
+using Xunit;
+
+namespace Kv.Actors.Tests.Repair;
+
+/// <summary>Tests that a cluster takes members in again which have lost their data, or cannot use them, and nobody else.</summary>
+public sealed class RejoinTests
+{
+    private static readonly string[] _names = ["a", "b", "c"];
+
+    [Theory]
+    [InlineData("gone")]
+    [InlineData("damaged")]
+    public async Task A_member_without_usable_data_gets_a_new_id_the_data_and_its_vote(string data)
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        var leader = await cluster.LeaderAsync();
+        await cluster.PutAsync(leader, "before", "1");
+        var lost = cluster.Follower(leader);
+        var id = cluster[lost].Status.Self;
+        await cluster.StopAsync(lost);
+        await cluster.PutAsync(leader, "meanwhile", "2");
+        if (data == "gone")
+        {
+            cluster.LoseData(lost);
+        }
+        else
+        {
+            cluster.Damage(lost);
+        }
+
+        await cluster.StartAsync(lost, _names);
+        await TestCluster.UntilAsync(() => Voters(cluster, leader).Count == 3);
+        var back = cluster[lost].Status.Self;
+        Assert.NotEqual(id, back);
+        Assert.Contains(back, Voters(cluster, leader));
+        Assert.True(cluster[leader].PublishedState.Current.Members.WasRemoved(id));
+        await TestCluster.UntilAsync(() => cluster[lost].PublishedState.Current.Kv.CurrentRevision == 3);
+
+        await cluster.StopAsync(lost);
+        await cluster.StartAsync(lost, _names);                // an ordinary restart
+        Assert.Equal(back, cluster[lost].Status.Self);
+    }
+
+    /// <summary>A busy machine answers late: whether a member without data is refused or taken in again must not depend on that.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_member_without_data_whom_nobody_answers_at_first_does_not_go_on_under_its_old_id(bool isManaged)
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: $"kv.cluster.manage = {(isManaged ? "on" : "off")}", names: _names);
+        var leader = await cluster.LeaderAsync();
+        await cluster.PutAsync(leader, "before", "1");
+        var lost = cluster.Follower(leader);
+        var id = cluster[lost].Status.Self;
+        await cluster.StopAsync(lost);
+        cluster.LoseData(lost);
+
+        cluster.Isolate(lost);
+        var node = await cluster.StartAsync(lost, _names, publish: false);         // as at a first start, when the others may come hours later
+        cluster.Isolate(lost, cut: false);
+        Assert.Contains($"member {id} has already been bootstrapped", (await node.Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
+        await cluster.StopAsync(lost);
+        if (!isManaged)
+        {
+            var refused = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, _names));
+            Assert.Contains($"member {id} has already been bootstrapped", refused.Message, StringComparison.Ordinal);
+            return;
+        }
+
+        await cluster.StartAsync(lost, _names);
+        await TestCluster.UntilAsync(() => Voters(cluster, leader).Count == 3);
+        Assert.NotEqual(id, cluster[lost].Status.Self);
+    }
+
+    [Fact]
+    public async Task A_learner_that_has_lost_its_data_stays_one()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        var leader = await cluster.LeaderAsync();
+        await TestCluster.UntilAsync(() => cluster[leader].Membership.CheckAdd(isLearner: true) == KvError.None);
+        var (_, id) = await cluster[leader].Membership.AddAsync([cluster.Url("d")], isLearner: true);
+        string[] all = [.. _names, "d"];
+        await cluster.StartAsync("d", all, state: "existing");
+        await cluster.StopAsync("d");
+        cluster.LoseData("d");
+        var back = await cluster.StartAsync("d", all, state: "existing");
+        await TestCluster.UntilAsync(() => HasEnded(back, "rejoined"));            // it would ask for a vote until it has it
+        Assert.NotEqual(id, back.Status.Self);
+        Assert.True(cluster[leader].PublishedState.Current.Members.Find(back.Status.Self) is { IsLearner: true });
+    }
+
+    [Fact]
+    public async Task A_member_that_was_removed_stays_out()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        var leader = await cluster.LeaderAsync();
+        var removed = cluster.Follower(leader);
+        var id = cluster[removed].Status.Self;
+        await TestCluster.UntilAsync(() => cluster[leader].Membership.CheckRemove(id) == KvError.None);
+        Assert.Equal(KvError.None, (await cluster[leader].Membership.RemoveAsync(id)).Error);
+        await cluster[removed].Ended.WaitAsync(TestCluster.Patience);
+        await cluster.StopAsync(removed);
+        cluster.LoseData(removed);
+        var refused = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(removed, _names));
+        Assert.Contains("not one of it, or no longer", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_lacks_members_takes_none_in_that_an_operator_removed()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster { manage = on, size = 3, strict-reconfig-check = off }", names: _names);
+        var leader = await cluster.LeaderAsync();
+        var removed = cluster.Follower(leader);
+        await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.DataVersion >= DataVersion.RemembersRemovals);
+        Assert.Contains("name a too", await AskAsync("a", "http://127.0.0.1:9"), StringComparison.Ordinal);
+        Assert.Contains("has 3 members, and --cluster-size is 3", await AskAsync("d", "http://127.0.0.1:9"), StringComparison.Ordinal);
+
+        Assert.Equal(KvError.None, (await cluster[leader].Membership.RemoveAsync(cluster[removed].Status.Self)).Error);
+        Assert.Contains("has to be added again", await AskAsync(removed, cluster.Url(removed)), StringComparison.Ordinal);
+        Assert.DoesNotContain("added again", await AskAsync("d", "http://127.0.0.1:9"), StringComparison.Ordinal);
+
+        async Task<string> AskAsync(string name, string url) =>
+            Encoding.UTF8.GetString((await cluster[leader].Handlers.AnswerAsync(PeerRpc.Rejoin, new MemberListRequest { PeerUrls = { url }, Name = name }.ToByteArray())).Body.Span);
+    }
+
+    /// <summary>The API server may be away when the first pod starts.</summary>
+    [Fact]
+    public async Task The_first_pod_founds_the_cluster_as_soon_as_Kubernetes_says_how_many_there_are()
+    {
+        var asked = 0;
+        await using var cluster = new TestCluster(hocon: "kv.cluster { manage = on, size = \"statefulset/n\" }")
+        {
+            ReadStatefulSet = (_, _) => ++asked <= 10 ? throw new IOException("no route to host") : Task.FromResult(new WantedMembers(1) { Prefix = "n-", Pods = 1 }),
+        };
+        var node = await cluster.StartAsync("n-0", ["n-0", "n-1"], more: "kv.raft.election-timeout = 100ms").WaitAsync(TestCluster.Patience);
+        Assert.Equal("n-0", Assert.Single(node.PublishedState.Current.Members.All).Name);
+    }
+
+    /// <summary>Two of three volumes are lost, and the member that has the data answers late.</summary>
+    [Fact]
+    public async Task A_majority_without_data_founds_no_empty_cluster()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await cluster.PutAsync(await cluster.LeaderAsync(), "before", "1");
+        foreach (var name in _names)
+        {
+            await cluster.StopAsync(name);
+        }
+
+        cluster.LoseData("a");
+        cluster.LoseData("b");
+        var empty = await Task.WhenAll(cluster.StartAsync("a", _names, publish: false), cluster.StartAsync("b", _names, publish: false));
+        Assert.NotEqual(KvError.None, (await empty[0].Reads.LinearizableAsync(CancellationToken.None)).Error);          // waits for a leader much longer than an election takes
+
+        await cluster.StartAsync("c", _names, publish: false);
+        foreach (var node in empty)
+        {
+            Assert.Contains("has already been bootstrapped", (await node.Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task The_first_pod_founds_no_cluster_until_every_pod_has_said_that_it_has_no_data()
+    {
+        string[] pods = ["n-0", "n-1", "n-2"];
+        var askedAgain = new TaskCompletionSource();
+        var asked = 0;
+        await using var cluster = new TestCluster(hocon: "kv.cluster { manage = on, size = \"statefulset/n\" }")
+        {
+            ReadStatefulSet = (_, _) =>
+            {
+                if (Interlocked.Increment(ref asked) == 3)       // before the first round of questions, and after each
+                {
+                    askedAgain.SetResult();
+                }
+
+                return Task.FromResult(new WantedMembers(3) { Prefix = "n-", Pods = 3 });
+            },
+        };
+        var (first, second) = (cluster.StartAsync("n-0", pods), cluster.StartAsync("n-1", pods));
+        await askedAgain.Task.WaitAsync(TestCluster.Patience);
+        Assert.Empty(cluster.Nodes);
+        await Task.WhenAll(first, second, cluster.StartAsync("n-2", pods)).WaitAsync(TestCluster.Patience);
+    }
+
+    /// <summary>A volume may be mounted in the wrong place.</summary>
+    [Fact]
+    public async Task Data_of_another_member_or_cluster_are_refused_and_left_alone()
+    {
+        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await cluster.StartAsync("x", ["x"]);
+        await cluster.PutAsync("x", "k", "v");
+        await cluster.StopAsync("x");
+        var leader = await cluster.LeaderAsync();
+        var (one, other) = (cluster.Follower(leader), cluster.Nodes.Keys.Single(name => name != leader && name != cluster.Follower(leader)));
+        await cluster.StopAsync(one);
+        cluster.MoveData(one, "kept");
+        cluster.MoveData("x", one);
+        Assert.Contains("of cluster", (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
+        cluster.MoveData(one, "x");
+
+        await cluster.StopAsync(other);
+        cluster.MoveData(other, one);
+        Assert.Contains($"mount the volume of {one} there. Nothing was changed", (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
+        cluster.MoveData(one, other);
+        cluster.MoveData("kept", one);
+        await Task.WhenAll(cluster.StartAsync(one, _names), cluster.StartAsync(other, _names), cluster.StartAsync("x", ["x"]));
+        Assert.Equal("v", await cluster.GetAsync("x", "k"));
+    }
+
+    private static bool HasEnded(KvNode node, string actor) => ((ExtendedActorSystem)node.System).Guardian.GetChild([actor]).IsNobody();
+
+    private static List<NodeId> Voters(TestCluster cluster, string on) =>
+        [.. cluster[on].PublishedState.Current.Members.All.Where(static member => !member.IsLearner && InitialCluster.IsBootstrapped(member)).Select(static member => member.Id)];
+}
