@@ -11,7 +11,7 @@ using Kv.Gateway.Http;
 
 namespace Kv.Gateway.V2;
 
-/// <summary>etcd's v2 members API under <c>/v2/members</c>: the membership calls of v3 in another form.</summary>
+/// <summary>Serves etcd's v2 members API under <c>/v2/members</c>, with the same membership operations as the v3 API.</summary>
 internal sealed class V2Members(Func<KvNode> node)
 {
     /// <summary>The path of the list.</summary>
@@ -85,7 +85,7 @@ internal sealed class V2Members(Func<KvNode> node)
         await EndAsync(http, id.Value == 0 ? KvError.MemberNotFound : await node().Membership.RemoveAsync(id).ConfigureAwait(false), name).ConfigureAwait(false);
     }
 
-    /// <summary>Refuses a change if the newest state does not permit it to everybody: auth may have been enabled since the request began, or where this member has not seen it yet.</summary>
+    /// <summary>Rejects a change if a linearizable read shows that auth is enabled. The local state may not show that yet.</summary>
     private async Task<bool> IsRefusedAsync(HttpContext http)
     {
         var root = await node().Reads.LinearizableAsync(http.RequestAborted).ConfigureAwait(false);
@@ -115,7 +115,7 @@ internal sealed class V2Members(Func<KvNode> node)
         return isId;
     }
 
-    /// <summary>Reads the peer URLs that a change is about. Null when there are none to use: the call is answered then.</summary>
+    /// <summary>Reads the peer URLs from the body. If they are missing or invalid, it sends the error and returns null.</summary>
     private static async Task<List<string>?> ReadUrlsAsync(HttpContext http)
     {
         var type = http.Request.ContentType ?? "";
@@ -132,7 +132,7 @@ internal sealed class V2Members(Func<KvNode> node)
             var body = await JsonNode.ParseAsync(http.Request.Body, cancellationToken: http.RequestAborted).ConfigureAwait(false);
             foreach (var text in (body?["peerURLs"]?.AsArray() ?? []).Select(static url => (string?)url ?? ""))
             {
-                problem ??= KvUrl.TryParse(text, out var url) ?? (url.IsConnectable ? null : $"nobody can connect to {text}");
+                problem ??= KvUrl.TryParse(text, out var url) ?? (url.IsConnectable ? null : $"{text} is not an address that peers can connect to");
                 urls.Add(text);
             }
         }
@@ -166,10 +166,10 @@ internal sealed class V2Members(Func<KvNode> node)
         _ => RefuseAsync(http, StatusCodes.Status500InternalServerError, ErrorMap.Text(error)),
     };
 
-    /// <summary>Answers with an error.</summary>
+    /// <summary>Responds with an error.</summary>
     public static Task RefuseAsync(HttpContext http, int status, string message) =>
         TextResponses.Write(http, status, Json, new JsonObject { ["message"] = message }.ToJsonString(_options));
 
-    /// <summary>Answers with an object.</summary>
+    /// <summary>Responds with an object.</summary>
     public static Task WriteAsync(HttpContext http, int status, JsonObject body) => TextResponses.Write(http, status, Json, body.ToJsonString(_options) + "\n");
 }

@@ -1,3 +1,5 @@
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Adapters.V2;
 using Kv.Gateway.Http;
 
 namespace Kv.Gateway.V2;
@@ -14,8 +16,10 @@ internal sealed class V2Protocol(ProtocolContext context) : IProtocol
     /// <inheritdoc/>
     public RequestDelegate Use(RequestDelegate next)
     {
-        var statistics = new V2Stats(context.Node, context.Clock);
-        var keys = context.Access.Guard(context.Audited(new V2Endpoints(context.Node, statistics, context.Clock, context.Stopping).AnswerAsync));
+        var client = new StoreClient(context.Node, context.Clock, context.Stopping);
+        var watches = new V2Watches(client);
+        var statistics = new V2Stats(context.Node, watches, context.Clock);
+        var keys = context.Access.Guard(context.Audited(new V2Endpoints(client, new V2Store(client), watches, statistics).AnswerAsync));
         var members = context.Access.Guard(context.Audited(new V2Members(context.Node).AnswerAsync));
         var (stats, machines) = (context.Access.Guard(statistics.AnswerAsync), context.Access.Guard(MachinesAsync));
         return http => (http.Request.Path.Value switch

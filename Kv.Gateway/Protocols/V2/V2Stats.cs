@@ -1,18 +1,16 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using Kv.Actors.Adapters.V2;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
-using Kv.Actors.Watch;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http;
 
 namespace Kv.Gateway.V2;
 
-/// <summary>etcd's v2 statistics under <c>/v2/stats</c>: of this member, of its followers while it leads, and of the key tree's calls that it served.</summary>
-/// <remarks>Latencies are those of pings, which members send each other once a second.</remarks>
-/// <param name="node">Returns the node.</param>
-/// <param name="clock">Its time is the answers'.</param>
-internal sealed class V2Stats(Func<KvNode> node, TimeProvider clock)
+/// <summary>Serves etcd's v2 statistics under <c>/v2/stats</c>: about this member, its followers, and the key requests that it has served.</summary>
+/// <remarks>The latencies come from the pings that members send each other once a second.</remarks>
+internal sealed class V2Stats(Func<KvNode> node, V2Watches watches, TimeProvider clock)
 {
     /// <summary>The path of the pages.</summary>
     public const string Root = "/v2/stats";
@@ -20,9 +18,6 @@ internal sealed class V2Stats(Func<KvNode> node, TimeProvider clock)
     private static readonly string[] _actions = ["gets", "sets", "delete", "update", "create", "compareAndSwap", "compareAndDelete"];
     private readonly ConcurrentDictionary<(string Action, bool IsSuccess), long> _calls = new();
     private readonly DateTimeOffset _started = clock.GetUtcNow();
-    private long _expired;
-    private int _watchers;
-    private int _isCounting;                                   // whether a watch counts what expires
 
     /// <summary>Serves one page.</summary>
     public Task AnswerAsync(HttpContext http)
@@ -47,51 +42,17 @@ internal sealed class V2Stats(Func<KvNode> node, TimeProvider clock)
         };
     }
 
-    /// <summary>Counts a call to the key tree by what it asked for and how it ended.</summary>
+    /// <summary>Counts a request to the key tree by its action and outcome.</summary>
     public void Count(V2Request request, bool isSuccess)
     {
-        var isDelete = HttpMethods.IsDelete(request.Method);
-        var action = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method) ? "gets"
+        var isDelete = request.Operation == V2Operation.Delete;
+        var action = request.Operation == V2Operation.Get ? "gets"
             : request.IsCompare ? isDelete ? "compareAndDelete" : "compareAndSwap"
             : isDelete ? "delete"
-            : HttpMethods.IsPost(request.Method) || request.MustExist == false ? "create"
+            : request.Operation == V2Operation.CreateInOrder || request.MustExist == false ? "create"
             : request.MustExist == true ? "update"
             : "sets";
         _calls.AddOrUpdate((action, isSuccess), 1, static (_, count) => count + 1);
-    }
-
-    /// <summary>Counts a client that waits, or with -1 one that does no longer.</summary>
-    public void CountWatcher(int change) => Interlocked.Add(ref _watchers, change);
-
-    /// <summary>Begins to count the nodes that expire, unless that is being done: from the first call to the key tree on.</summary>
-    public void CountExpired()
-    {
-        if (Interlocked.Exchange(ref _isCounting, 1) == 0)
-        {
-            _ = CountExpiredAsync();
-        }
-    }
-
-    private async Task CountExpiredAsync()
-    {
-        try
-        {
-            var watch = await node().OpenWatchAsync(batch =>
-            {
-                foreach (var response in batch.Responses)
-                {
-                    Interlocked.Add(ref _expired, V2Tree.EventsIn(response).Count(static told => told.Action == "expire"));
-                }
-
-                return Task.CompletedTask;
-            }).ConfigureAwait(false);
-            await watch.CreateAsync(new WatchSpec { Range = V2Tree.Keys, StartRevision = node().PublishedState.Current.Kv.CurrentRevision + 1, PrevKv = true }).ConfigureAwait(false);
-            await watch.Ended.ConfigureAwait(false);
-        }
-        finally
-        {
-            Volatile.Write(ref _isCounting, 0);                // the next call begins again
-        }
     }
 
     private JsonObject Self()
@@ -143,8 +104,8 @@ internal sealed class V2Stats(Func<KvNode> node, TimeProvider clock)
             counts[action + "Fail"] = _calls.GetValueOrDefault((action, false));
         }
 
-        counts["expireCount"] = Volatile.Read(ref _expired);
-        counts["watchers"] = Volatile.Read(ref _watchers);
+        counts["expireCount"] = watches.Expired;
+        counts["watchers"] = watches.Waiting;
         return counts;
     }
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization;
 
-namespace Kv.Gateway.V2;
+namespace Kv.Actors.Adapters.V2;
 
-/// <summary>Reads and writes the nodes and events of the v2 key tree as the store has them, by generated code.</summary>
+/// <summary>The generated serializer for the stored form of nodes and events. Their property names are part of the data format.</summary>
 [JsonSerializable(typeof(V2Node))]
 [JsonSerializable(typeof(V2Event))]
 internal sealed partial class V2Json : JsonSerializerContext;
