@@ -135,7 +135,7 @@ internal static class AuditLine
         });
     }
 
-    /// <summary>Describes an HTTP request of the v2 API, where the method and path identify the change.</summary>
+    /// <summary>Describes an HTTP request whose method and path identify the change.</summary>
     /// <param name="at">When it ended.</param>
     /// <param name="from">Address of the client.</param>
     /// <param name="method">PUT, POST or DELETE.</param>
