@@ -33,6 +33,6 @@ public sealed record EtcdClientOptions
     /// </summary>
     public TimeSpan KeepAliveTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long to wait for the ping's reply before closing the connection.</summary>
+    /// <summary>Time to wait for the ping's reply before closing the connection.</summary>
     public TimeSpan KeepAliveTimeout { get; init; } = TimeSpan.FromSeconds(10);
 }

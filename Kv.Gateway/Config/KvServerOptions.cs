@@ -159,7 +159,7 @@ public sealed record KvServerOptions
     /// <summary>Duration from which a unary call is logged as slow; <see cref="TimeSpan.MaxValue"/> for never.</summary>
     public required TimeSpan WarningUnaryRequestDuration { get; init; }
 
-    /// <summary>How long a starting member waits for a leader before it serves clients without one.</summary>
+    /// <summary>Time that a starting member waits for a leader before it serves clients without one.</summary>
     public required TimeSpan ReadyTimeout { get; init; }
 
     /// <summary>Whether the histogram <c>grpc_server_handling_seconds</c> is recorded.</summary>

@@ -25,7 +25,7 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
     /// <summary>Pause after a failure, and between two leadership checks.</summary>
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long to wait for changes before checking the state again.</summary>
+    /// <summary>Time to wait for changes before checking the state again.</summary>
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Interval of polling for compactions and user changes, which no watch reports. Users are also checked before changes are replicated.</summary>

@@ -12,7 +12,7 @@ namespace Kv.Gateway.Ui;
 /// <summary>The web UI's endpoints for the cluster and its members.</summary>
 internal sealed class ClusterEndpoints
 {
-    /// <summary>How long the other members' reports are cached for all users.</summary>
+    /// <summary>Time for which the other members' reports are cached for all users.</summary>
     private static readonly TimeSpan _cacheTime = TimeSpan.FromSeconds(1);
 
     /// <summary>Cache time of the last hour's metrics, which change every ten seconds.</summary>

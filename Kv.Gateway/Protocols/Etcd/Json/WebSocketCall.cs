@@ -10,7 +10,7 @@ namespace Kv.Gateway.Json;
 /// </summary>
 internal static class WebSocketCall
 {
-    /// <summary>How long a client has to confirm the close.</summary>
+    /// <summary>Time that a client has to confirm the close.</summary>
     private static readonly TimeSpan _closeTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Serves one WebSocket connection.</summary>
