@@ -89,6 +89,7 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
             Members = members,
             Initial = initial,
             WatchersCaughtUp = caughtUp,
+            Compactions = compactor.Requested,
             LeasesEndedBy = leasesEnded,
             LeaseGrace = s_leaseGrace,
         };

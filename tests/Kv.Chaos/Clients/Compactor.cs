@@ -7,6 +7,10 @@ namespace Kv.Chaos.Clients;
 internal sealed class Compactor(ClientContext context, IReadOnlyList<Watcher> ahead, int seed)
 {
     private readonly Random _random = new(seed);
+    private readonly HashSet<long> _requested = [];
+
+    /// <summary>The revisions of all requests, including those whose outcome is unknown.</summary>
+    public IReadOnlyCollection<long> Requested => _requested;
 
     /// <summary>Number of successful compactions.</summary>
     public int Done { get; private set; }
@@ -38,6 +42,7 @@ internal sealed class Compactor(ClientContext context, IReadOnlyList<Watcher> ah
 
     private async Task CompactAsync(MemberClient member, long revision)
     {
+        _requested.Add(revision);
         try
         {
             await member.Kv.CompactAsync(new CompactionRequest { Revision = revision }, new CallOptions(deadline: DateTime.UtcNow + ClientContext.Patience));

@@ -74,6 +74,21 @@ public sealed class WatchCheckerTests
     [Fact]
     public void A_missing_previous_state_is_found() => Assert.Contains("watch previous", Rules(Check(Right.SetItem(2, Batch(4, DeleteA(4) with { Previous = null })))));
 
+    /// <summary>Chaos seed 253177: a watch resumed at exactly the compacted revision.</summary>
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(5, false)]
+    public void A_previous_state_may_be_missing_only_at_the_compacted_revision(long compacted, bool isAllowed)
+    {
+        var watch = new WatchLog("w", "", "\0", prevKv: true);
+        watch.Open("m1");
+        Right.SetItem(2, Batch(4, DeleteA(4) with { Previous = null })).ForEach(watch.Add);
+
+        var found = WatchChecker.Check(watch, _writes, _writes.Last, revision => revision == compacted);
+
+        Assert.Equal(isAllowed ? [] : ["watch previous"], Rules(found));
+    }
+
     [Fact]
     public void A_progress_notice_ahead_of_an_event_is_found() => Assert.Contains("watch complete", Rules(Check(Right.Insert(1, Batch(4)))));
 

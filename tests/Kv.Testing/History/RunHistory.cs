@@ -24,6 +24,12 @@ public sealed record RunHistory
     /// <summary>The highest compaction revision. Earlier states are deleted, so watchers may not receive them.</summary>
     public long CompactedTo { get; init; }
 
+    /// <summary>
+    /// The revisions of all compaction requests; a stricter alternative to <see cref="CompactedTo"/>. A watch may start at such a revision,
+    /// and only the changes of exactly that revision may lack their previous state.
+    /// </summary>
+    public IReadOnlyCollection<long> Compactions { get; init; } = [];
+
     /// <summary>The time by which every abandoned lease must have expired; null skips this check.</summary>
     public Moment? LeasesEndedBy { get; init; }
 
@@ -69,11 +75,13 @@ public sealed record RunHistory
         [
             .. ClusterChecker.AcknowledgedWrites(history, writes),
             .. PastReadChecker.Check(history, writes),
-            .. Watches.SelectMany(w => WatchChecker.Check(w, writes, WatchersCaughtUp ? writes.Last : 0, CompactedTo)),
+            .. Watches.SelectMany(w => WatchChecker.Check(w, writes, WatchersCaughtUp ? writes.Last : 0, IsPreviousCompacted)),
             .. Leases.SelectMany(l => LeaseChecker.Check(l, history, writes, clock, LeasesEndedBy, LeaseGrace)),
             .. ClusterChecker.Members(Members, writes),
         ]);
     }
+
+    private bool IsPreviousCompacted(long revision) => revision <= CompactedTo || Compactions.Contains(revision);
 }
 
 /// <summary>The result of <see cref="RunHistory.Check"/>.</summary>

@@ -14,8 +14,8 @@ public static class WatchChecker
     /// <param name="watch">The watcher's responses.</param>
     /// <param name="writes">The changes of each revision.</param>
     /// <param name="mustReach">The revision up to which the watcher must have all events; 0 if it was stopped early.</param>
-    /// <param name="compactedTo">An event at or below this revision may lack its previous state, which may be compacted, as in etcd.</param>
-    public static IReadOnlyList<Violation> Check(WatchLog watch, WriteOrder writes, long mustReach, long compactedTo = 0)
+    /// <param name="isPreviousCompacted">Whether the changes of a revision may lack their previous state, as in etcd. If null, none may.</param>
+    public static IReadOnlyList<Violation> Check(WatchLog watch, WriteOrder writes, long mustReach, Func<long, bool>? isPreviousCompacted = null)
     {
         var found = new List<Violation>();
         var reached = 0L;
@@ -26,7 +26,7 @@ public static class WatchChecker
                 found.Add(new Violation("watch resumed", $"{watch.Name} skipped from {reached} to {session.Start}: the harness itself is wrong"));
             }
 
-            reached = Math.Max(reached, CheckSession(watch, session, writes, compactedTo, found));
+            reached = Math.Max(reached, CheckSession(watch, session, writes, isPreviousCompacted ?? (static _ => false), found));
             if (found.Count >= MaxViolations)
             {
                 return found;
@@ -43,7 +43,7 @@ public static class WatchChecker
     }
 
     /// <summary>Returns the highest revision up to which the session is known to have received all events.</summary>
-    private static long CheckSession(WatchLog watch, WatchSession session, WriteOrder writes, long compactedTo, List<Violation> found)
+    private static long CheckSession(WatchLog watch, WatchSession session, WriteOrder writes, Func<long, bool> isPreviousCompacted, List<Violation> found)
     {
         var (sent, split) = (session.Start - 1, false);
         foreach (var batch in session.Batches)
@@ -74,7 +74,7 @@ public static class WatchChecker
                 else
                 {
                     Complete(watch, session, writes, sent + 1, revision - 1, $"{group[0]} at {batch.At}", found);
-                    Compare(watch, place, group, writes, batch.Fragment || (split && revision == sent), compactedTo, found);
+                    Compare(watch, place, group, writes, batch.Fragment || (split && revision == sent), isPreviousCompacted(revision), found);
                 }
 
                 sent = Math.Max(sent, revision);
@@ -98,7 +98,8 @@ public static class WatchChecker
         }
     }
 
-    private static void Compare(WatchLog watch, string place, List<WatchEvent> events, WriteOrder writes, bool isPart, long compactedTo, List<Violation> found)
+    private static void Compare(
+        WatchLog watch, string place, List<WatchEvent> events, WriteOrder writes, bool isPart, bool isPreviousCompacted, List<Violation> found)
     {
         var revision = events[0].Now.ModRevision;
         var changes = writes.Between(revision, revision, watch.Key, watch.End).ToDictionary(static c => c.Key, StringComparer.Ordinal);
@@ -119,7 +120,7 @@ public static class WatchChecker
             {
                 found.Add(new Violation("watch previous", $"{place}: {e} with previous {seen}, but that was {change.Previous?.ToString() ?? "nothing"}"));
             }
-            else if (watch.PrevKv && e.Previous is null && change.Previous is not null && revision > compactedTo)
+            else if (watch.PrevKv && e.Previous is null && change.Previous is not null && !isPreviousCompacted)
             {
                 found.Add(new Violation("watch previous", $"{place}: {e} without its previous state {change.Previous}"));
             }
