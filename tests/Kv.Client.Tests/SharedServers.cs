@@ -1,4 +1,5 @@
 using Kv.Client.Tests;
+using Kv.Testing.Processes;
 using Xunit;
 
 [assembly: AssemblyFixture(typeof(SharedServers))]
@@ -11,8 +12,16 @@ public sealed class SharedServers : IAsyncDisposable
     private readonly Dictionary<ServerKind, Lazy<Task<Server>>> _servers =
         Enum.GetValues<ServerKind>().ToDictionary(static kind => kind, static kind => new Lazy<Task<Server>>(() => Server.StartAsync(kind)));
 
-    /// <summary>Returns the address of the server of a kind, and starts it on first use.</summary>
-    public async Task<string> UrlAsync(ServerKind kind) => (await _servers[kind].Value).Url;
+    /// <summary>Returns the URL of the server of a kind, and starts it at the first call. Ends the test if etcd is needed and not installed.</summary>
+    public async Task<string> UrlAsync(ServerKind kind)
+    {
+        if (kind == ServerKind.Etcd)
+        {
+            Prerequisites.Require("etcd");
+        }
+
+        return (await _servers[kind].Value).Url;
+    }
 
     /// <summary>A client of the server of a kind.</summary>
     public async Task<KvClient> ConnectAsync(ServerKind kind) => new(await UrlAsync(kind));
