@@ -14,6 +14,9 @@ public class TestFoldersTests
         ["Kv.Client"] = ["Akka", "Aspire", "Testing"],
     };
 
+    /// <summary>Folders that only group others, and are left out of namespaces. The longer of two that overlap comes first.</summary>
+    private static readonly string[] _groups = ["/Protocols/Etcd/", "/Protocols/", "/Transport/", "/Frontend/", "/Features/"];
+
     [Theory]
     [InlineData("Kv.Actors")]
     [InlineData("Kv.Persistence")]
@@ -41,7 +44,7 @@ public class TestFoldersTests
     {
         var wrong = SourceTree.Of(path)
             .Concat(SourceTree.Of($"tests/{Path.GetFileName(path)}.Tests"))
-            .Select(static file => (file.Path, Declared: Declared(file.Code), Expected: string.Join('.', file.Path.Split('/')[..^1]).Replace("tests.", "", StringComparison.Ordinal).Replace("clients.", "", StringComparison.Ordinal)))
+            .Select(static file => (file.Path, Declared: Declared(file.Code), Expected: NamespaceOf(file.Path)))
             .Where(static file => file.Declared is not null && file.Declared != file.Expected)
             // Extension methods stand where their callers look already, as .NET's own do, or look before they find Akka's of the same names.
             .Where(static file => !(file.Path.EndsWith("Extensions.cs", StringComparison.Ordinal) && file.Declared!.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal)))
@@ -49,6 +52,12 @@ public class TestFoldersTests
             .Select(static file => $"{file.Path} declares {file.Declared}, its folder says {file.Expected}")
             .ToList();
         Assert.True(wrong.Count == 0, SourceTree.Report("A namespace is the path to its file:", wrong));
+    }
+
+    private static string NamespaceOf(string path)
+    {
+        var folder = _groups.Aggregate(path[..path.LastIndexOf('/')], static (rest, group) => rest.Replace(group, "/", StringComparison.Ordinal));
+        return string.Join('.', folder.Split('/').SkipWhile(static part => part is "tests" or "clients"));
     }
 
     private static string? Declared(string code)
