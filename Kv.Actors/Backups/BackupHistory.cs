@@ -30,7 +30,7 @@ internal sealed record BackupHistory(IReadOnlyList<StoredBackup> Backups)
     /// <summary>Whether this history has replaced another one, or continues it after an upgrade.</summary>
     public bool Follows(BackupHistory other) =>
         Lineage.Id != other.Lineage.Id
-        && (Lineage.Replaces(other.Lineage)
+        && (other.Newest.IsReplacedBy(Lineage)
             || (other.Lineage.Id == 0 && AreOne(Lineage, other.Lineage)
                 && Newest.Name.Cluster == other.Newest.Name.Cluster && Newest.Revision >= other.Newest.Revision));
 

@@ -103,7 +103,7 @@ internal static class BackupSearch
 
     private static bool IsLater(StoredBackup other, StoredBackup backup) => BackupHistory.AreOne(other.Lineage, backup.Lineage)
         ? other.Revision > backup.Revision
-        : other.Lineage.Replaces(backup.Lineage) || (!backup.Lineage.Replaces(other.Lineage) && other.HasData);
+        : other.Lineage.Replaces(backup.Lineage) || (!other.IsReplacedBy(backup.Lineage) && other.HasData);
 
     private static bool MayBeNewer(BackupCatalog.Entry damaged, StoredBackup chosen) =>
         (damaged.Backup is { } described && IsLater(described, chosen)) || damaged.Name.Revision > chosen.Revision || damaged.Name.Taken > chosen.Name.Taken;

@@ -45,7 +45,7 @@ internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyLi
         bool IsNeighbor(BackupHistory history) =>
             HasOtherLog(history.Newest) && history.Newest.Name.Taken.Ticks > began && history.Newest.Name.Taken <= now && !history.Lineage.Ancestors.Contains(lineage.Id);
         var others = rest.GroupBy(static backup => backup.Lineage.Id == 0 ? backup.Name.Log : "").SelectMany(BackupHistory.Of)
-            .Where(history => !IsNeighbor(history)).ToLookup(history => lineage.Replaces(history.Lineage));
+            .Where(history => !IsNeighbor(history)).ToLookup(history => history.Newest.IsReplacedBy(lineage));
         return new BackupSurvey([.. own.OrderByDescending(static backup => (backup.Position, backup.Name.Taken))], [.. others[true]], [.. others[false]]);
     }
 }

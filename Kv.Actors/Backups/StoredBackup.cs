@@ -29,4 +29,7 @@ internal sealed record StoredBackup(string Path, long Revision, Lineage Lineage,
 
     /// <summary>Whether a key was ever written in its history.</summary>
     public bool HasData => Revision > 1;
+
+    /// <summary>Whether a later lineage either has this backup's data, or was chosen over it by an operator.</summary>
+    public bool IsReplacedBy(Lineage lineage) => lineage.Replaces(Lineage, Revision);
 }

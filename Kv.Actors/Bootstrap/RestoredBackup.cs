@@ -80,7 +80,7 @@ internal sealed class RestoredBackup
         {
             FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, clock.GetUtcNow().ToUnixTimeMilliseconds()),
             Token = plan.Token,
-        };
+        }.RestoredFrom(saved, revision);
         return new RestoredBackup(initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);
     }
 

@@ -51,6 +51,12 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Ids of the lineages that this one replaces, nearest first.</summary>
     public ImmutableArray<ulong> Ancestors { get; init; } = [];
 
+    /// <summary>
+    /// The backups that automatic restores have loaded since an operator last chose the data, nearest first. Nobody has decided to give up
+    /// the later revisions of those lineages.
+    /// </summary>
+    public ImmutableArray<(ulong Lineage, long Revision)> Forks { get; init; } = [];
+
     /// <summary>The revision that the store is raised to and compacted at when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.</summary>
     public long FirstRevision { get; init; }
 
@@ -100,6 +106,15 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public bool Replaces(Lineage other) =>
         other.Id == 0 ? !other.IsPending && Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap) : Ancestors.Contains(other.Id);
 
+    /// <summary>Whether this lineage has replaced a revision of another one. An automatic restore replaces only the revisions that its backup held.</summary>
+    public bool Replaces(Lineage other, long revision) => Replaces(other) && !Forks.Any(fork => fork.Lineage == other.Id && fork.Revision < revision);
+
+    /// <summary>Returns this lineage as the result of restoring a backup.</summary>
+    /// <param name="saved">The backup's lineage.</param>
+    /// <param name="revision">The backup's revision.</param>
+    public Lineage RestoredFrom(Lineage saved, long revision) =>
+        Replacing(saved) with { Forks = Origin == LineageOrigin.RestoreAtStart ? [(saved.Id, revision), .. saved.Forks.Take(MaxAncestors - 1)] : [] };
+
     /// <summary>Returns a copy of this lineage whose ancestors also include the given lineages and their ancestors.</summary>
     public Lineage Replacing(params IReadOnlyList<Lineage> others) => this with
     {
@@ -126,7 +141,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <inheritdoc/>
     public bool Equals(Lineage? other) =>
         other is not null && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
-        && Ancestors.SequenceEqual(other.Ancestors);
+        && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks);
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Id, Basis);

@@ -9,7 +9,9 @@ namespace Kv.Actors.Membership;
 /// <remarks><code>
 ///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"firstRevision":3103200000000,
 ///   "cluster":"cdf818194e3a8c32","createdAt":1798257600000,"token":"etcd-cluster"}
-/// </code></remarks>
+/// </code>
+/// After an automatic restore it also has <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c>.
+/// </remarks>
 internal static class LineageJson
 {
     /// <summary>Serializes a lineage; <see cref="Lineage.None"/> becomes the empty string.</summary>
@@ -37,6 +39,20 @@ internal static class LineageJson
         json.WriteString("cluster", Hex(lineage.Cluster.Value));
         json.WriteNumber("createdAt", lineage.CreatedAt);
         json.WriteString("token", lineage.Token);
+        if (!lineage.Forks.IsEmpty)
+        {
+            json.WriteStartArray("forks");
+            foreach (var fork in lineage.Forks)
+            {
+                json.WriteStartObject();
+                json.WriteString("lineage", Hex(fork.Lineage));
+                json.WriteNumber("revision", fork.Revision);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        }
+
         json.WriteEndObject();
     }
 
@@ -51,12 +67,16 @@ internal static class LineageJson
             Id(MemberJson.Field(json, "basis", JsonValueKind.String)))
         {
             Ancestors = MemberJson.Field(json, "ancestors", JsonValueKind.Array) is { } ancestors ? [.. ancestors.EnumerateArray().Select(static id => Id(id))] : [],
+            Forks = MemberJson.Field(json, "forks", JsonValueKind.Array) is { } forks ? [.. forks.EnumerateArray().Select(Fork)] : [],
             FirstRevision = Number(json, "firstRevision"),
             Cluster = new ClusterId(Id(MemberJson.Field(json, "cluster", JsonValueKind.String))),
             CreatedAt = Number(json, "createdAt"),
             Token = MemberJson.Text(MemberJson.Field(json, "token", JsonValueKind.String)) ?? "",
         };
     }
+
+    private static (ulong Lineage, long Revision) Fork(JsonElement json) =>
+        (Id(MemberJson.Field(json, "lineage", JsonValueKind.String)), Number(json, "revision"));
 
     private static string Hex(ulong id) => id.ToString("x16", CultureInfo.InvariantCulture);
 

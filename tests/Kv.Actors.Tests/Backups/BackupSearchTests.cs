@@ -100,6 +100,35 @@ public sealed class BackupSearchTests
         Assert.Empty(BackupSearch.NewerThan(_bench.Disk, "/missing", old[0], Owner));
     }
 
+    /// <summary>A member starts once without its data volume, restores by itself, and then continues with its old data.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Automatic_restores_do_not_replace_later_backups_of_the_lineage_that_they_came_from(int restores)
+    {
+        var real = _bench.Start(Bootstrapped(1));
+        var (restored, member) = (real.Days(2), real);
+        for (var id = 2UL; id < 2UL + (ulong)restores; id++)
+        {
+            member = _bench.Start(new Lineage(id, LineageOrigin.RestoreAtStart, 0).RestoredFrom(restored.Lineage, restored.Revision));
+            restored = member.Days(1);
+        }
+
+        Assert.Equal(restored.Path, _bench.Find().Path);
+        Assert.Empty(member.Poll().Unrelated);
+
+        var later = real.Days(1);
+
+        Assert.Contains(later.FileName, Assert.Throws<InvalidDataException>(() => _bench.Find()).Message, StringComparison.Ordinal);
+        Assert.Contains(later.Path, BackupSearch.NewerThan(_bench.Disk, BackupBench.Directory, restored, Owner).Select(static backup => backup.Path));
+        member.Days(5);
+        Assert.Equal(later.Path, Assert.Single(member.Poll().Unrelated).Newest.Path);
+        Assert.Equal([later.Revision - 1, later.Revision], _bench.Revisions(real.Lineage));
+
+        var chosen = _bench.Start(new Lineage(9, LineageOrigin.Restore, 0).RestoredFrom(restored.Lineage, restored.Revision)).Days(1);
+        Assert.Equal(chosen.Path, _bench.Find().Path);
+    }
+
     [Fact]
     public void A_lost_cluster_is_not_bootstrapped_again_by_mistake()
     {
