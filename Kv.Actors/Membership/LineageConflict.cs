@@ -43,6 +43,11 @@ internal static class LineageConflict
         return IsNewer(own, other) ? NewerStops(own, other) : !NewerStops(other, own);
     }
 
+    /// <summary>Whether two members wait for each other in vain, because each has restored a different state.</summary>
+    public static bool AreDifferentRestores(Lineage own, Lineage other) => IsPendingRestore(own) && IsPendingRestore(other) && own.Basis != other.Basis;
+
+    private static bool IsPendingRestore(Lineage lineage) => lineage is { IsPending: true, Origin: LineageOrigin.Restore or LineageOrigin.RestoreAtStart };
+
     private static bool NewerStops(LineageSide newer, LineageSide older)
     {
         if (newer.HasServed(older.Self) || (!newer.Lineage.StartedEmpty && newer.Lineage.Replaces(older.Lineage)))

@@ -9,6 +9,9 @@ namespace Kv.Actors.Peers;
 /// <content>Members of another lineage. Their messages are dropped; the two sides ask each other for their member lists, and <see cref="LineageConflict"/> decides.</content>
 internal sealed partial class PeersActor
 {
+    private const string DifferentRestoresAdvice = ". The two have restored different backups, or have different member lists. Stop all members, "
+        + "choose one file with kvactors backups DIR, and run kvactors recover --restore-from=FILE with that file on each member";
+
     private static readonly TimeSpan QuestionInterval = TimeSpan.FromSeconds(2), QuestionLife = TimeSpan.FromSeconds(10);
 
     private readonly List<Question> _questions = [];
@@ -179,7 +182,9 @@ internal sealed partial class PeersActor
         {
             _loggedConflict = now;
             _log.Error(
-                "member {0} has data of lineage {1}, and this member of lineage {2}. Its messages are ignored", other.Self.Label, other.Lineage.Description, Lineage.Description);
+                "member {0} has data of lineage {1}, and this member of lineage {2}. Its messages are ignored{3}",
+                other.Self.Label, other.Lineage.Description, Lineage.Description,
+                LineageConflict.AreDifferentRestores(Lineage, other.Lineage) ? DifferentRestoresAdvice : "");
         }
     }
 

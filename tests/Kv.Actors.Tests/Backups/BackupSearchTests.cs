@@ -115,14 +115,14 @@ public sealed class BackupSearchTests
         }
 
         Assert.Equal(restored.Path, _bench.Find().Path);
-        Assert.Empty(member.Poll().Unrelated);
+        Assert.Empty(member.Poll().Unrelated!);
 
         var later = real.Days(1);
 
         Assert.Contains(later.FileName, Assert.Throws<InvalidDataException>(() => _bench.Find()).Message, StringComparison.Ordinal);
         Assert.Contains(later.Path, BackupSearch.NewerThan(_bench.Disk, BackupBench.Directory, restored, Owner).Select(static backup => backup.Path));
         member.Days(5);
-        Assert.Equal(later.Path, Assert.Single(member.Poll().Unrelated).Newest.Path);
+        Assert.Equal(later.Path, Assert.Single(member.Poll().Unrelated!).Newest.Path);
         Assert.Equal([later.Revision - 1, later.Revision], _bench.Revisions(real.Lineage));
 
         var chosen = _bench.Start(new Lineage(9, LineageOrigin.Restore, 0).RestoredFrom(restored.Lineage, restored.Revision)).Days(1);

@@ -41,6 +41,16 @@ public sealed class LineageConflictTests
     }
 
     [Fact]
+    public void Only_pending_restores_of_different_states_get_the_advice_to_choose_one_backup()
+    {
+        var restored = new Lineage(0, LineageOrigin.RestoreAtStart, 5);
+        Assert.True(LineageConflict.AreDifferentRestores(restored, new Lineage(0, LineageOrigin.Restore, 6)));
+        Assert.False(LineageConflict.AreDifferentRestores(restored, restored));
+        Assert.False(LineageConflict.AreDifferentRestores(restored, new Lineage(20, LineageOrigin.Restore, 6)));
+        Assert.False(LineageConflict.AreDifferentRestores(restored, Lineage.Empty));
+    }
+
+    [Fact]
     public void A_forced_test_copy_on_other_ports_stops_nobody()
     {
         var copy = new LineageSide(new Lineage(20, LineageOrigin.Forced, 5).Replacing(_old), Member('X') with { Id = Member('A').Id }, [Member('A')]);

@@ -23,9 +23,17 @@ public sealed class LineageTests
     }
 
     [Fact]
+    public void An_automatic_restore_stores_the_revision_that_it_forked_at()
+    {
+        var lineage = new Lineage(0, LineageOrigin.RestoreAtStart, 5).RestoredFrom(Lineage.Empty with { Id = 0x5c }, 1234);
+        Assert.EndsWith(""","forks":[{"lineage":"000000000000005c","revision":1234}]}""", lineage.ToJson(), StringComparison.Ordinal);
+        Assert.Equal(lineage, LineageJson.Parse(lineage.ToJson()));
+    }
+
+    [Fact]
     public void Damaged_json_is_read_or_refused_as_json()
     {
-        var (random, json) = (new Prng(1), (_restoring with { Id = 0x9e }).ToJson());
+        var (random, json) = (new Prng(1), (_restoring with { Id = 0x9e, Forks = [(0x5c, 1234)] }).ToJson());
         const string Letters = "{}[]\",:-0159aefx\\ ";
         var refused = 0;
         for (var i = 0; i < 5000; i++)
