@@ -2,50 +2,55 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Consul.Health;
+using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Consul;
 
-/// <summary>Consul's HTTP API: finds the route of each request and sends the answer. The parts are listed here.</summary>
+/// <summary>Consul's HTTP API: lists all endpoints, routes each request and sends the response.</summary>
 internal sealed class ConsulApi : IAsyncDisposable
 {
     private static readonly ConsulAnswer _noRoom = ConsulAnswer.Text(
         StatusCodes.Status429TooManyRequests, "the memory for answers that clients have not read is used up (kv.limits.response-bytes): try again later");
 
     private readonly ConsulStore _store;
-    private readonly ConsulPart[] _parts;
+    private readonly ILogger _log;
+    private readonly DnsEndpoints? _dns;
     private readonly ConsulRoutes _routes = new();
+    private CheckCaller? _checkCaller;
 
-    /// <param name="store">Reads and writes.</param>
-    /// <param name="options">Its listeners.</param>
-    /// <param name="log">For what goes wrong beside requests.</param>
+    /// <summary>Creates the API. The member need not be running yet.</summary>
     public ConsulApi(ConsulStore store, ConsulOptions options, ILogger log)
     {
-        _store = store;
-        var locks = new LockKeeper(store);
-        var sessions = new Sessions(store, locks, new CatalogHealth());
-        _parts =
+        (_store, _log) = (store, log);
+        _dns = options.DnsAddress is { } dns ? new DnsEndpoints(store, dns, log) : null;
+        IConsulEndpoints[] groups =
         [
-            new AgentPart(store),
-            new KvPart(store, locks),
-            new TxnPart(store, locks),
-            new SessionPart(store, sessions),
-            new CatalogPart(store),
-            new CatalogWritesPart(store),
-            new AgentServicesPart(store),
-            new HealthPart(store, sessions, log),
-            .. options.DnsAddress is { } dns ? (ConsulPart[])[new DnsPart(store, dns, log)] : [],
+            new AgentEndpoints(store),
+            new KvEndpoints(store),
+            new TxnEndpoints(store),
+            new SessionEndpoints(store),
+            new CatalogEndpoints(store),
+            new CatalogWriteEndpoints(store),
+            new AgentServiceEndpoints(store),
         ];
-        foreach (var part in _parts)
+        foreach (var endpoints in groups)
         {
-            part.AddTo(_routes);
+            endpoints.AddTo(_routes);
         }
     }
 
-    /// <summary>Begins what the parts do beside answering requests.</summary>
-    public Task StartAsync() => Task.WhenAll(_parts.Select(static part => part.StartAsync()));
+    /// <summary>Starts the adapter's actors and the DNS server. Call it once, when the member is ready.</summary>
+    public Task StartAsync()
+    {
+        var (address, port) = FindAdvertisedAddress();
+        _checkCaller = new CheckCaller(CallableAddresses.Of(_store.Settings), _store.Clock);
+        _store.Adapter.Start(address, port, _checkCaller, new HealthLog(_log));
+        _dns?.Start();
+        return Task.CompletedTask;
+    }
 
     /// <summary>Answers a request.</summary>
     public async Task ServeAsync(HttpContext http)
@@ -63,13 +68,29 @@ internal sealed class ConsulApi : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Closes the DNS server and the health check client. Cancel the store's stopping token first, which stops the adapter's actors.</summary>
     public async ValueTask DisposeAsync()
     {
-        foreach (var part in _parts)
+        _checkCaller?.Dispose();
+        if (_dns is not null)
         {
-            await part.DisposeAsync().ConfigureAwait(false);
+            await _dns.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Returns the member's address for the catalog: the first advertised client URL, or else the first advertised peer URL.</summary>
+    private (string Address, int Port) FindAdvertisedAddress()
+    {
+        var settings = _store.Node.Settings;
+        foreach (var text in settings.AdvertiseClientUrls.Concat(settings.AdvertisePeerUrls))
+        {
+            if (KvUrl.TryParse(text, out var url) is null && !url.IsUnix)
+            {
+                return (url.Host is "" or "localhost" or "0.0.0.0" or "::" ? "127.0.0.1" : url.Host, url.Port);
+            }
+        }
+
+        return ("127.0.0.1", 0);
     }
 
     /// <returns>Null when the client was redirected.</returns>
@@ -118,7 +139,9 @@ internal sealed class ConsulApi : IAsyncDisposable
         {
             var request = new ConsulRequest(http, target, route.Path.Length);
             var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
-            return HttpMethods.IsGet(method) && http.Features.Get<ClientMemory>()?.HasRoomFor(answer.Body.Length) == false ? _noRoom : answer;          // a change has been made, and is answered
+
+            // Only reads can be refused for lack of memory, because a write has already taken effect.
+            return HttpMethods.IsGet(method) && http.Features.Get<ClientMemory>()?.HasRoomFor(answer.Body.Length) == false ? _noRoom : answer;
         }
         catch (ConsulRefusal refused)
         {

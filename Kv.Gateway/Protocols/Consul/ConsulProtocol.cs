@@ -1,4 +1,5 @@
 using Kv.Gateway.Config;
+using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Logging;

@@ -1,8 +1,9 @@
 using System.Text.Json;
+using Kv.Actors.Adapters.Consul.Catalog;
 
 namespace Kv.Gateway.Consul.Catalog;
 
-/// <summary>Writes nodes, services and checks as Consul's answers have them: order of fields, letters' case, and <c>null</c> where it has no <c>[]</c> or <c>{}</c>.</summary>
+/// <summary>Writes nodes, services and checks exactly as Consul does, including the order of fields and <c>null</c> for some empty collections.</summary>
 /// <param name="json">The answer.</param>
 /// <param name="datacenter">The only datacenter.</param>
 internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
@@ -184,7 +185,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
     /// <summary>Writes a check.</summary>
     /// <param name="check">The check.</param>
     /// <param name="owner">The node or instance that has it.</param>
-    /// <param name="isAgent">Whether the agent tells of its own, which have no indexes.</param>
+    /// <param name="isAgent">Whether to use the agent API's form, which has no indexes.</param>
     public void Write(CheckEntry check, CheckedEntry owner, bool isAgent = false)
     {
         json.WriteStartObject();
@@ -196,7 +197,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteEndObject();
     }
 
-    /// <summary>Writes the health of an instance, as <c>/v1/agent/health/service</c> tells it.</summary>
+    /// <summary>Writes the health of an instance, as <c>/v1/agent/health/service</c> returns it.</summary>
     /// <param name="placed">The instance; null if there is none.</param>
     public void WriteAgentHealth(Placed? placed)
     {
@@ -317,7 +318,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteEndObject();
     }
 
-    /// <summary>Writes what the service mesh would fill.</summary>
+    /// <summary>Writes the fields of the service mesh, which are always empty.</summary>
     private void WriteMesh(string proxy, string connect)
     {
         json.WriteStartObject(proxy);

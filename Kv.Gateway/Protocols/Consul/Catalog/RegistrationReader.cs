@@ -1,16 +1,18 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Gateway.Consul.Requests;
 
 namespace Kv.Gateway.Consul.Catalog;
 
-/// <summary>Reads services, checks and nodes from requests. What is wrong is refused in Consul's words.</summary>
-/// <remarks>Some clients write the names of fields in snake case: <c>deregister_critical_service_after</c>. Both are read.</remarks>
+/// <summary>Parses and validates the services, checks and nodes in requests. Errors have Consul's texts.</summary>
+/// <remarks>Field names may also be in snake case, as some clients send them: <c>deregister_critical_service_after</c>.</remarks>
 internal static class RegistrationReader
 {
     private const int MaxPairs = 64, MaxKeyLength = 128, MaxValueLength = 512;
 
-    /// <summary>Shortest interval of a check, and the shortest time after which a critical service is removed.</summary>
+    /// <summary>The minimum check interval, and the minimum <c>DeregisterCriticalServiceAfter</c>.</summary>
     private static readonly TimeSpan _minInterval = TimeSpan.FromSeconds(1), _minRemoval = TimeSpan.FromMinutes(1);
 
     private static readonly string[] _serviceFields =
@@ -27,9 +29,9 @@ internal static class RegistrationReader
 
     /// <summary>Reads the body of <c>/v1/agent/service/register</c>.</summary>
     /// <param name="json">The body.</param>
-    /// <param name="node">The node that it is registered at.</param>
-    /// <param name="caller">Address of a client on another machine, which stands for an address left out; null for one on this machine.</param>
-    /// <exception cref="FormatException">A field is not of its kind.</exception>
+    /// <param name="node">The node to register the service at.</param>
+    /// <param name="caller">The client's address, which is the default for the service's; null for a client on this machine.</param>
+    /// <exception cref="FormatException">A field has the wrong type.</exception>
     /// <exception cref="ConsulRefusal">A value is not allowed.</exception>
     public static ServiceRecord Service(JsonElement json, string node, IPAddress? caller)
     {
@@ -53,17 +55,17 @@ internal static class RegistrationReader
 
     /// <summary>Reads a check.</summary>
     /// <param name="json">A check in a service, or the body of <c>/v1/agent/check/register</c>.</param>
-    /// <param name="usualId">Its id if none is given; null for its name.</param>
-    /// <param name="usualName">Its name if none is given; null to refuse that.</param>
-    /// <param name="service">Id of the service that it is for; empty without.</param>
-    public static CheckDefinition Check(JsonElement json, string? usualId, string? usualName, out string service)
+    /// <param name="defaultId">The default id; null to use the name.</param>
+    /// <param name="defaultName">The default name; null if a name is required.</param>
+    /// <param name="service">The id of the check's service; empty for none.</param>
+    public static CheckDefinition Check(JsonElement json, string? defaultId, string? defaultName, out string service)
     {
         json = WithoutUnderscores(json, _checkFields);
-        var name = json.Text("Name") is { Length: > 0 } given ? given : usualName ?? throw ConsulRefusal.BadRequest("Missing check name");
+        var name = json.Text("Name") is { Length: > 0 } given ? given : defaultName ?? throw ConsulRefusal.BadRequest("Missing check name");
         var status = json.Text("Status");
         if (status is not ("" or CheckDefinition.Passing or CheckDefinition.Warning or CheckDefinition.Critical))
         {
-            throw ConsulRefusal.BadRequest(usualName is null ? "Bad check status" : "Status for checks must 'passing', 'warning', 'critical'");
+            throw ConsulRefusal.BadRequest(defaultName is null ? "Bad check status" : "Status for checks must 'passing', 'warning', 'critical'");
         }
 
         if (json.Text("Script").Length > 0 || json.List("Args").Any() || json.List("ScriptArgs").Any() || json.Text("DockerContainerID").Length > 0)
@@ -99,7 +101,7 @@ internal static class RegistrationReader
 
         service = json.Text("ServiceID");
         return new CheckDefinition(
-            json.Text("CheckID") is { Length: > 0 } id ? id : json.Text("ID") is { Length: > 0 } other2 ? other2 : usualId ?? name, name,
+            json.Text("CheckID") is { Length: > 0 } id ? id : json.Text("ID") is { Length: > 0 } other2 ? other2 : defaultId ?? name, name,
             http.Length > 0 ? CheckDefinition.HttpType : tcp.Length > 0 ? CheckDefinition.TcpType : grpc.Length > 0 ? CheckDefinition.GrpcType : CheckDefinition.TtlType,
             OrNull(json.Text("Notes")), OrNull(status),
             Ttl: ttl > TimeSpan.Zero ? ttl : null,
@@ -127,7 +129,7 @@ internal static class RegistrationReader
             Tagged(json, null, 0), Weights(json), json.Flag("EnableTagOverride"));
     }
 
-    /// <summary>Reads pairs of metadata; null if there are none.</summary>
+    /// <summary>Reads metadata; null if there is none.</summary>
     public static Dictionary<string, string>? Meta(JsonElement json, string field, string failure)
     {
         var pairs = json.TextMap(field);
@@ -152,16 +154,16 @@ internal static class RegistrationReader
         return pairs.Count == 0 ? null : new Dictionary<string, string>(pairs);
     }
 
-    /// <summary>Reads texts by name; null if there are none.</summary>
+    /// <summary>Reads a map of strings; null if it is empty.</summary>
     public static Dictionary<string, string>? Pairs(JsonElement json, string field) => json.TextMap(field) is { Count: > 0 } pairs ? new Dictionary<string, string>(pairs) : null;
 
-    /// <summary>The names of fields without their underscores, and none that is unknown.</summary>
-    /// <exception cref="FormatException">One is.</exception>
+    /// <summary>Removes the underscores from field names, and rejects unknown fields.</summary>
+    /// <exception cref="FormatException">A field is unknown.</exception>
     private static JsonElement WithoutUnderscores(JsonElement json, string[] known)
     {
         if (json.ValueKind != JsonValueKind.Object)
         {
-            return json;                                       // whoever reads a field of it says so
+            return json;                                       // reading a field reports the error
         }
 
         var isPlain = true;
@@ -227,7 +229,7 @@ internal static class RegistrationReader
             : new ServiceWeights((int)passing, (int)warning);
     }
 
-    /// <summary>Reads the addresses by purpose. An IP address has two of its own.</summary>
+    /// <summary>Reads the tagged addresses. An IP address is added under its <c>lan_</c> and <c>wan_</c> tags.</summary>
     private static Dictionary<string, ServiceAddress>? Tagged(JsonElement json, string? address, int port)
     {
         var tagged = new Dictionary<string, ServiceAddress>();

@@ -1,25 +1,25 @@
 using System.Collections.Concurrent;
 using System.Net;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.State;
-using Kv.Gateway.Consul.Catalog;
 
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>The names of services and nodes in the store. What was read for one query serves all others until the store changes.</summary>
+/// <summary>Resolves service and node names from the catalog. Services are cached until the store's revision changes.</summary>
 /// <param name="current">Returns the newest state.</param>
-/// <param name="zone">The zone.</param>
-/// <param name="datacenter">The only datacenter.</param>
-/// <param name="user">The user whose rights DNS has, as its clients have no token; empty for none.</param>
+/// <param name="zone">The DNS zone, such as <c>consul</c>.</param>
+/// <param name="datacenter">The name of the only datacenter.</param>
+/// <param name="user">The user whose permissions apply, because DNS clients have no token; empty for none.</param>
 internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string datacenter, string user) : IDnsNames
 {
-    /// <summary>Most names that are kept: more come only from somebody who tries them out.</summary>
+    /// <summary>Limit of the cache, which a client could otherwise fill with random names.</summary>
     private const int MaxKept = 10_000;
 
     private volatile Known _known = new(-1);
 
-    /// <summary>Whether the member has the cluster's data. Without it, a name that exists would be answered as unknown.</summary>
+    /// <summary>Whether the member has the cluster's data. Without the data, existing names would be reported as unknown.</summary>
     public Func<bool> HasData { get; init; } = static () => true;
 
     /// <inheritdoc/>
@@ -84,16 +84,16 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         return new DnsNode(NameOf(entry.Record) ?? (address is null ? host! : NameOf(address)), address, host, [.. (entry.Record.Meta ?? []).Select(static pair => TextOf(pair.Key, pair.Value))]);
     }
 
-    /// <returns>An address, or else a name. What is neither, such as a name with a space, is named <c>invalid</c> (RFC 6761).</returns>
+    /// <returns>An address or a host name. A text that is neither becomes the name <c>invalid</c> (RFC 6761).</returns>
     private static (byte[]? Address, byte[]? Host) Address(string text) =>
         IPAddress.TryParse(text, out var address) ? (address.GetAddressBytes(), null) : (null, DnsWriter.Encode(text) ?? "\u0007invalid\0"u8.ToArray());
 
-    /// <returns>Null for a node whose name is no DNS name.</returns>
+    /// <returns>Null if the node's name is not a valid DNS name.</returns>
     private byte[]? NameOf(NodeRecord node) => DnsWriter.Encode($"{node.Name.ToLowerInvariant()}.node.{datacenter}.{zone}");
 
     private byte[] NameOf(byte[] address) => DnsWriter.Encode($"{Convert.ToHexStringLower(address)}.addr.{datacenter}.{zone}")!;
 
-    /// <summary>Writes a pair of metadata as RFC 1464 has it; a name that begins with <c>rfc1035-</c> is left out.</summary>
+    /// <summary>Formats a metadata pair as in RFC 1464. If the name starts with <c>rfc1035-</c>, only the value is written.</summary>
     private static string TextOf(string name, string value) =>
         name.StartsWith("rfc1035-", StringComparison.OrdinalIgnoreCase) ? value
             : $"{name.Replace("`", "``", StringComparison.Ordinal).Replace("=", "`=", StringComparison.Ordinal)}={value.Replace("`", "``", StringComparison.Ordinal)}";

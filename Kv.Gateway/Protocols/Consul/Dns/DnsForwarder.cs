@@ -4,23 +4,20 @@ using System.Net.Sockets;
 
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>Passes queries for other names on to other servers, packet by packet, and their answers back.</summary>
-/// <param name="servers">They are asked one after the other until one answers.</param>
-/// <param name="clock">Time for waits.</param>
+/// <summary>Forwards queries for names outside the zone to other DNS servers, and relays their responses.</summary>
+/// <param name="servers">Are tried in order until one responds.</param>
+/// <param name="clock">The clock for timeouts.</param>
 internal sealed class DnsForwarder(IReadOnlyList<IPEndPoint> servers, TimeProvider clock)
 {
     private const int MaxQueries = 512;
 
-    /// <summary>Longest wait for one server.</summary>
+    /// <summary>The timeout for one server.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _queries = new(MaxQueries);
 
-    /// <summary>Asks the servers.</summary>
-    /// <param name="packet">The client's query.</param>
-    /// <param name="isTcp">Whether it came by TCP, for an answer that UDP has no room for.</param>
-    /// <param name="cancel">Ends the wait.</param>
-    /// <returns>The answer; a failure if no server has one.</returns>
+    /// <summary>Forwards a query, over TCP if it arrived over TCP.</summary>
+    /// <returns>The response, or a failure response if no server answers.</returns>
     public async Task<byte[]> AskAsync(byte[] packet, bool isTcp, CancellationToken cancel)
     {
         if (_queries.Wait(0, CancellationToken.None))

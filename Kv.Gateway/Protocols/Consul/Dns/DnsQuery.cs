@@ -10,29 +10,27 @@ namespace Kv.Gateway.Consul.Dns;
 ///       2     2  flags      QR 8000, opcode 7800, RD 0100
 ///       4     8  counts     questions, answers, authorities, additional records
 ///      12     n  question   name, type, class
-///       …     m  records    of which only OPT matters: its class is the largest answer by UDP
+///       …     m  records    only OPT matters: its class is the largest UDP response that the client accepts
 /// </code></remarks>
-/// <param name="Id">Returned in the answer.</param>
-/// <param name="Name">The name asked for, without a dot at its end.</param>
-/// <param name="Type">The type asked for.</param>
+/// <param name="Id">Is copied to the response.</param>
+/// <param name="Name">The queried name, without a trailing dot.</param>
+/// <param name="Type">The queried record type.</param>
 /// <param name="Class">1 for the Internet.</param>
-/// <param name="End">Where the question ends.</param>
+/// <param name="End">The offset after the question.</param>
 /// <param name="IsRecursive">Whether the client asks for recursion.</param>
-/// <param name="UdpBytes">The largest answer that it takes by UDP; null without EDNS.</param>
+/// <param name="UdpBytes">The largest UDP response that the client accepts; null without EDNS.</param>
 internal readonly record struct DnsQuery(ushort Id, string Name, DnsType Type, ushort Class, int End, bool IsRecursive, int? UdpBytes)
 {
     public const int HeaderBytes = 12;
 
-    /// <summary>Longest name, in bytes with the lengths of its labels.</summary>
+    /// <summary>The maximum length of an encoded name in bytes.</summary>
     private const int MaxNameBytes = 255;
 
-    /// <summary>Whether a packet may be answered at all: it has a header, and is no answer itself, or two servers could go on for ever.</summary>
+    /// <summary>Whether a packet has a header and is not a response. Answering responses could make two servers loop forever.</summary>
     public static bool IsQuery(ReadOnlySpan<byte> packet) => packet.Length >= HeaderBytes && (packet[2] & 0x80) == 0;
 
-    /// <summary>Reads a packet for which <see cref="IsQuery"/> is true.</summary>
-    /// <param name="packet">The packet.</param>
-    /// <param name="query">What it asks. With an error, as much as could be read: <see cref="End"/> is 0 without a question.</param>
-    /// <returns>Success, or the error to answer with.</returns>
+    /// <summary>Parses a packet for which <see cref="IsQuery"/> is true.</summary>
+    /// <returns>Success, or the error to respond with. After an error the query is partial, and <see cref="End"/> is 0 if it has no question.</returns>
     public static DnsResult Read(ReadOnlySpan<byte> packet, out DnsQuery query)
     {
         query = new DnsQuery(BinaryPrimitives.ReadUInt16BigEndian(packet), "", default, 0, 0, (packet[2] & 1) != 0, null);
@@ -77,7 +75,7 @@ internal readonly record struct DnsQuery(ushort Id, string Name, DnsType Type, u
 
     private static ushort Count(ReadOnlySpan<byte> packet, int at) => BinaryPrimitives.ReadUInt16BigEndian(packet[at..]);
 
-    /// <summary>Reads the name of the question. It is the first in the packet, so it has nothing to point to: a pointer is an error, and there are no loops.</summary>
+    /// <summary>Reads the question's name. It is the first name in the packet, so a compression pointer is an error.</summary>
     private static bool TryReadName(ReadOnlySpan<byte> packet, ref int at, out string name)
     {
         name = "";

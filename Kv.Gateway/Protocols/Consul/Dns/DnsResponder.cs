@@ -2,24 +2,24 @@ using Kv.Actors.Model;
 
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>Answers DNS queries for services and nodes, as a function of the packet.</summary>
+/// <summary>Builds the responses to DNS queries for services and nodes. It performs no I/O.</summary>
 /// <remarks><code>
-///  [TAG.]NAME.service[.DC].consul     the instances that may be called
+///  [TAG.]NAME.service[.DC].consul     the instances that are passing or warning
 ///  _NAME._TAG.service[.DC].consul     the same; _tcp stands for any tag (RFC 2782)
 ///  NODE.node[.DC].consul              a node
 ///  0a000005.addr[.DC].consul          10.0.0.5: the name of an address, for SRV records
 /// </code></remarks>
-/// <param name="names">What there is.</param>
+/// <param name="names">Resolves services and nodes.</param>
 /// <param name="zone">The zone, such as <c>consul</c>.</param>
 /// <param name="datacenter">The only datacenter that names may have.</param>
 /// <param name="isForwarding">Whether other names are forwarded.</param>
 /// <param name="clock">For the zone's serial number.</param>
 internal sealed class DnsResponder(IDnsNames names, string zone, string datacenter, bool isForwarding, TimeProvider clock)
 {
-    /// <summary>Result for a query that somebody else has to answer.</summary>
+    /// <summary>The result for a query that must be forwarded.</summary>
     public const int Forward = -1;
 
-    /// <summary>Size limit of an answer by UDP, unless the client tells another.</summary>
+    /// <summary>The size limit of a UDP response, unless the client advertises another.</summary>
     private const int UsualUdpBytes = 512, LargestUdpBytes = 65_000;
 
     private readonly byte[] _zone = DnsWriter.Encode(zone) ?? throw new InvalidDataException($"\"{zone}\" is no DNS name");
@@ -73,7 +73,7 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         return writer.Finish(result, isAuthoritative: true, isForwarding);
     }
 
-    /// <summary>Answers a packet with a failure.</summary>
+    /// <summary>Writes a failure response to a packet.</summary>
     public static int Fail(ReadOnlySpan<byte> packet, Span<byte> answer)
     {
         DnsQuery.Read(packet, out var query);
@@ -208,10 +208,10 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         return DnsResult.Success;
     }
 
-    /// <summary>Writes who answers for the zone, up to three of them, and for a SOA query the zone itself.</summary>
-    /// <param name="writer">The answer.</param>
+    /// <summary>Writes up to three name servers of the zone, and the SOA record for a SOA query.</summary>
+    /// <param name="writer">The response.</param>
     /// <param name="type">SOA or NS.</param>
-    /// <param name="owner">Where the zone's name is in the answer.</param>
+    /// <param name="owner">The offset of the zone's name in the response.</param>
     private void WriteZone(ref DnsWriter writer, DnsType type, int owner)
     {
         if (type == DnsType.Soa)
@@ -253,7 +253,7 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         return order;
     }
 
-    /// <summary>Compares instances by machine and port: one that is registered twice has one record.</summary>
+    /// <summary>Compares instances by host and port, so that an instance that is registered twice gets one record.</summary>
     private sealed class SameEndpoint : IEqualityComparer<DnsInstance>
     {
         public static readonly SameEndpoint Instance = new();

@@ -6,17 +6,17 @@ using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>Serves DNS by UDP and TCP on one port.</summary>
-/// <param name="address">Where it listens. With port 0 the system chooses one.</param>
-/// <param name="responder">Answers the packets.</param>
-/// <param name="forwarder">Asks others for other names; null if they are refused.</param>
-/// <param name="clock">Time for waits.</param>
-/// <param name="log">For what goes wrong.</param>
+/// <summary>Serves DNS over UDP and TCP on one port.</summary>
+/// <param name="address">The listen address. With port 0 the system chooses a port.</param>
+/// <param name="responder">Builds the responses.</param>
+/// <param name="forwarder">Forwards names outside the zone; null to refuse them.</param>
+/// <param name="clock">The clock for timeouts.</param>
+/// <param name="log">Receives errors.</param>
 internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsForwarder? forwarder, TimeProvider clock, ILogger log) : IAsyncDisposable
 {
     private const int MaxConnections = 256;
 
-    /// <summary>Time for which a connection may be silent.</summary>
+    /// <summary>The idle timeout of a TCP connection.</summary>
     private static readonly TimeSpan _idle = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -24,10 +24,10 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     private Socket? _udp, _tcp;
     private Task _serving = Task.CompletedTask;
 
-    /// <summary>The address that it listens on.</summary>
+    /// <summary>The bound address.</summary>
     public IPEndPoint Address => new(address.Address, ((IPEndPoint)_tcp!.LocalEndPoint!).Port);
 
-    /// <summary>Binds the port and begins to answer.</summary>
+    /// <summary>Binds the port and starts serving.</summary>
     /// <exception cref="IOException">The port is in use, or may not be bound.</exception>
     public void Start()
     {
@@ -59,7 +59,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         await _serving.ConfigureAwait(false);
     }
 
-    /// <summary>Answers one packet after the other on the thread that received it: while more are there, none is woken.</summary>
+    /// <summary>Answers UDP packets on the receiving thread, so that a backlog is handled without waking another thread.</summary>
     private async Task ServeUdpAsync(Socket socket)
     {
         var (packet, answer) = (GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true), GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true));
@@ -85,7 +85,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
             }
             catch (SocketException failed) when (!_stopping.IsCancellationRequested)
             {
-                log.DnsPacketFailed(failed.Message);           // a client has gone, or its network: the next one may be reached
+                log.DnsPacketFailed(failed.Message);           // one unreachable client must not stop the server
             }
             catch (SocketException)
             {
@@ -128,12 +128,12 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
             {
                 _connections.Release();
                 log.DnsPacketFailed(failed.Message);
-                await Task.Delay(TimeSpan.FromMilliseconds(100), clock, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);       // no file handles are left, say
+                await Task.Delay(TimeSpan.FromMilliseconds(100), clock, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);       // for example, out of file handles
             }
         }
     }
 
-    /// <summary>Answers the queries of a connection in their order, each with its length in front.</summary>
+    /// <summary>Answers the length-prefixed queries of a TCP connection in order.</summary>
     private async Task ServeAsync(Socket client)
     {
         using var connection = client;
@@ -187,7 +187,7 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         }
     }
 
-    /// <summary>Answers a packet; with a failure if the store cannot be read, and not at all if it is more than the responder can take. The next one may be answered.</summary>
+    /// <summary>Answers a packet. An error affects only this packet: it gets a failure response if the store cannot be read, and otherwise none.</summary>
     private int Answer(ReadOnlySpan<byte> packet, Span<byte> answer, bool isTcp)
     {
         try

@@ -1,6 +1,6 @@
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>Types of records. Numbers as on the wire.</summary>
+/// <summary>Record types, with their wire values.</summary>
 internal enum DnsType : ushort
 {
     A = 1,
@@ -14,7 +14,7 @@ internal enum DnsType : ushort
     Any = 255,
 }
 
-/// <summary>Results of a query. Numbers as on the wire.</summary>
+/// <summary>Response codes, with their wire values.</summary>
 internal enum DnsResult : ushort
 {
     Success = 0,

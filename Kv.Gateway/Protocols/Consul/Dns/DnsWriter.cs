@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>Writes an answer record by record. A record that does not fit leaves no trace.</summary>
+/// <summary>Writes a response record by record. A record that does not fit is left out completely.</summary>
 internal ref struct DnsWriter
 {
-    /// <summary>Pointer to the question's name, which is where most records belong.</summary>
+    /// <summary>The offset of the question's name, which is the owner of most records.</summary>
     public const int Question = DnsQuery.HeaderBytes;
 
     private const int OptBytes = 11, MaxPointer = 0x3fff;
@@ -17,11 +17,7 @@ internal ref struct DnsWriter
     private int _position;
     private int _reserved;
 
-    /// <summary>Begins an answer with the header's room and the question, byte by byte: clients check its letters' case.</summary>
-    /// <param name="answer">Where it is written.</param>
-    /// <param name="packet">The client's.</param>
-    /// <param name="query">What is in it.</param>
-    /// <param name="limit">Size limit of the answer.</param>
+    /// <summary>Starts a response of at most <paramref name="limit"/> bytes. The question is copied exactly, because clients check its letter case.</summary>
     public DnsWriter(Span<byte> answer, ReadOnlySpan<byte> packet, in DnsQuery query, int limit)
     {
         _answer = answer;
@@ -43,10 +39,10 @@ internal ref struct DnsWriter
     /// <summary>Number of additional records.</summary>
     public int Additional { get; private set; }
 
-    /// <summary>Counts the record just written, or takes it back if it does not fit.</summary>
-    /// <param name="section">Where it belongs.</param>
-    /// <param name="start">Where it begins.</param>
-    /// <param name="later">Bytes of the additional record that it needs.</param>
+    /// <summary>Counts the record that was just written, or removes it if it does not fit.</summary>
+    /// <param name="section">The record's section.</param>
+    /// <param name="start">The record's offset.</param>
+    /// <param name="later">The bytes to reserve for its additional record.</param>
     private bool End(DnsSection section, int start, int later = 0)
     {
         if (_position + _reserved + later > _limit)
@@ -72,9 +68,9 @@ internal ref struct DnsWriter
         return true;
     }
 
-    /// <summary>Writes an address. Each takes the room that <see cref="Srv"/> kept for it.</summary>
-    /// <param name="section">Where it belongs.</param>
-    /// <param name="owner">Where its name is in the answer.</param>
+    /// <summary>Writes an A or AAAA record, using the space that <see cref="Srv"/> reserved for it.</summary>
+    /// <param name="section">The record's section.</param>
+    /// <param name="owner">The offset of the record's name in the response.</param>
     /// <param name="address">4 or 16 bytes.</param>
     public bool Address(DnsSection section, int owner, ReadOnlySpan<byte> address)
     {
@@ -94,12 +90,12 @@ internal ref struct DnsWriter
         return End(section, start);
     }
 
-    /// <summary>Writes where an instance of a service is, and keeps room for its address.</summary>
-    /// <param name="port">Its port.</param>
-    /// <param name="weight">Its share of calls.</param>
-    /// <param name="target">Name of its machine, which may not be shortened (RFC 2782).</param>
-    /// <param name="address">The address that follows among the additional records; empty for none.</param>
-    /// <returns>Where the target is in the answer; 0 if the record did not fit.</returns>
+    /// <summary>Writes an SRV record, and reserves space for its address record.</summary>
+    /// <param name="port">The instance's port.</param>
+    /// <param name="weight">The instance's weight.</param>
+    /// <param name="target">The host name, which must not be compressed (RFC 2782).</param>
+    /// <param name="address">The address for the additional section; empty for none.</param>
+    /// <returns>The offset of the target in the response; 0 if the record did not fit.</returns>
     public int Srv(int port, int weight, ReadOnlySpan<byte> target, ReadOnlySpan<byte> address)
     {
         var start = _position;
@@ -116,8 +112,8 @@ internal ref struct DnsWriter
         return End(DnsSection.Answer, start, address.IsEmpty ? 0 : OwnerBytes(at) + 10 + address.Length) ? at : 0;
     }
 
-    /// <summary>Writes a record that consists of a name.</summary>
-    /// <returns>Where that name is in the answer; 0 if the record did not fit.</returns>
+    /// <summary>Writes a record whose data is a name.</summary>
+    /// <returns>The offset of that name in the response; 0 if the record did not fit.</returns>
     public int Name(DnsSection section, DnsType type, int owner, ReadOnlySpan<byte> name)
     {
         var start = _position;
@@ -131,7 +127,7 @@ internal ref struct DnsWriter
         return End(section, start) ? at : 0;
     }
 
-    /// <summary>Writes a text, in pieces of at most 255 bytes.</summary>
+    /// <summary>Writes a TXT record, in strings of at most 255 bytes.</summary>
     public bool Text(DnsSection section, int owner, string text)
     {
         var start = _position;
@@ -154,10 +150,7 @@ internal ref struct DnsWriter
         return End(section, start);
     }
 
-    /// <summary>Writes the record that describes the zone. Nothing of it may be cached (its minimum is 0).</summary>
-    /// <param name="section">Where it belongs.</param>
-    /// <param name="zone">The zone's name.</param>
-    /// <param name="serial">Its version.</param>
+    /// <summary>Writes the zone's SOA record. Its minimum TTL is 0, so negative responses are not cached.</summary>
     public void Soa(DnsSection section, ReadOnlySpan<byte> zone, uint serial)
     {
         var start = _position;
@@ -182,11 +175,11 @@ internal ref struct DnsWriter
         End(section, start);
     }
 
-    /// <summary>Writes the header, and the size that the client takes if it told one.</summary>
-    /// <param name="result">What became of the query.</param>
-    /// <param name="isAuthoritative">Whether the name is of our zone.</param>
+    /// <summary>Writes the header, and an OPT record if the client sent one.</summary>
+    /// <param name="result">The response code.</param>
+    /// <param name="isAuthoritative">Whether the name is in this server's zone.</param>
     /// <param name="canRecurse">Whether other names are forwarded.</param>
-    /// <returns>Bytes of the whole answer.</returns>
+    /// <returns>The length of the response in bytes.</returns>
     public int Finish(DnsResult result, bool isAuthoritative, bool canRecurse)
     {
         if (_query.UdpBytes is { } size)
@@ -212,9 +205,8 @@ internal ref struct DnsWriter
         return _position;
     }
 
-    /// <summary>Encodes a name: each label with its length in front, and a zero at the end.</summary>
-    /// <param name="name">With dots; one at the end makes no difference.</param>
-    /// <returns>Null if it is no DNS name: empty or too long, or with such a label.</returns>
+    /// <summary>Encodes a dotted name as length-prefixed labels. A trailing dot is optional.</summary>
+    /// <returns>Null if the name or one of its labels is empty or too long.</returns>
     public static byte[]? Encode(string name)
     {
         var text = Encoding.UTF8.GetBytes(name.EndsWith('.') ? name[..^1] : name);
@@ -246,7 +238,7 @@ internal ref struct DnsWriter
         return bytes;
     }
 
-    /// <summary>Bytes that a record takes to name its owner: a pointer reaches the first 16 KiB only.</summary>
+    /// <summary>Returns the size of a record's owner name. A compression pointer reaches only the first 16 KiB.</summary>
     private readonly int OwnerBytes(int owner)
     {
         if (owner <= MaxPointer)
@@ -285,7 +277,7 @@ internal ref struct DnsWriter
         return true;
     }
 
-    /// <summary>Writes what follows a record's name. Answers are not cached: their TTL is 0.</summary>
+    /// <summary>Writes the fields after a record's name. The TTL is 0, so responses are not cached.</summary>
     private void Rest(DnsType type, int length)
     {
         Number((ushort)type);

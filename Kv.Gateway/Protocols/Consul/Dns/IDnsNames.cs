@@ -1,28 +1,28 @@
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>An instance of a service as its records tell it.</summary>
-/// <param name="Tags">Clients may ask for those with a tag.</param>
-/// <param name="Address">4 or 16 bytes; null if it has a name only.</param>
-/// <param name="HostName">That name, encoded; null if it has an address.</param>
-/// <param name="Target">Name that SRV records give its machine, encoded.</param>
-/// <param name="Port">Its port.</param>
-/// <param name="Weight">Its share of calls.</param>
+/// <summary>The data of a service instance that DNS records need.</summary>
+/// <param name="Tags">A query can select instances by tag.</param>
+/// <param name="Address">4 or 16 bytes; null if the instance has a host name instead.</param>
+/// <param name="HostName">The encoded host name; null if the instance has an address.</param>
+/// <param name="Target">The encoded target of its SRV record.</param>
+/// <param name="Port">The port of its SRV record.</param>
+/// <param name="Weight">The weight of its SRV record.</param>
 internal sealed record DnsInstance(string[] Tags, byte[]? Address, byte[]? HostName, byte[] Target, int Port, int Weight);
 
-/// <summary>A node as its records tell it.</summary>
-/// <param name="Name">Its full name, encoded.</param>
-/// <param name="Address">4 or 16 bytes; null if it has a name only.</param>
-/// <param name="HostName">That name, encoded; null if it has an address.</param>
-/// <param name="Texts">Its metadata, as <c>name=value</c>.</param>
+/// <summary>The data of a node that DNS records need.</summary>
+/// <param name="Name">The encoded, fully qualified name.</param>
+/// <param name="Address">4 or 16 bytes; null if the node has a host name instead.</param>
+/// <param name="HostName">The encoded host name; null if the node has an address.</param>
+/// <param name="Texts">The metadata, as <c>name=value</c>.</param>
 internal sealed record DnsNode(byte[] Name, byte[]? Address, byte[]? HostName, IReadOnlyList<string> Texts);
 
 /// <summary>The names that the DNS server answers for.</summary>
 internal interface IDnsNames
 {
-    /// <summary>Whether the store may be read for whoever asks.</summary>
+    /// <summary>Whether DNS queries may read the catalog now.</summary>
     bool IsReadable { get; }
 
-    /// <summary>Returns the instances of a service that may be called, in no order.</summary>
+    /// <summary>Returns the passing and warning instances of a service, in any order.</summary>
     /// <param name="service">Its name in lower case.</param>
     IReadOnlyList<DnsInstance> Service(string service);
 
@@ -30,6 +30,6 @@ internal interface IDnsNames
     /// <param name="node">Its name in lower case.</param>
     DnsNode? Node(string node);
 
-    /// <summary>Returns the running members, which answer for the zone.</summary>
+    /// <summary>Returns the running members, which are the zone's name servers.</summary>
     IReadOnlyList<DnsNode> Servers();
 }

@@ -3,30 +3,22 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Health;
 using Kv.Gateway.Config;
-using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Protos.GrpcHealthV1;
 using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Consul.Health;
 
-/// <summary>The result of a check's call.</summary>
-/// <param name="Status"><c>passing</c>, <c>warning</c> or <c>critical</c>.</param>
-/// <param name="Output">What was answered, or why nothing was.</param>
-/// <param name="IsLate">Whether no answer came in time.</param>
-internal sealed record CallResult(string Status, string Output, bool IsLate = false);
-
-/// <summary>Calls the targets of checks: by HTTP, TCP and gRPC.</summary>
+/// <summary>Runs HTTP, TCP and gRPC health checks.</summary>
 /// <remarks>
-/// A name is resolved for each connection, redirects included, and what it stands for is compared with <see cref="CallableAddresses"/> before the socket is opened;
-/// the connection goes to that very address. No proxy is used, and no connection is kept.
+/// Each connection, also after a redirect, resolves its host name, checks the result against <see cref="CallableAddresses"/>, and connects to exactly
+/// the addresses that were checked. No proxy is used, and no connection is reused.
 /// </remarks>
-internal sealed class CheckCaller : IDisposable
+internal sealed class CheckCaller : ICheckCaller, IDisposable
 {
-    /// <summary>Longest part of an answer that is kept.</summary>
-    public const int MaxOutputBytes = 4096;
-
-    private static readonly TimeSpan _usualTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CallableAddresses _callable;
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _resolve;
@@ -34,7 +26,7 @@ internal sealed class CheckCaller : IDisposable
     private readonly HttpMessageInvoker _strict, _lenient;
 
     /// <param name="callable">The addresses that may be called.</param>
-    /// <param name="clock">Time for waits.</param>
+    /// <param name="clock">The clock for timeouts.</param>
     /// <param name="resolve">Finds the addresses of a host; null for the system's resolver.</param>
     public CheckCaller(CallableAddresses callable, TimeProvider clock, Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
     {
@@ -43,12 +35,10 @@ internal sealed class CheckCaller : IDisposable
         (_strict, _lenient) = (new HttpMessageInvoker(Handler(skipVerify: false)), new HttpMessageInvoker(Handler(skipVerify: true)));
     }
 
-    /// <summary>Calls a check's target.</summary>
-    /// <param name="check">A check with a target.</param>
-    /// <param name="cancel">Ends the call without a result.</param>
+    /// <inheritdoc/>
     public async Task<CallResult> CallAsync(CheckDefinition check, CancellationToken cancel)
     {
-        var timeout = check.Timeout is { } given && given > TimeSpan.Zero ? given : _usualTimeout;
+        var timeout = check.Timeout is { } given && given > TimeSpan.Zero ? given : _defaultTimeout;
         using var late = new CancellationTokenSource(timeout, _clock);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
@@ -70,8 +60,8 @@ internal sealed class CheckCaller : IDisposable
         }
     }
 
-    /// <summary>Connects to a host, after its address was checked.</summary>
-    /// <exception cref="IOException">It may not be called.</exception>
+    /// <summary>Connects to a host, if its address may be called.</summary>
+    /// <exception cref="IOException">The address may not be called.</exception>
     public async ValueTask<Stream> ConnectAsync(string host, int port, CancellationToken cancel)
     {
         var addresses = _callable.Select(host, IPAddress.TryParse(host, out var address) ? [address] : await _resolve(host, cancel).ConfigureAwait(false));
@@ -96,7 +86,7 @@ internal sealed class CheckCaller : IDisposable
     }
 
     /// <summary>Splits <c>host:port</c>.</summary>
-    /// <exception cref="FormatException">It is none.</exception>
+    /// <exception cref="FormatException">The target has another form.</exception>
     public static (string Host, int Port) Split(string target) =>
         PlainAddress.TryRead(target, out var address) && address.Port > 0 && !target.Contains("://", StringComparison.Ordinal)
             ? (address.Host, address.Port) : throw new FormatException("it must be host:port");
@@ -137,7 +127,7 @@ internal sealed class CheckCaller : IDisposable
 
         request.Headers.ConnectionClose = true;
         using var response = await (check.SkipVerify ? _lenient : _strict).SendAsync(request, cancel).ConfigureAwait(false);
-        var output = new byte[MaxOutputBytes];
+        var output = new byte[CallResult.MaxOutputBytes];
         using var body = await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
         var length = await body.ReadAtLeastAsync(output, output.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
         var code = (int)response.StatusCode;
@@ -146,7 +136,7 @@ internal sealed class CheckCaller : IDisposable
             Short($"HTTP {request.Method} {check.Target}: {code} {response.ReasonPhrase} Output: {System.Text.Encoding.UTF8.GetString(output, 0, length)}"));
     }
 
-    /// <summary>Asks the health service of gRPC about <c>host:port/service</c>.</summary>
+    /// <summary>Calls the gRPC health service for <c>host:port/service</c>.</summary>
     private async Task<CallResult> CallGrpcAsync(CheckDefinition check, CancellationToken cancel)
     {
         var target = check.Target!;
@@ -173,10 +163,10 @@ internal sealed class CheckCaller : IDisposable
     };
 #pragma warning restore CA5359
 
-    /// <summary>The innermost reason: outside of it is only said that a request failed.</summary>
+    /// <summary>Returns the innermost message, because the outer exceptions only say that a request failed.</summary>
     private static string Reason(Exception failed) => failed is RpcException { Status.DebugException: { } inner } ? Reason(inner)
         : failed.InnerException is { } cause ? Reason(cause)
         : failed.Message;
 
-    private static string Short(string output) => output.Length <= MaxOutputBytes ? output : output[..MaxOutputBytes];
+    private static string Short(string output) => output.Length <= CallResult.MaxOutputBytes ? output : output[..CallResult.MaxOutputBytes];
 }

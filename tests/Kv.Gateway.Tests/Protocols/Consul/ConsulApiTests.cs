@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
+using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Gateway.Consul;
+using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing.Processes;
 using Microsoft.AspNetCore.Http;
@@ -71,7 +72,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/a"), Value = B("1") })).Header.Revision;
         var reads = 0;
         var waiting = Enumerable.Range(0, 100).Select(_ => AskAsync($"/x?index={before}")).ToList();
-        await Task.WhenAll(waiting.Select(static _ => Task.CompletedTask).Append(store.Feed.WatchingAsync()));
+        await Task.WhenAll(waiting.Select(static _ => Task.CompletedTask).Append(store.Adapter.Feed.WatchingAsync()));
         await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/b"), Value = B("1") });
         Assert.Equal("1", await AskAsync("/x"));
         Assert.Equal((1, 0), (reads, waiting.Count(static one => one.IsCompleted)));
@@ -99,7 +100,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
     public async Task An_index_grows_with_each_change_and_never_falls()
     {
         KeyRange[] range = [KeyRange.Prefix("consul/grows/")];
-        long Index() => BlockingQuery.IndexOf(range, node.Node.PublishedState.Current);
+        long Index() => QueryIndex.Of(range, node.Node.PublishedState.Current);
         var created = (await node.Kv.PutAsync(new PutRequest { Key = B("consul/grows/a"), Value = B("1") })).Header.Revision;
         Assert.Equal(created, Index());
         var deleted = (await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("consul/grows/a") })).Header.Revision;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Gateway.Consul.Catalog;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 

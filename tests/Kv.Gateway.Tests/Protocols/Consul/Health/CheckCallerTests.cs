@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Kv.Gateway.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Tests.Services;
 using Xunit;

@@ -1,0 +1,68 @@
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Adapters.Consul.Catalog;
+
+/// <summary>A check with its latest result.</summary>
+/// <param name="Definition">The check as it was registered.</param>
+/// <param name="Status"><c>passing</c>, <c>warning</c> or <c>critical</c>.</param>
+/// <param name="Output">The target's response, or the client's note.</param>
+/// <param name="Lease">The lease of a TTL check. None for other checks, and after it has expired.</param>
+/// <param name="At">The time at which the result was written; null if there is no result.</param>
+/// <param name="Created">The create revision of the record that has the check.</param>
+/// <param name="Modified">The revision of the check's last change.</param>
+internal sealed record CheckEntry(CheckDefinition Definition, string Status, string Output, LeaseId Lease, DateTimeOffset? At, long Created, long Modified);
+
+/// <summary>A node or a service instance, with its checks.</summary>
+/// <param name="Key">The key of the record.</param>
+/// <param name="Checks">The record's own checks, sorted by id.</param>
+/// <param name="Created">The record's create revision.</param>
+/// <param name="Modified">The record's mod revision.</param>
+internal abstract record CheckedEntry(string Key, CheckEntry[] Checks, long Created, long Modified)
+{
+    /// <summary>The node's name.</summary>
+    public abstract string Node { get; }
+
+    /// <summary>Returns the worst status of some checks. Maintenance ranks above critical.</summary>
+    public static string Worst(IEnumerable<CheckEntry> checks)
+    {
+        var worst = CheckDefinition.Passing;
+        foreach (var check in checks)
+        {
+            if (check.Definition.Id == CheckDefinition.NodeMaintenance || check.Definition.Id.StartsWith(CheckDefinition.ServiceMaintenance, StringComparison.Ordinal))
+            {
+                return CheckDefinition.Maintenance;
+            }
+
+            if (check.Status == CheckDefinition.Critical || (check.Status == CheckDefinition.Warning && worst == CheckDefinition.Passing))
+            {
+                worst = check.Status;
+            }
+        }
+
+        return worst;
+    }
+}
+
+/// <summary>A node with its own checks.</summary>
+internal sealed record NodeEntry(NodeRecord Record, string Key, CheckEntry[] Checks, long Created, long Modified) : CheckedEntry(Key, Checks, Created, Modified)
+{
+    /// <inheritdoc/>
+    public override string Node => Record.Name;
+
+    /// <summary>Whether the node is a running member, which can run health checks.</summary>
+    public bool IsRunningMember => Checks.Any(static check => check.Definition.Id == CheckDefinition.Member && check.Status == CheckDefinition.Passing);
+}
+
+/// <summary>An instance of a service with its own checks.</summary>
+internal sealed record ServiceEntry(ServiceRecord Record, string Key, CheckEntry[] Checks, long Created, long Modified) : CheckedEntry(Key, Checks, Created, Modified)
+{
+    /// <inheritdoc/>
+    public override string Node => Record.Node;
+}
+
+/// <summary>An instance with its node, as health queries return it. The checks are the node's relevant checks, followed by the instance's.</summary>
+internal sealed record Placed(ServiceEntry Service, NodeEntry Node, CheckEntry[] Checks)
+{
+    /// <summary>The worst status of the checks.</summary>
+    public string Status { get; } = CheckedEntry.Worst(Checks);
+}

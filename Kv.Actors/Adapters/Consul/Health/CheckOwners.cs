@@ -1,0 +1,66 @@
+using System.Net;
+using Kv.Actors.Adapters.Consul.Catalog;
+
+namespace Kv.Actors.Adapters.Consul.Health;
+
+/// <summary>Assigns each node and instance to the member that runs its health checks. All members compute the same owner from the same state.</summary>
+/// <remarks>
+/// The assignment uses rendezvous hashing, so only a member's own share moves when it starts or stops. A record with a check of <c>localhost</c>
+/// belongs to the member at which it was registered while that member runs, because <c>localhost</c> means its machine.
+/// </remarks>
+/// <param name="members">The names of the running members, in any order.</param>
+internal sealed class CheckOwners(IReadOnlyCollection<string> members)
+{
+    /// <summary>Creates the assignment for the members that are running according to the catalog.</summary>
+    public static CheckOwners Of(ServiceCatalog catalog) => new([.. catalog.Nodes().Where(static node => node.IsRunningMember).Select(static node => node.Node)]);
+
+    /// <summary>Returns the member that owns a record, or null if no member is running.</summary>
+    public string? OwnerOf(CheckedEntry entry)
+    {
+        if (members.Contains(entry.Node) && entry.Checks.Any(static check => check.Definition.IsCalled && IsLocal(check.Definition)))
+        {
+            return entry.Node;
+        }
+
+        var (owner, highest) = ((string?)null, 0UL);
+        foreach (var member in members)
+        {
+            var number = Number(member, entry.Key);
+            if (owner is null || number > highest || (number == highest && string.CompareOrdinal(member, owner) < 0))
+            {
+                (owner, highest) = (member, number);
+            }
+        }
+
+        return owner;
+    }
+
+    /// <summary>Whether both assignments have the same members.</summary>
+    public bool IsSame(CheckOwners other) => other.Members.ToHashSet().SetEquals(members);
+
+    private IReadOnlyCollection<string> Members => members;
+
+    private static bool IsLocal(CheckDefinition check)
+    {
+        var isRead = PlainAddress.TryRead(check.Target!, out var target);
+        return isRead && (target.Host == "localhost" || (IPAddress.TryParse(target.Host, out var address) && IPAddress.IsLoopback(address)));
+    }
+
+    /// <summary>FNV-1a over both strings, with a final mix because its upper bits barely depend on the last characters.</summary>
+    private static ulong Number(string member, string key)
+    {
+        var hash = 14695981039346656037UL;
+        foreach (var letter in member)
+        {
+            hash = (hash ^ letter) * 1099511628211UL;
+        }
+
+        foreach (var letter in key)
+        {
+            hash = (hash ^ letter) * 1099511628211UL;
+        }
+
+        hash = (hash ^ (hash >> 33)) * 0xff51afd7ed558ccdUL;
+        return hash ^ (hash >> 33);
+    }
+}

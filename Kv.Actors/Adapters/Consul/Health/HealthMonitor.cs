@@ -1,0 +1,281 @@
+using System.Diagnostics.CodeAnalysis;
+using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+
+namespace Kv.Actors.Adapters.Consul.Health;
+
+/// <summary>Decides which health checks this member runs and which writes follow. It performs no I/O: <see cref="HealthCheckActor"/> does.</summary>
+/// <remarks>
+/// For each node and instance that the member owns (<see cref="CheckOwners"/>), the monitor schedules the checks and stores their results, keeps
+/// Kv.Client's discovery up to date, deregisters an instance that stays critical, and destroys the sessions that depend on a failed check.
+/// </remarks>
+/// <param name="self">This member's name.</param>
+/// <param name="schedule">An empty schedule.</param>
+/// <param name="clock">Monotonic time for the schedule, and wall time for the age of results.</param>
+/// <param name="log">Is told about deregistered instances.</param>
+internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimeProvider clock, IHealthLog log)
+{
+    private const int MaxRunningWrites = 32;
+
+    private readonly Dictionary<string, OwnedRecord> _owned = new(StringComparer.Ordinal);
+    private readonly HealthWriteQueue _writes = new(MaxRunningWrites);
+
+    /// <summary>The deadlines of critical instances that have <c>DeregisterCriticalServiceAfter</c>; at most one for each instance.</summary>
+    private readonly SortedSet<(MonotonicTime At, string Key)> _deadlines = new(Comparer<(MonotonicTime At, string Key)>.Create(
+        static (left, right) => left.At != right.At ? left.At.CompareTo(right.At) : string.CompareOrdinal(left.Key, right.Key)));
+
+    /// <summary>The checks that failed or disappeared and whose sessions have not been looked up yet. A null check stands for a removed node.</summary>
+    private readonly List<(string Node, string? Check)> _failed = [];
+    private CheckOwners _owners = new([]);
+
+    /// <summary>The time at which the next check or deregistration is due.</summary>
+    public MonotonicTime NextDue => _deadlines.Count > 0 && _deadlines.Min.At < schedule.NextDue() ? _deadlines.Min.At : schedule.NextDue();
+
+    private MonotonicTime Now => MonotonicTime.Now(clock);
+
+    /// <summary>Reads the records that have changed.</summary>
+    /// <param name="kv">A state that contains the changes.</param>
+    /// <param name="changedKeys">Keys of records or of check results; null to scan the whole catalog.</param>
+    public void Refresh(MvccRoot kv, IEnumerable<byte[]>? changedKeys)
+    {
+        var catalog = new ServiceCatalog(kv);
+        var records = (changedKeys ?? []).Select(static key => CatalogKeys.RecordOf(CatalogKeys.Text(key))).ToHashSet(StringComparer.Ordinal);
+        var nodes = records.Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) && record.Length > CatalogKeys.Nodes.Length).ToList();
+        var before = _owners;
+        if (changedKeys is null || nodes.Count > 0)
+        {
+            _owners = CheckOwners.Of(catalog);
+        }
+
+        if (changedKeys is null || !_owners.IsSame(before))
+        {
+            RefreshAll(catalog);
+        }
+        else
+        {
+            // The health of a node is part of the health of its instances.
+            records.UnionWith(nodes.SelectMany(node => catalog.OfNode(CatalogKeys.NodeIn(node))).Select(static entry => entry.Key));
+            foreach (var key in records)
+            {
+                Refresh(catalog, key, catalog.At(key));
+            }
+        }
+
+        InvalidateSessions(kv);
+    }
+
+    /// <summary>Queues the deregistration of the instances whose deadline has passed.</summary>
+    public void DeregisterOverdue()
+    {
+        while (_deadlines.Count > 0 && _deadlines.Min is var (at, key) && at <= Now)
+        {
+            _deadlines.Remove((at, key));
+            var service = _owned[key].Service!;
+            log.ServiceRemoved(service.Name, service.Id);
+            _writes.Add(new HealthWrite.Deregister(key));
+        }
+    }
+
+    /// <summary>Takes the next check that is due, if a slot is free. Pass its result to <see cref="FinishCall"/>.</summary>
+    public bool TryStartCall(out CheckCall call) => schedule.TryStart(Now, out call);
+
+    /// <summary>Handles the result of a check, and queues a write if the result differs from the stored one.</summary>
+    public void FinishCall(MvccRoot kv, in CheckCall call, CallResult result)
+    {
+        if (!schedule.Finished(call, result, Now))
+        {
+            return;
+        }
+
+        var write = new HealthWrite.StoreResult(CatalogKeys.RecordOf(call.Key), call.Check.Id, result);
+        var changes = new CatalogChanges(new ServiceCatalog(kv), clock.GetUtcNow());
+        if (_writes.Contains(write.Key) || changes.Update(write.Record, write.CheckId, result.Status, result.Output) is not null)
+        {
+            _writes.Add(write);
+        }
+    }
+
+    /// <summary>Takes the next write, if a slot is free. Pass its outcome to <see cref="FinishWrite"/>.</summary>
+    public bool TryStartWrite([NotNullWhen(true)] out HealthWrite? write)
+    {
+        while (_writes.TryStart(out write))
+        {
+            if (IsStillNeeded(write))
+            {
+                return true;
+            }
+
+            _writes.Finish(write, retries: false);
+        }
+
+        return false;
+    }
+
+    /// <summary>Ends a write. A failed write is queued again.</summary>
+    public void FinishWrite(HealthWrite write, bool succeeded) => _writes.Finish(write, retries: !succeeded);
+
+    /// <summary>A write that has waited is obsolete if another member owns the record now, or the instance has recovered.</summary>
+    private bool IsStillNeeded(HealthWrite write) => write switch
+    {
+        HealthWrite.StoreResult result => _owned.ContainsKey(result.Record),
+        HealthWrite.Publish publish => _owned.ContainsKey(publish.Record),
+        HealthWrite.Deregister deregister => _owned.TryGetValue(deregister.Record, out var owned) && owned.Deadline <= Now,
+        _ => true,
+    };
+
+    private void RefreshAll(ServiceCatalog catalog)
+    {
+        var all = catalog.Nodes().Concat<CheckedEntry>(catalog.Services())
+            .Where(static entry => entry.Node != ServiceCatalog.PlainNode)
+            .ToDictionary(static entry => entry.Key);
+        foreach (var key in _owned.Keys.Where(key => !all.ContainsKey(key)).ToList())
+        {
+            Disown(key, isRemoved: true);
+        }
+
+        foreach (var entry in all.Values)
+        {
+            Refresh(catalog, entry.Key, entry);
+        }
+    }
+
+    private void Refresh(ServiceCatalog catalog, string key, CheckedEntry? entry)
+    {
+        if (entry is null || _owners.OwnerOf(entry) != self)
+        {
+            Disown(key, isRemoved: entry is null);
+            return;
+        }
+
+        if (!_owned.TryGetValue(key, out var owned))
+        {
+            _owned.Add(key, owned = new OwnedRecord(entry.Node));
+        }
+
+        owned.Service = (entry as ServiceEntry)?.Record;
+        ScheduleChecks(entry, owned);
+        TrackFailures(entry, owned);
+        if (entry is ServiceEntry service)
+        {
+            // A pending write may undo what is correct in this state, so it needs a successor.
+            var publish = new HealthWrite.Publish(key, service.Record);
+            if (_writes.Contains(publish.Key) || new CatalogChanges(catalog, default).Publish(service) is not null)
+            {
+                _writes.Add(publish);
+            }
+        }
+    }
+
+    private void ScheduleChecks(CheckedEntry entry, OwnedRecord owned)
+    {
+        var scheduled = new List<string>();
+        foreach (var check in entry.Checks.Where(static check => check.Definition.IsCalled))
+        {
+            scheduled.Add(CatalogKeys.State(entry.Key, check.Definition.Id));
+            schedule.Set(scheduled[^1], check.Definition, check.At is null ? null : check.Status, Now);
+        }
+
+        foreach (var removed in owned.Scheduled.Except(scheduled))
+        {
+            schedule.Remove(removed);
+        }
+
+        owned.Scheduled = scheduled;
+    }
+
+    /// <summary>Notes the checks that have turned critical or disappeared, and updates the instance's deadline.</summary>
+    private void TrackFailures(CheckedEntry entry, OwnedRecord owned)
+    {
+        var (criticalSince, deadline) = (new Dictionary<string, MonotonicTime?>(StringComparer.Ordinal), MonotonicTime.Never);
+        foreach (var check in entry.Checks)
+        {
+            var id = check.Definition.Id;
+            criticalSince[id] = null;
+            if (check.Status != CheckDefinition.Critical)
+            {
+                continue;
+            }
+
+            if (owned.CriticalSince.GetValueOrDefault(id) is not { } since)
+            {
+                since = Now;
+                _failed.Add((entry.Node, id));
+            }
+
+            criticalSince[id] = since;
+            if (entry is ServiceEntry && check.Definition.DeregisterAfter is { } after && since.Plus(after) < deadline)
+            {
+                deadline = since.Plus(after);
+            }
+        }
+
+        _failed.AddRange(owned.CriticalSince.Keys.Except(criticalSince.Keys).Select(id => (entry.Node, (string?)id)));
+        owned.CriticalSince = criticalSince;
+        SetDeadline(entry.Key, owned, deadline);
+    }
+
+    private void SetDeadline(string key, OwnedRecord owned, MonotonicTime deadline)
+    {
+        _deadlines.Remove((owned.Deadline, key));
+        owned.Deadline = deadline;
+        if (deadline != MonotonicTime.Never)
+        {
+            _deadlines.Add((deadline, key));
+        }
+    }
+
+    /// <summary>Stops monitoring a record that was removed or has moved to another member.</summary>
+    private void Disown(string key, bool isRemoved)
+    {
+        if (!_owned.Remove(key, out var owned))
+        {
+            return;
+        }
+
+        SetDeadline(key, owned, MonotonicTime.Never);
+        owned.Scheduled.ForEach(schedule.Remove);
+        if (isRemoved)
+        {
+            _failed.AddRange(owned.Service is null ? [(owned.Node, null)] : owned.CriticalSince.Keys.Select(id => (owned.Node, (string?)id)));
+        }
+    }
+
+    /// <summary>Selects the sessions now, so that a delayed write spares sessions that are created after the check has recovered.</summary>
+    private void InvalidateSessions(MvccRoot kv)
+    {
+        if (_failed.Count == 0)
+        {
+            return;
+        }
+
+        var checksByNode = _failed.ToLookup(static failed => failed.Node, static failed => failed.Check, StringComparer.OrdinalIgnoreCase);
+        _failed.Clear();
+        foreach (var session in Session.List(kv))
+        {
+            if (checksByNode[session.Node].Any(check => check is null || session.NodeChecks.Contains(check) || session.ServiceChecks.Contains(check)))
+            {
+                _writes.Add(new HealthWrite.DestroySession(session));
+            }
+        }
+    }
+
+    /// <summary>The monitor's state for one node or instance.</summary>
+    private sealed class OwnedRecord(string node)
+    {
+        public string Node => node;
+
+        /// <summary>Null for a node.</summary>
+        public ServiceRecord? Service { get; set; }
+
+        /// <summary>The result keys of the checks in the schedule.</summary>
+        public List<string> Scheduled { get; set; } = [];
+
+        /// <summary>For each check id, the time at which this member first saw the check critical; null if it is not critical.</summary>
+        public Dictionary<string, MonotonicTime?> CriticalSince { get; set; } = [];
+
+        /// <summary>The time at which the instance is deregistered unless it recovers.</summary>
+        public MonotonicTime Deadline { get; set; } = MonotonicTime.Never;
+    }
+}

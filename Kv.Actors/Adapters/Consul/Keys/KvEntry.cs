@@ -1,0 +1,58 @@
+using Kv.Actors.Adapters.Consul.Common;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+
+namespace Kv.Actors.Adapters.Consul.Keys;
+
+/// <summary>An entry of Consul's key-value store: the value with its flags and its lock.</summary>
+/// <param name="Name">The key, without a prefix.</param>
+/// <param name="Stored">The stored value; null while a transaction replaces it with <paramref name="Fresh"/>.</param>
+/// <param name="Fresh">The value that a transaction writes.</param>
+/// <param name="Meta">The flags and the lock index.</param>
+/// <param name="Session">The session that holds the lock; empty for none.</param>
+/// <param name="CreateIndex">The create revision; 0 if the current transaction creates the entry.</param>
+/// <param name="ModifyIndex">The mod revision; 0 if the current transaction changes the entry.</param>
+internal sealed record KvEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<byte> Fresh, KvMeta Meta, string Session, long CreateIndex, long ModifyIndex)
+{
+    /// <summary>The value. Reading it may access the disk.</summary>
+    public ReadOnlyMemory<byte> Value => Stored?.ReadValue() ?? Fresh;
+
+    /// <summary>Finds a key.</summary>
+    public static KvEntry? Find(MvccRoot kv, ReadOnlySpan<byte> name) =>
+        kv.Get(ConsulKeys.In(ConsulKeys.Kv, name)) is { } value ? Of(kv, value, kv.Get(ConsulKeys.In(ConsulKeys.Meta, name))) : null;
+
+    /// <summary>Lists the entries under a prefix, sorted by key.</summary>
+    public static List<KvEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix)
+    {
+        var values = Range(kv, ConsulKeys.In(ConsulKeys.Kv, prefix));
+        var metas = Range(kv, ConsulKeys.In(ConsulKeys.Meta, prefix));
+        var (list, next) = (new List<KvEntry>(values.Length), 0);
+        foreach (var value in values)
+        {
+            var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
+            var order = -1;
+            while (next < metas.Length && (order = ConsulKeys.NameIn(ConsulKeys.Meta, metas[next].Key).SequenceCompareTo(name)) < 0)
+            {
+                next++;
+            }
+
+            list.Add(Of(kv, value, next < metas.Length && order == 0 ? metas[next] : null));
+        }
+
+        return list;
+    }
+
+    /// <summary>Assembles an entry. Metadata older than the value belongs to an earlier key that was deleted through etcd's API, and is ignored.</summary>
+    public static KvEntry Of(MvccRoot kv, KeyVersion value, KeyVersion? stored)
+    {
+        var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
+        var meta = stored?.ModRevision >= value.CreateRevision ? KvMeta.Read(stored.ReadValue()) : KvMeta.None;
+        var isHeld = meta.Session.Length > 0 && kv.Get(ConsulKeys.In(ConsulKeys.Lock, name))?.ModRevision >= value.CreateRevision;
+        return new KvEntry(name.ToArray(), value, default, meta, isHeld ? meta.Session : "", value.CreateRevision, value.ModRevision);
+    }
+
+    /// <summary>Whether the entry has this value. The stored value is read only if the lengths are equal.</summary>
+    public bool HasValue(ReadOnlySpan<byte> value) => (Stored?.ValueLength ?? Fresh.Length) == value.Length && Value.Span.SequenceEqual(value);
+
+    private static KeyVersion[] Range(MvccRoot kv, byte[] prefix) => kv.Range(new RangeQuery(KeyRange.Prefix(prefix))).Value!.Kvs.ToArray();
+}

@@ -1,0 +1,41 @@
+namespace Kv.Actors.Adapters.Consul.Keys;
+
+/// <summary>Operations on keys that take effect together or not at all.</summary>
+/// <param name="Operations">A null stands for an empty operation of a transaction, which only takes up a position.</param>
+/// <param name="IsTransaction">Whether the request came through the transaction API, which checks all operations before it runs any.</param>
+internal sealed record KvRequest(IReadOnlyList<KvOperation?> Operations, bool IsTransaction)
+{
+    /// <summary>Whether any operation can change a key.</summary>
+    public bool HasWrites => Operations.Any(static operation => operation is { IsWrite: true });
+
+    /// <summary>Creates a request with one operation.</summary>
+    public static KvRequest Of(KvOperation operation) => new([operation], IsTransaction: false);
+
+    /// <summary>Adds the operations to a transaction. As in Consul, it continues after an error, so that the response lists all errors.</summary>
+    public KvResponse ApplyTo(KvTxn txn)
+    {
+        var response = new KvResponse([], []);
+        for (var i = 0; IsTransaction && i < Operations.Count; i++)
+        {
+            if (Operations[i]?.Precheck(txn) is { } error)
+            {
+                response.Failures.Add(new KvFailure(i, error));
+            }
+        }
+
+        if (!response.Succeeded)
+        {
+            return response;
+        }
+
+        for (var i = 0; i < Operations.Count; i++)
+        {
+            if (Operations[i]?.Apply(txn, response.Results) is { } error)
+            {
+                response.Failures.Add(new KvFailure(i, error));
+            }
+        }
+
+        return response;
+    }
+}

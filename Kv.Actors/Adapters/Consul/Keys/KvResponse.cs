@@ -1,0 +1,19 @@
+using Kv.Actors.Adapters.Shared;
+
+namespace Kv.Actors.Adapters.Consul.Keys;
+
+/// <summary>The response to a <see cref="KvRequest"/>. If there is any failure, nothing was written and the results do not count.</summary>
+internal sealed record KvResponse(List<KvResult> Results, List<KvFailure> Failures)
+{
+    /// <summary>The revision of the write, which is the index of the entries that it changed.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>Whether all operations succeeded.</summary>
+    public bool Succeeded => Failures.Count == 0;
+}
+
+/// <summary>An entry that an operation read or wrote. Only the <c>get</c> verbs return its value.</summary>
+internal sealed record KvResult(KvEntry Entry, bool HasValue);
+
+/// <summary>The position of a failed operation in its request, and the error.</summary>
+internal sealed record KvFailure(int Operation, AdapterError Error);

@@ -1,0 +1,138 @@
+using System.Globalization;
+using System.Text.Json;
+using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Health;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Gateway.Consul.Requests;
+
+namespace Kv.Gateway.Consul;
+
+/// <summary>Serves <c>/v1/agent/self</c>, <c>/v1/status</c> and the list of datacenters. The agent is this member.</summary>
+internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
+{
+    /// <inheritdoc/>
+    public void AddTo(ConsulRoutes routes)
+    {
+        routes.Add("/v1/agent/self", "GET", SelfAsync);
+        routes.Add("/v1/agent/members", "GET", MembersAsync);
+        routes.Add("/v1/status/leader", "GET", LeaderAsync);
+        routes.Add("/v1/status/peers", "GET", PeersAsync);
+        routes.Add("/v1/catalog/datacenters", "GET", _ => Task.FromResult(ConsulAnswer.Json(json =>
+        {
+            json.WriteStartArray();
+            json.WriteStringValue(store.Settings.Datacenter);
+            json.WriteEndArray();
+        })));
+    }
+
+    /// <summary>Returns a member's peer address without the scheme.</summary>
+    private static string AddressOf(ClusterMember member) =>
+        member.PeerUrls.Select(static url => Uri.TryCreate(url, UriKind.Absolute, out var address) ? address.Authority : url).FirstOrDefault() ?? "";
+
+    private Task<ConsulAnswer> LeaderAsync(ConsulRequest request)
+    {
+        var leader = store.Node.PublishedState.Current.Members.Find(new NodeId(store.Node.Status.Raft.Leader));
+        return Task.FromResult(ConsulAnswer.Json(json => json.WriteStringValue(leader is null ? "" : AddressOf(leader))));
+    }
+
+    private Task<ConsulAnswer> PeersAsync(ConsulRequest request) => Task.FromResult(ConsulAnswer.Json(json =>
+    {
+        json.WriteStartArray();
+        foreach (var member in store.Node.PublishedState.Current.Members.All)
+        {
+            json.WriteStringValue(AddressOf(member));
+        }
+
+        json.WriteEndArray();
+    }));
+
+    private async Task<ConsulAnswer> MembersAsync(ConsulRequest request)
+    {
+        var state = await store.FindStateAsync(request).ConfigureAwait(false);
+        var catalog = new ServiceCatalog(state.Kv);
+        return ConsulAnswer.Json(json =>
+        {
+            json.WriteStartArray();
+            foreach (var member in state.Root.Members.All)
+            {
+                json.WriteStartObject();
+                WriteMember(json, member.Name, AddressOf(member), member.Id, isRunning: catalog.Node(member.Name)?.IsRunningMember != false);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        });
+    }
+
+    private async Task<ConsulAnswer> SelfAsync(ConsulRequest request)
+    {
+        _ = await store.FindStateAsync(request).ConfigureAwait(false);         // authenticates the caller
+        var (node, status) = (store.Node, store.Node.Status);
+        var members = node.PublishedState.Current.Members;
+        var address = members.Find(status.Self) is { } self ? AddressOf(self) : "";
+        return ConsulAnswer.Json(json =>
+        {
+            json.WriteStartObject();
+            json.WriteStartObject("Config");
+            json.WriteString("Datacenter", store.Settings.Datacenter);
+            json.WriteString("NodeName", node.Settings.Name);
+            json.WriteString("NodeID", MemberNode.IdOf(status.Self));
+            json.WriteString("Revision", "");
+            json.WriteBoolean("Server", true);
+            json.WriteString("Version", MemberNode.ConsulVersion);
+            json.WriteEndObject();
+            json.WriteStartObject("DebugConfig");
+            json.WriteString("Datacenter", store.Settings.Datacenter);
+            json.WriteNumber("KVMaxValueSize", store.Settings.MaxValueBytes);
+            json.WriteString("NodeName", node.Settings.Name);
+            json.WriteBoolean("ServerMode", true);
+            json.WriteString("Version", MemberNode.ConsulVersion);
+            json.WriteEndObject();
+            json.WriteNull("Coord");
+            json.WriteStartObject("Member");
+            WriteMember(json, node.Settings.Name, address, status.Self);
+            json.WriteEndObject();
+            json.WriteStartObject("Stats");
+            json.WriteStartObject("consul");
+            json.WriteString("leader", status.Raft.IsLeader ? "true" : "false");
+            json.WriteString("leader_addr", members.Find(new NodeId(status.Raft.Leader)) is { } leader ? AddressOf(leader) : "");
+            json.WriteString("server", "true");
+            json.WriteEndObject();
+            json.WriteStartObject("raft");
+            json.WriteString("applied_index", Text(status.AppliedIndex));
+            json.WriteString("commit_index", Text(status.CommitIndex));
+            json.WriteString("num_peers", Text((ulong)Math.Max(0, members.Count - 1)));
+            json.WriteString("state", status.Raft.Role.ToString());
+            json.WriteString("term", Text(status.Raft.Term));
+            json.WriteEndObject();
+            json.WriteEndObject();
+            json.WriteStartObject("Meta");
+            json.WriteString("consul-network-segment", "");
+            json.WriteEndObject();
+            json.WriteEndObject();
+        });
+    }
+
+    /// <summary>Writes the fields of a member.</summary>
+    private void WriteMember(Utf8JsonWriter json, string name, string address, NodeId id, bool isRunning = true)
+    {
+        var colon = address.LastIndexOf(':');
+        json.WriteString("Name", name);
+        json.WriteString("Addr", colon < 0 ? address : address[..colon].Trim('[', ']'));
+        json.WriteNumber("Port", colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) ? port : 0);
+        json.WriteStartObject("Tags");
+        json.WriteString("build", MemberNode.ConsulVersion + ":");
+        json.WriteString("dc", store.Settings.Datacenter);
+        json.WriteString("id", MemberNode.IdOf(id));
+        json.WriteString("role", "consul");
+        json.WriteEndObject();
+        json.WriteNumber("Status", isRunning ? 1 : 4);           // alive, failed
+        foreach (var version in (string[])["ProtocolMin", "ProtocolMax", "ProtocolCur", "DelegateMin", "DelegateMax", "DelegateCur"])
+        {
+            json.WriteNumber(version, 2);
+        }
+    }
+
+    private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,163 @@
+using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Model;
+using Kv.Gateway.Consul.Requests;
+
+namespace Kv.Gateway.Consul.Catalog;
+
+/// <summary>Serves the queries under <c>/v1/catalog</c> and <c>/v1/health</c>. A blocking query waits only for the keys that its response depends on.</summary>
+internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
+{
+    private static readonly KeyRange _nodes = KeyRange.Prefix(CatalogKeys.Nodes), _services = KeyRange.Prefix(CatalogKeys.Services), _plain = KeyRange.Prefix(CatalogKeys.Discovery),
+        _states = KeyRange.Prefix(CatalogKeys.States);
+
+    /// <inheritdoc/>
+    public void AddTo(ConsulRoutes routes)
+    {
+        routes.Add("/v1/catalog/nodes", "GET", request => ReadAsync(request, [_nodes], (catalog, json) =>
+        {
+            json.Array(Selected(catalog.Nodes(), request, static node => node), static (json, node) => json.Write(node));
+        }));
+        routes.Add("/v1/catalog/services", "GET", request => ReadAsync(request, [_services, _plain, _nodes], (catalog, json) =>
+            WriteServices(json, Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node)), isFiltered: false));
+        routes.Add("/v1/catalog/service/", "GET", request => ReadServiceAsync(request, isHealth: false));
+        routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNode(node, services)));
+        routes.Add("/v1/catalog/node-services/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNodeServices(node, [.. services])));
+        routes.Add("/v1/health/service/", "GET", request => ReadServiceAsync(request, isHealth: true));
+        routes.Add("/v1/health/checks/", "GET", request => ReadChecksAsync(request, [.. ServiceRanges(Named(request, "Missing service name"), isHealth: true)], static (catalog, name) =>
+            catalog.Service(name)));
+        routes.Add("/v1/health/node/", "GET", request => ReadChecksAsync(request, NodeRanges(Named(request, "Missing node name")), static (catalog, name) =>
+            catalog.Node(name) is { } node ? [node, .. catalog.OfNode(name)] : []));
+        routes.Add("/v1/health/state/", "GET", ReadStateAsync);
+        foreach (var mesh in (ReadOnlySpan<string>)["/v1/catalog/connect/", "/v1/health/connect/"])
+        {
+            routes.Add(mesh, "GET", request => ReadAsync(request, [_services], static (_, json) => json.Array<NodeEntry>([], static (_, _) => { })));
+        }
+    }
+
+    /// <summary>Answers a query whose response depends on some key ranges.</summary>
+    private Task<ConsulAnswer> ReadAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Action<ServiceCatalog, CatalogWriter> write, bool isFiltered = true) =>
+        store.ReadAsync(request, ranges, state =>
+        {
+            if (!CatalogAccess.CanRead(state, ranges))
+            {
+                throw ConsulRefusal.PermissionDenied();
+            }
+
+            var (catalog, datacenter) = (new ServiceCatalog(state.Kv), store.Settings.Datacenter);
+            return isFiltered ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter))) : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter)));
+        });
+
+    private Task<ConsulAnswer> ReadServiceAsync(ConsulRequest request, bool isHealth)
+    {
+        var (name, tags) = (Named(request, "Missing service name"), request.All("tag").Where(static tag => tag.Length > 0).ToList());
+        var onlyPassing = isHealth && request["passing"] switch
+        {
+            null or "false" or "0" => false,
+            "" or "true" or "1" => true,
+            _ => throw ConsulRefusal.BadRequest("Invalid value for ?passing"),
+        };
+        return ReadAsync(request, ServiceRanges(name, isHealth), (catalog, json) =>
+        {
+            var instances = Selected(catalog.Place(catalog.Service(name)), request, static placed => placed.Node)
+                .Where(placed => tags.TrueForAll(tag => placed.Service.Record.Tags?.Contains(tag, StringComparer.OrdinalIgnoreCase) == true))
+                .Where(placed => !onlyPassing || placed.Status == CheckDefinition.Passing);
+            json.Array(instances, isHealth ? static (json, placed) => json.WriteHealth(placed) : static (json, placed) => json.Write(placed));
+        });
+    }
+
+    private Task<ConsulAnswer> ReadNodeAsync(ConsulRequest request, Action<CatalogWriter, NodeEntry?, IEnumerable<ServiceEntry>> write)
+    {
+        var name = Named(request, "Missing node name");
+        return ReadAsync(request, NodeRanges(name), (catalog, json) => write(json, catalog.Node(name), catalog.OfNode(name)), isFiltered: false);
+    }
+
+    private Task<ConsulAnswer> ReadChecksAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<ServiceCatalog, string, IEnumerable<CheckedEntry>> find) =>
+        ReadAsync(request, ranges, (catalog, json) => json.Array(
+            Selected(Checks(find(catalog, request.Rest)), request, found => catalog.Node(found.Owner.Node)), static (json, found) => json.Write(found.Check, found.Owner)));
+
+    private Task<ConsulAnswer> ReadStateAsync(ConsulRequest request)
+    {
+        var status = Named(request, "Missing check state");
+        return ReadAsync(request, [_nodes, _services, _states], (catalog, json) => json.Array(
+            Selected(Checks([.. catalog.Nodes(), .. catalog.Services()]).Where(found => status == "any" || found.Check.Status == status), request, found => catalog.Node(found.Owner.Node)),
+            static (json, found) => json.Write(found.Check, found.Owner)));
+    }
+
+    /// <summary>Returns the checks of some nodes and instances, sorted by node and id.</summary>
+    private static IEnumerable<(CheckedEntry Owner, CheckEntry Check)> Checks(IEnumerable<CheckedEntry> owners) =>
+        owners.SelectMany(static owner => owner.Checks.Select(check => (owner, check)))
+            .OrderBy(static found => found.owner.Node, StringComparer.Ordinal).ThenBy(static found => found.check.Definition.Id, StringComparer.Ordinal);
+
+    /// <summary>Filters by node metadata, as in <c>?node-meta=rack:7</c>.</summary>
+    private static IEnumerable<T> Selected<T>(IEnumerable<T> items, ConsulRequest request, Func<T, NodeEntry?> nodeOf)
+    {
+        foreach (var wanted in request.All("node-meta"))
+        {
+            var colon = wanted.IndexOf(':', StringComparison.Ordinal);
+            var (key, value) = colon < 0 ? (wanted, "") : (wanted[..colon], wanted[(colon + 1)..]);
+            items = items.Where(item => nodeOf(item)?.Record.Meta?.TryGetValue(key, out var found) == true && found == value);
+        }
+
+        return items;
+    }
+
+    /// <summary>Returns the keys that a query for a service depends on: its instances and their nodes.</summary>
+    private List<KeyRange> ServiceRanges(string name, bool isHealth)
+    {
+        var service = CatalogKeys.Service(name);
+        List<KeyRange> ranges = [KeyRange.Prefix(service), .. CatalogKeys.Plain(name)];
+        if (isHealth)
+        {
+            ranges.Add(KeyRange.Prefix(CatalogKeys.StatesOf(service)));
+        }
+
+        foreach (var node in new ServiceCatalog(store.Node.PublishedState.Current.Kv).Service(name).Select(static entry => entry.Node).Distinct().Where(static node => node != ServiceCatalog.PlainNode))
+        {
+            var key = CatalogKeys.Node(node);
+            ranges.Add(KeyRange.One(CatalogKeys.Bytes(key)));
+            if (isHealth)
+            {
+                ranges.Add(KeyRange.Prefix(CatalogKeys.StatesOf(key)));
+            }
+        }
+
+        return ranges;
+    }
+
+    /// <summary>Returns the keys that a query for a node depends on: the node and its instances.</summary>
+    private List<KeyRange> NodeRanges(string name)
+    {
+        if (name == ServiceCatalog.PlainNode)
+        {
+            return [_plain];
+        }
+
+        var node = CatalogKeys.Node(name);
+        List<KeyRange> ranges = [KeyRange.One(CatalogKeys.Bytes(node)), KeyRange.Prefix(CatalogKeys.StatesOf(node)), KeyRange.Prefix(CatalogKeys.ServiceIds(name))];
+        foreach (var entry in new ServiceCatalog(store.Node.PublishedState.Current.Kv).OfNode(name))
+        {
+            ranges.Add(KeyRange.One(CatalogKeys.Bytes(entry.Key)));
+            ranges.Add(KeyRange.Prefix(CatalogKeys.StatesOf(entry.Key)));
+        }
+
+        return ranges;
+    }
+
+    private static string Named(ConsulRequest request, string missing) => request.Rest is { Length: > 0 } name ? name : throw ConsulRefusal.BadRequest(missing);
+
+    private static void WriteServices(CatalogWriter json, IEnumerable<Placed> services)
+    {
+        var tags = new SortedDictionary<string, List<string>>(StringComparer.Ordinal);
+        foreach (var service in services.Select(static placed => placed.Service.Record))
+        {
+            if (!tags.TryGetValue(service.Name, out var known))
+            {
+                tags.Add(service.Name, known = []);
+            }
+
+            known.AddRange((service.Tags ?? []).Where(tag => !known.Contains(tag)));
+        }
+
+        json.WriteTags(tags);
+    }
+}

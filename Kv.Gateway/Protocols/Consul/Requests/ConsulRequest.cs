@@ -1,0 +1,240 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Kv.Gateway.Config;
+using Kv.Gateway.Tls;
+
+namespace Kv.Gateway.Consul.Requests;
+
+/// <summary>A request, with the parameters that all endpoints share.</summary>
+internal sealed class ConsulRequest
+{
+    /// <summary>The default and the maximum wait of a blocking query.</summary>
+    private static readonly TimeSpan _defaultWait = TimeSpan.FromMinutes(5), _maxWait = TimeSpan.FromMinutes(10);
+
+    /// <summary>Parameters that control how a query runs, and do not affect its result.</summary>
+    private static readonly string[] _controlParameters = ["index", "wait", "token", "stale", "consistent", "leader", "cached", "max_stale", "dc"];
+
+    private readonly RequestTarget _target;
+    private readonly int _routeLength;
+
+    /// <summary>Parses the shared parameters.</summary>
+    /// <param name="http">The request.</param>
+    /// <param name="target">Its path and parameters.</param>
+    /// <param name="routeLength">The length of the route, which precedes <see cref="Rest"/>.</param>
+    /// <exception cref="ConsulRefusal">A parameter is invalid.</exception>
+    public ConsulRequest(HttpContext http, RequestTarget target, int routeLength)
+    {
+        (Http, _target, _routeLength) = (http, target, routeLength);
+        (IsStale, IsConsistent, IsPretty) = (Has("stale"), Has("consistent"), Has("pretty"));
+        if (this["max_stale"] is { Length: > 0 } age)
+        {
+            IsStale |= GoDuration.TryParse(age, out var oldest) ? oldest > TimeSpan.Zero : throw ConsulRefusal.BadRequest($"Invalid max_stale value \"{age}\"");
+        }
+
+        if (IsConsistent && (IsStale || Has("cached")))
+        {
+            throw ConsulRefusal.BadRequest($"Cannot specify ?{(IsStale ? "stale" : "cached")} with ?consistent, conflicting semantics.");
+        }
+
+        if (this["wait"] is { Length: > 0 } wait)
+        {
+            Wait = !GoDuration.TryParse(wait, out var time) ? throw ConsulRefusal.BadRequest("Invalid wait time") : time > TimeSpan.Zero ? time : Wait;
+            Wait = Wait < _maxWait ? Wait : _maxWait;
+        }
+
+        if (this["index"] is { Length: > 0 } index)
+        {
+            Index = ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? (long)Math.Min(number, long.MaxValue) : throw ConsulRefusal.BadRequest("Invalid index");
+        }
+
+        if (this["filter"] is { Length: > 0 } filter)
+        {
+            Filter = ConsulFilter.Parse(filter);
+        }
+    }
+
+    /// <summary>The request.</summary>
+    public HttpContext Http { get; }
+
+    /// <summary>GET, PUT, POST or DELETE.</summary>
+    public string Method => Http.Request.Method;
+
+    /// <summary>The decoded part of the path after the route.</summary>
+    public string Rest => Encoding.UTF8.GetString(RestBytes);
+
+    /// <summary><see cref="Rest"/> as bytes, which need not be UTF-8.</summary>
+    public ReadOnlySpan<byte> RestBytes => _target.PathBytes.AsSpan(_routeLength);
+
+    /// <summary>A blocking query returns when its index exceeds this value; 0 for a query that does not block.</summary>
+    public long Index { get; }
+
+    /// <summary>The maximum wait of a blocking query.</summary>
+    public TimeSpan Wait { get; } = _defaultWait;
+
+    /// <summary>Whether the query may be served from this member's local state.</summary>
+    public bool IsStale { get; }
+
+    /// <summary>Whether the client asks for a linearizable read. Every read is linearizable unless it is <see cref="IsStale"/>.</summary>
+    public bool IsConsistent { get; }
+
+    /// <summary>Whether JSON is indented.</summary>
+    public bool IsPretty { get; }
+
+    /// <summary>The parameter <c>filter</c>; null if there is none.</summary>
+    public ConsulFilter? Filter { get; }
+
+    /// <summary>The requested datacenter; null for the local one.</summary>
+    public string? Datacenter => this["dc"] is { Length: > 0 } name ? name : null;
+
+    /// <summary>The caller's token; empty if there is none.</summary>
+    public string Token
+    {
+        get
+        {
+            if (this["token"] is { Length: > 0 } parameter)
+            {
+                return parameter;
+            }
+
+            if (Http.Request.Headers["X-Consul-Token"].ToString() is { Length: > 0 } header)
+            {
+                return header;
+            }
+
+            const string bearer = "bearer ";
+            var authorization = Http.Request.Headers.Authorization.ToString();
+            return authorization.StartsWith(bearer, StringComparison.OrdinalIgnoreCase) ? authorization[bearer.Length..].Trim() : "";
+        }
+    }
+
+    /// <summary>The user name in the client certificate; null if certificates do not identify users.</summary>
+    public string? CertificateName => Http.Features.Get<ClientCertificate>()?.CommonName;
+
+    /// <summary>The path and the parameters that determine the result. Identical queries have the same identity.</summary>
+    public string Identity => string.Concat(
+        _target.Parameters.Where(static pair => !_controlParameters.Contains(pair.Key)).Select(static pair => $"{pair.Key}={pair.Value}\n").Prepend(Convert.ToHexString(_target.PathBytes) + "\n"));
+
+    /// <summary>The first value of a parameter: empty if it has no value, null if it is absent.</summary>
+    public string? this[string name]
+    {
+        get
+        {
+            foreach (var (key, value) in _target.Parameters)
+            {
+                if (key == name)
+                {
+                    return value;
+                }
+            }
+
+            return null;
+        }
+    }
+
+    /// <summary>Whether a parameter was given.</summary>
+    public bool Has(string name) => this[name] is not null;
+
+    /// <summary>All values of a parameter.</summary>
+    public IEnumerable<string> All(string name) => _target.Parameters.Where(pair => pair.Key == name).Select(static pair => pair.Value);
+
+    /// <summary>Rejects a request that has more than one of these parameters.</summary>
+    /// <exception cref="ConsulRefusal">The parameters conflict.</exception>
+    public void CheckConflicts(params ReadOnlySpan<string> names)
+    {
+        var given = 0;
+        foreach (var name in names)
+        {
+            given += Has(name) ? 1 : 0;
+        }
+
+        if (given > 1)
+        {
+            throw ConsulRefusal.BadRequest($"Conflicting flags: {_target.EncodeParameters()}");
+        }
+    }
+
+    /// <summary>Parses a numeric parameter; null if it is absent.</summary>
+    /// <exception cref="ConsulRefusal">The value is not a number.</exception>
+    public ulong? Number(string name) => this[name] is not { } text ? null
+        : ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
+        : throw ConsulRefusal.Error(text.Length > 0 && text.All(char.IsAsciiDigit)
+            ? $"strconv.ParseUint: parsing \"{text}\": value out of range"
+            : $"strconv.ParseUint: parsing \"{text}\": invalid syntax");
+
+    /// <summary>Reads the body.</summary>
+    /// <param name="maxBytes">Size limit.</param>
+    /// <param name="tooLarge">Creates the error text from the body's size, which is null if the client did not send it.</param>
+    /// <exception cref="ConsulRefusal">The body is too large.</exception>
+    public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync(int maxBytes, Func<long?, string>? tooLarge = null)
+    {
+        var declared = Http.Request.ContentLength;
+        if (declared > maxBytes)
+        {
+            throw TooLarge(declared);
+        }
+
+        var body = new byte[declared ?? 0];
+        var length = 0;
+        var reader = Http.Request.BodyReader;
+        while (true)
+        {
+            var read = await reader.ReadAsync(Http.RequestAborted).ConfigureAwait(false);
+            var more = (int)Math.Min(read.Buffer.Length, int.MaxValue);
+            if (length + (long)more > maxBytes)
+            {
+                reader.AdvanceTo(read.Buffer.End);
+                throw TooLarge(null);
+            }
+
+            if (length + more > body.Length)
+            {
+                Array.Resize(ref body, Math.Max(length + more, (int)Math.Min(maxBytes, 2L * body.Length)));
+            }
+
+            read.Buffer.CopyTo(body.AsSpan(length));
+            length += more;
+            reader.AdvanceTo(read.Buffer.End);
+            if (read.IsCompleted)
+            {
+                return body.AsMemory(0, length);
+            }
+        }
+
+        ConsulRefusal TooLarge(long? bytes)
+        {
+            Http.Response.Headers.Connection = "close";        // the rest of the body is not read
+            return ConsulRefusal.TooLarge(tooLarge?.Invoke(bytes) ?? $"Request body too large, max size: {maxBytes} bytes");
+        }
+    }
+
+    /// <summary>Reads a JSON body.</summary>
+    /// <typeparam name="T">The parsed value.</typeparam>
+    /// <param name="failure">The prefix of the error text, such as <c>Request decode failed</c>.</param>
+    /// <param name="maxBytes">Size limit.</param>
+    /// <param name="read">Converts the JSON; see <see cref="ConsulJson"/>.</param>
+    /// <param name="whenEmpty">Returns the value for an empty body; null if a body is required.</param>
+    /// <exception cref="ConsulRefusal">The body is not JSON, or a field has the wrong type.</exception>
+    public async ValueTask<T> ReadJsonAsync<T>(string failure, int maxBytes, Func<JsonElement, T> read, Func<T>? whenEmpty = null)
+    {
+        var body = await ReadBodyAsync(maxBytes).ConfigureAwait(false);
+        if (body.IsEmpty && whenEmpty is not null)
+        {
+            return whenEmpty();
+        }
+
+        try
+        {
+            return read(ConsulJson.Parse(body.Span));
+        }
+        catch (FormatException wrong)
+        {
+            throw ConsulRefusal.BadRequest($"{failure}: {wrong.Message}");
+        }
+        catch (InvalidOperationException)                      // JsonElement throws it for an unpaired surrogate such as \ud800
+        {
+            throw ConsulRefusal.BadRequest($"{failure}: invalid JSON: a text has half of a surrogate pair");
+        }
+    }
+}

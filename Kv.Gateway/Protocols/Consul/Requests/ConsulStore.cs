@@ -1,0 +1,78 @@
+using Kv.Actors.Adapters.Consul;
+using Kv.Actors.Adapters.Consul.Common;
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Auth;
+using Kv.Actors.Model;
+using Kv.Actors.Node;
+using Kv.Actors.Settings;
+using Kv.Actors.State;
+
+namespace Kv.Gateway.Consul.Requests;
+
+/// <summary>Connects HTTP requests to the <see cref="ConsulAdapter"/>. It applies the parameters that all endpoints share, such as the token.</summary>
+internal sealed class ConsulStore
+{
+    private readonly StoreClient _client;
+    private readonly ConsulUsers _users;
+    private readonly BlockingQueries<ConsulAnswer> _queries;
+
+    /// <param name="node">Returns the member. It is not called before the first request.</param>
+    /// <param name="users">Authenticates requests.</param>
+    /// <param name="clock">The clock for all waits.</param>
+    /// <param name="stopping">Cancelled when the member stops. Blocking queries then return, and the adapter's actors stop.</param>
+    public ConsulStore(Func<KvNode> node, ConsulUsers users, TimeProvider clock, CancellationToken stopping)
+    {
+        (_client, _users) = (new StoreClient(node, clock, stopping), users);
+        Adapter = new ConsulAdapter(_client);
+        _queries = new BlockingQueries<ConsulAnswer>(_client, Adapter.Feed);
+    }
+
+    /// <summary>Consul's rules.</summary>
+    public ConsulAdapter Adapter { get; }
+
+    /// <summary>The member.</summary>
+    public KvNode Node => _client.Node;
+
+    /// <summary>The settings of Consul's API.</summary>
+    public ConsulSettings Settings => Node.Settings.Consul;
+
+    /// <summary>The clock for all waits and timestamps.</summary>
+    public TimeProvider Clock => _client.Clock;
+
+    /// <summary>Returns the sender of a request, for the adapter's methods.</summary>
+    /// <exception cref="ConsulRefusal">The request is for another datacenter.</exception>
+    public IStoreCaller CallerOf(ConsulRequest request) => request.Datacenter is { } other && other != Settings.Datacenter
+        ? throw ConsulRefusal.Error("No path to datacenter")
+        : new Caller(_users, request);
+
+    /// <summary>Authenticates a request and returns the state to serve it from.</summary>
+    /// <exception cref="ConsulRefusal">Authentication failed, or there is no leader.</exception>
+    public async ValueTask<StoreView> FindStateAsync(ConsulRequest request) =>
+        (await _client.ReadAsync(CallerOf(request), request.IsStale).ConfigureAwait(false)).OrRefuse();
+
+    /// <summary>Answers a query. With the parameter <c>index</c> it is a blocking query.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="ranges">The keys that the response depends on.</param>
+    /// <param name="read">Builds the response. Identical queries share it, so it may depend only on the state, the path and the parameters.</param>
+    /// <exception cref="ConsulRefusal">The caller may not read, or there is no leader.</exception>
+    public async Task<ConsulAnswer> ReadAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<StoreView, ConsulAnswer> read)
+    {
+        var view = await FindStateAsync(request).ConfigureAwait(false);
+        if (request.Index == 0)
+        {
+            return Respond(view, QueryIndex.Of(ranges, view.Root));
+        }
+
+        var query = new BlockingQuery<ConsulAnswer>(request.Identity, ranges, request.Index, request.Wait, Respond);
+        return (await _queries.RunAsync(CallerOf(request), view, query).ConfigureAwait(false)).OrRefuse();
+
+        ConsulAnswer Respond(StoreView state, long index) => read(state).Rendered(request) with { Index = index };
+    }
+
+    private sealed class Caller(ConsulUsers users, ConsulRequest request) : IStoreCaller
+    {
+        public CancellationToken Aborted => request.Http.RequestAborted;
+
+        public ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root) => users.FindAccessAsync(request, root);
+    }
+}

@@ -1,0 +1,112 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Gateway.Consul.Requests;
+
+namespace Kv.Gateway.Consul;
+
+/// <summary>Serves <c>/v1/txn</c>: several operations on keys that take effect together or not at all.</summary>
+internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
+{
+    private const int MaxOperations = 64;
+
+    private static readonly SearchValues<char> _base64 = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=");
+
+    /// <inheritdoc/>
+    public void AddTo(ConsulRoutes routes) => routes.Add("/v1/txn", "PUT", AnswerAsync);
+
+    private async Task<ConsulAnswer> AnswerAsync(ConsulRequest request)
+    {
+        var operations = await request.ReadJsonAsync("Failed to parse body", store.Settings.MaxValueBytes, ReadOperations).ConfigureAwait(false);
+        if (operations.Count > MaxOperations)
+        {
+            throw ConsulRefusal.TooLarge($"Transaction contains too many operations ({operations.Count} > {MaxOperations})");
+        }
+
+        var txn = new KvRequest(operations, IsTransaction: true);
+        var response = txn.HasWrites
+            ? (await store.Adapter.Keys.WriteAsync(store.CallerOf(request), txn).ConfigureAwait(false)).OrRefuse()
+            : txn.ApplyTo(new KvTxn(await store.FindStateAsync(request).ConfigureAwait(false)));
+        var status = response.Succeeded ? StatusCodes.Status200OK : StatusCodes.Status409Conflict;
+        return ConsulAnswer.Json(json => Write(json, response, isRead: !txn.HasWrites), status) with { HasLeaderOnly = !txn.HasWrites };
+    }
+
+    private void Write(Utf8JsonWriter json, KvResponse response, bool isRead)
+    {
+        json.WriteStartObject();
+        WriteList(json, "Results", response.Succeeded ? response.Results : null, result =>
+        {
+            json.WritePropertyName("KV");
+            result.Entry.WriteTo(json, response.Revision, result.HasValue);
+        });
+        WriteList(json, "Errors", response.Succeeded ? null : response.Failures, failure =>
+        {
+            json.WriteNumber("OpIndex", failure.Operation);
+            json.WriteString("What", ConsulRefusal.Of(failure.Error).Message);
+        });
+        if (isRead)
+        {
+            json.WriteNumber("Index", 0);
+            json.WriteNumber("LastContact", 0);
+            json.WriteBoolean("KnownLeader", store.Node.Status.Raft.HasLeader);
+            json.WriteString("ConsistencyLevel", "");
+        }
+
+        json.WriteEndObject();
+    }
+
+    /// <summary>Writes an array of objects, or null.</summary>
+    private static void WriteList<T>(Utf8JsonWriter json, string name, List<T>? items, Action<T> writeFields)
+    {
+        if (items is null)
+        {
+            json.WriteNull(name);
+            return;
+        }
+
+        json.WriteStartArray(name);
+        foreach (var item in items)
+        {
+            json.WriteStartObject();
+            writeFields(item);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static List<KvOperation?> ReadOperations(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Array => [.. json.EnumerateArray().Select(ReadOperation)],
+        JsonValueKind.Null => [],
+        _ => throw new FormatException($"json: cannot unmarshal {json.ValueKind.ToString().ToLowerInvariant()} into Go value of type api.TxnOps"),
+    };
+
+    private static KvOperation? ReadOperation(JsonElement json)
+    {
+        if (json.Find("KV") is { } kv)
+        {
+            return new KvOperation(
+                kv.Text("Verb"), Encoding.UTF8.GetBytes(kv.Text("Key")), ReadValue(kv.Text("Value")),
+                kv.Unsigned("Flags"), kv.Unsigned("Index"), kv.Text("Session"));
+        }
+
+        return json.Has("Node") || json.Has("Service") || json.Has("Check")
+            ? throw new FormatException("operations on nodes, services and checks are not supported")
+            : null;
+    }
+
+    private static byte[] ReadValue(string text)
+    {
+        try
+        {
+            return Convert.FromBase64String(text);
+        }
+        catch (FormatException wrong)
+        {
+            var at = text.AsSpan().IndexOfAnyExcept(_base64);
+            throw new FormatException($"illegal base64 data at input byte {(at < 0 ? text.Length : at)}", wrong);
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using System.Text.Json;
+using Kv.Gateway.Consul.Requests;
+using Xunit;
+
+namespace Kv.Gateway.Tests.Consul.Requests;
+
+public class ConsulFilterTests
+{
+    private static readonly JsonElement _item = ConsulJson.Parse("""
+        {"Service":"web","Port":80,"Tags":["v1","a b"],"Meta":{"env":"prod","a.b":"c"},"Empty":[],"Checks":[{"Status":"passing"},{"Status":"critical"}]}
+        """u8);
+
+    [Theory]
+    [InlineData("Service == web", true)]
+    [InlineData("Service==\"web\"", true)]
+    [InlineData("Service != `web`", false)]
+    [InlineData("Port == 80", true)]
+    [InlineData("\"a b\" in Tags", true)]
+    [InlineData("v1 not in Tags", false)]
+    [InlineData("Tags contains v1 and Service == api", false)]
+    [InlineData("Service == api or (Tags not contains v2 and Meta.env == prod)", true)]
+    [InlineData("not Service == web or not not Port == 80", true)]
+    [InlineData("env in Meta and Meta[\"a.b\"] == c", true)]
+    [InlineData("Empty is empty and Tags is not empty", true)]
+    [InlineData("Missing is empty and Missing != x and not Missing == x", true)]
+    [InlineData("Service matches `^w.b$` and Service not matches x", true)]
+    [InlineData("Checks.Status == critical", true)]
+    [InlineData("Checks.Status == warning", false)]
+    public void An_expression_selects_by_fields(string text, bool isSelected) => Assert.Equal(isSelected, ConsulFilter.Parse(text).Matches(_item));
+
+    [Theory]
+    [InlineData("Service")]
+    [InlineData("Service ==")]
+    [InlineData("Service = web")]
+    [InlineData("(Service == web")]
+    [InlineData("Service == web)")]
+    [InlineData("Service == \"web")]
+    [InlineData("Service matches `(`")]
+    [InlineData("and")]
+    public void What_is_no_expression_is_refused(string text) =>
+        Assert.StartsWith("Failed to create boolean expression evaluator: ", Assert.Throws<ConsulRefusal>(() => ConsulFilter.Parse(text)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void Deep_nesting_is_refused_before_it_fills_the_stack() =>
+        Assert.Contains("nested", Assert.Throws<ConsulRefusal>(() => ConsulFilter.Parse(new string('(', 1_000_000))).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData(1)]
+    public void Any_text_is_read_or_refused(int seed)
+    {
+        var random = new Random(seed);
+        string[] words = ["Service", "==", "!=", "web", " ", "and", "or", "not", "in", "is", "empty", "(", ")", "\"", "`", "[", "]", ".", "contains", "matches", "\\"];
+        for (var i = 0; i < 20_000; i++)
+        {
+            var text = string.Concat(Enumerable.Range(0, random.Next(12)).Select(_ => words[random.Next(words.Length)] + (random.Next(2) == 0 ? " " : "")));
+            try
+            {
+                ConsulFilter.Parse(text).Matches(_item);
+            }
+            catch (ConsulRefusal)
+            {
+                // As it should.
+            }
+        }
+    }
+}
