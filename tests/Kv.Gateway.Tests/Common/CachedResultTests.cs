@@ -5,13 +5,13 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Common;
 
-/// <summary>Tests that many who ask at once cause few calls, and that nobody gets a result that is too old for him.</summary>
+/// <summary>Tests that concurrent callers share few calls, and that no caller gets a result that is too old.</summary>
 public sealed class CachedResultTests
 {
     private readonly FakeTimeProvider _clock = new();
 
     [Fact]
-    public async Task Without_a_lifetime_who_asks_during_a_call_shares_the_next()
+    public async Task Without_a_lifetime_callers_that_arrive_during_a_call_share_the_next_call()
     {
         using var mayEnd = new SemaphoreSlim(0);
         var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,7 +34,7 @@ public sealed class CachedResultTests
     }
 
     [Fact]
-    public async Task With_a_lifetime_all_who_ask_share_one_call_and_its_result_for_that_long()
+    public async Task With_a_lifetime_callers_share_one_call_and_its_result_until_it_expires()
     {
         var calls = 0;
         var answer = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -60,7 +60,7 @@ public sealed class CachedResultTests
     }
 
     [Fact]
-    public async Task A_failure_is_told_to_those_who_shared_it_and_the_next_call_is_a_new_one()
+    public async Task A_failure_reaches_all_callers_that_shared_it_and_is_not_cached()
     {
         var isFirst = true;
         var fresh = new CachedResult<string>(

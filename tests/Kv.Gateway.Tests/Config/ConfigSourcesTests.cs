@@ -10,7 +10,7 @@ public class ConfigSourcesTests
     private const string Urls = "--listen-client-urls=http://127.0.0.1:1 --advertise-client-urls=http://127.0.0.1:1";
 
     [Fact]
-    public void Nothing_given_is_etcd_s_defaults()
+    public void Without_settings_the_defaults_are_those_of_etcd()
     {
         var options = Configured.Options("");
         Assert.Equal("default", options.Name);
@@ -101,14 +101,14 @@ public class ConfigSourcesTests
     [InlineData("--max-request-bytes=0", 1, "--max-request-bytes must be >0 (set to 0)")]
     [InlineData("--feature-gates=Nope=true", 1, "unrecognized feature gate: Nope")]
     [InlineData("--feature-gates=LeaseCheckpoint", 1, "missing bool value for LeaseCheckpoint")]
-    public void What_is_wrong_is_said_in_etcd_s_words(string arguments, int exitCode, string text)
+    public void Errors_use_the_messages_of_etcd(string arguments, int exitCode, string text)
     {
         var refused = Configured.Refused(arguments);
         Assert.Contains(text, refused.Text, StringComparison.Ordinal);
         Assert.Equal(exitCode, refused.ExitCode);
     }
 
-    /// <summary>Each of these starts an etcd 3.5.30, and means there what the second is.</summary>
+    /// <summary>etcd 3.5.30 starts with each of these values, and treats it as the second one.</summary>
     [Theory]
     [InlineData("--metrics=foo", "--metrics=basic")]
     [InlineData("--metrics=", "--metrics=basic")]
@@ -122,7 +122,7 @@ public class ConfigSourcesTests
     [InlineData("--experimental-watch-progress-notify-interval=0", "--watch-progress-notify-interval=10m")]
     [InlineData("--experimental-watch-progress-notify-interval=1ms", "--watch-progress-notify-interval=100ms")]
     [InlineData("--backend-bbolt-freelist-type=foo", "")]
-    public void Values_that_etcd_takes_for_another_are_taken_so(string odd, string usual)
+    public void Values_are_normalized_as_in_etcd(string odd, string usual)
     {
         var (taken, meant) = (Configured.Options(odd), Configured.Options(usual));
         Assert.Equal(meant.HoconOverlay, taken.HoconOverlay);
@@ -226,7 +226,7 @@ public class ConfigSourcesTests
         Assert.Contains(text, Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = yaml }).Text, StringComparison.Ordinal);
 
     [Fact]
-    public void Flags_that_only_tune_etcd_s_inside_are_taken_with_one_warning()
+    public void Flags_that_only_tune_etcd_internals_are_accepted_with_one_warning()
     {
         // One of them is refused alone: Flags_that_exclude_each_other_are_refused_as_by_etcd.
         var never = EtcdFlags.All.Where(static flag => flag.Support == FlagSupport.Never && flag.Name != "experimental-enable-lease-checkpoint-persist").ToList();
@@ -273,7 +273,7 @@ public class ConfigSourcesTests
     [InlineData("--enable-v2 --v2-deprecation=not-yet")]
     [InlineData("--feature-gates=AllAlpha=true")]
     [InlineData("--experimental-enable-lease-checkpoint-persist --feature-gates=LeaseCheckpoint=true")]
-    public void Others_go_together(string flags) => Assert.NotNull(Configured.Options(flags));
+    public void Compatible_flags_can_be_combined(string flags) => Assert.NotNull(Configured.Options(flags));
 
     [Fact]
     public void Addresses_may_be_ipv6_several_and_socket_files()
@@ -323,7 +323,7 @@ public class ConfigSourcesTests
     [InlineData("unix://a.sock,unix://./a.sock")]
     [InlineData("http://127.0.0.1:1,https://0.0.0.0:1")]
     [InlineData("http://127.0.0.1:2380")]                      // the peers' own
-    public void Addresses_that_stand_for_each_other_are_refused_while_flags_are_read(string listed)
+    public void Overlapping_addresses_are_refused_while_flags_are_read(string listed)
     {
         var refused = Configured.Refused($"--listen-client-urls={listed} --advertise-client-urls=http://a:1");
         Assert.Contains("both use the same address", refused.Text, StringComparison.Ordinal);
@@ -346,7 +346,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void Zero_means_what_etcd_means_by_it()
+    public void Zero_has_the_same_meaning_as_in_etcd()
     {
         var options = Configured.Options("--quota-backend-bytes=-1 --grpc-keepalive-interval=0s --grpc-keepalive-timeout=0 --snapshot-count=0 --warning-apply-duration=0s");
         Assert.Equal(long.MaxValue, options.QuotaBytes);
@@ -368,7 +368,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void Version_s_first_line_is_what_tools_read_and_help_names_every_supported_flag()
+    public void The_first_version_line_suits_tools_and_help_names_every_supported_flag()
     {
         var version = Assert.IsType<ConfigResult.Print>(Configured.From("--version")).Text;
         Assert.Matches(@"^etcd Version: 3\.6\.\d+\n", version);
@@ -386,7 +386,7 @@ public class ConfigSourcesTests
     [InlineData("a", 2380)]
     [InlineData("b", 2390)]
     [InlineData("c", 2400)]
-    public void One_file_serves_several_nodes_and_a_variable_says_which_this_is(string node, int peerPort)
+    public void Several_nodes_share_one_file_and_a_variable_selects_the_node(string node, int peerPort)
     {
         var files = new Dictionary<string, string> { ["cluster.conf"] = File.ReadAllText(Path.Combine(Repository.Root, "hocon", "cluster.conf")) };
         var options = Configured.Options("--hocon=cluster.conf", $"KV_NODE={node}", files);
@@ -398,7 +398,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void A_cluster_for_trying_out_is_planned_by_one_flag()
+    public void One_flag_plans_a_trial_cluster()
     {
         var plan = Assert.IsType<ConfigResult.TryCluster>(Configured.From("--try-cluster 3 --try-cluster-port=5000 --election-timeout=500 --data-dir=there")).Plan;
         Assert.Equal(["a 5000 5001", "b 5010 5011", "c 5020 5021"], plan.Members.Select(static m => $"{m.Name} {m.ClientPort} {m.PeerPort}"));
@@ -413,7 +413,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void Certificates_for_other_members_are_told_to_the_actors_and_warned_of_where_nothing_is_encrypted()
+    public void Peer_certificates_reach_the_actors_and_cause_a_warning_without_TLS_urls()
     {
         const string Files = "--peer-cert-file=c.pem --peer-key-file=k.pem --peer-trusted-ca-file=ca.pem --peer-client-cert-auth --peer-cert-allowed-cn=a,b --listen-peer-urls=";
         var over = Configured.Run(Files + "https://127.0.0.1:2380");
@@ -428,7 +428,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void Certificates_for_clients_are_read_and_warned_of_where_nothing_is_encrypted()
+    public void Client_certificates_are_read_and_cause_a_warning_without_TLS_urls()
     {
         const string Files = "--cert-file=c.pem --key-file=k.pem --trusted-ca-file=ca.pem --client-cert-auth --client-crl-file=crl.pem --client-cert-allowed-hostname=a,b "
             + "--tls-min-version=TLS1.2 --cipher-suites=TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305 --advertise-client-urls=https://h:1 --listen-client-urls=";
@@ -445,13 +445,13 @@ public class ConfigSourcesTests
         Assert.Equal(["x", "y"], Configured.Options("--config-file=c.yml", files: yaml).ClientTls.AllowedCommonNames.ToArray());
     }
 
-    /// <summary>Whoever gets in at the peer port may do everything.</summary>
+    /// <summary>Any caller accepted at the peer port has full access.</summary>
     [Theory]
     [InlineData("--peer-trusted-ca-file=ca.pem", 1)]
     [InlineData("--peer-trusted-ca-file=ca.pem --peer-cert-allowed-cn=m1", 0)]
     [InlineData("--peer-trusted-ca-file=ca.pem --peer-cert-allowed-hostname=m1.example", 0)]
     [InlineData("--peer-trusted-ca-file=members.pem", 0)]
-    public void An_authority_that_clients_and_members_share_is_warned_of_unless_the_members_are_named(string flags, int warnings) => Assert.Equal(
+    public void A_CA_shared_by_clients_and_peers_causes_a_warning_unless_peers_are_named(string flags, int warnings) => Assert.Equal(
         warnings,
         Configured.Run(
             "--listen-client-urls=https://127.0.0.1:1 --advertise-client-urls=https://127.0.0.1:1 --cert-file=c.pem --key-file=k.pem --trusted-ca-file=ca.pem "
@@ -472,7 +472,7 @@ public class ConfigSourcesTests
     [Theory]
     [InlineData("--try-cluster=3 --name=x", 1, "--name cannot be used with --try-cluster, which sets it for each member")]
     [InlineData("--try-cluster=10", 2, "invalid value \"10\" for flag -try-cluster: value out of range")]
-    public void What_a_cluster_for_trying_out_decides_itself_cannot_be_given(string arguments, int exitCode, string text)
+    public void Settings_that_a_trial_cluster_chooses_itself_are_refused(string arguments, int exitCode, string text)
     {
         var refused = Configured.Refused(arguments);
         Assert.Equal(exitCode, refused.ExitCode);
@@ -480,7 +480,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void The_overlay_carries_what_was_decided_to_the_actors()
+    public void The_overlay_passes_the_resolved_settings_to_the_actors()
     {
         var overlay = Configured.Options("--name=a\"b --heartbeat-interval=20 --election-timeout=200 --compaction-sleep-interval=1m30s").HoconOverlay;
         Assert.Contains("kv.name = \"a\\\"b\"\n", overlay, StringComparison.Ordinal);

@@ -16,7 +16,7 @@ public class EtcdFlagsTests
     }
 
     [Fact]
-    public void Every_default_reads_as_its_kind_and_every_name_is_there_once()
+    public void Every_default_parses_as_its_type_and_every_name_is_unique()
     {
         Assert.Equal(EtcdFlags.All.Count, EtcdFlags.All.Select(f => f.Name).Distinct().Count());
         foreach (var flag in EtcdFlags.All)

@@ -33,7 +33,7 @@ public class GoDurationTests
     [InlineData("1h30")]
     [InlineData("1.2.3s")]
     [InlineData("3000000h")]           // more nanoseconds than 64 bits hold
-    public void What_go_refuses_is_refused(string text) => Assert.False(GoDuration.TryParse(text, out _));
+    public void Durations_that_Go_refuses_are_refused(string text) => Assert.False(GoDuration.TryParse(text, out _));
 
     [Theory]
     [InlineData("0s")]
@@ -44,7 +44,7 @@ public class GoDurationTests
     [InlineData("1h30m0.5s")]
     [InlineData("-1m0s")]
     [InlineData("250µs")]
-    public void What_is_printed_reads_back_and_looks_like_go_s(string text)
+    public void Printed_durations_have_the_format_of_Go_and_parse_again(string text)
     {
         Assert.True(GoDuration.TryParse(text, out var value));
         Assert.Equal(text, GoDuration.Format(value));

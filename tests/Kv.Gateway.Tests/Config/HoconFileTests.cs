@@ -56,13 +56,13 @@ public class HoconFileTests
     [InlineData("kv.something-else-altogether = 1", "kv.something-else-altogether is not a setting; see hocon/reference.conf")]
     [InlineData("kv.persistence.journal.segment-bites = 1", "kv.persistence.journal.segment-bites is not a setting (did you mean kv.persistence.journal.")]
     [InlineData("kv-nodes.a.nmae = x", "kv-nodes.a.nmae is not a setting")]
-    public void A_key_that_nobody_reads_is_refused_with_the_nearest(string hocon, string text)
+    public void An_unknown_key_is_refused_with_the_nearest_known_key(string hocon, string text)
     {
         var result = Configured.From("--hocon=x.conf", files: new() { ["x.conf"] = hocon });
         Assert.Contains(text, Assert.IsType<ConfigResult.Refused>(result).Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Akka's parser runs for ever over some of these, and takes a string for an empty list.</summary>
+    /// <summary>Akka's parser never returns on some of these, and reads a string as an empty list.</summary>
     [Theory]
     [InlineData("kv {\n extensions = [\"A.B, A\"\n extension-dir = x\n}", "x.conf: line 2: '[' has no ']'")]
     [InlineData("# {\nkv {\n name = \"a # } b\" // }\n", "x.conf: line 2: '{' has no '}'")]
@@ -70,7 +70,7 @@ public class HoconFileTests
     [InlineData("kv.name = \"a\\\"\n", "x.conf: line 1: a quote is not closed")]
     [InlineData("kv.name = \"\"\"a\n\"", "x.conf: line 1: \"\"\" is not closed")]
     [InlineData("kv.client.listen-urls = \"http://a:1\"", "x.conf: kv.client.listen-urls is http://a:1: it must be a list, such as [\"http://a:1\"]")]
-    public void What_is_not_closed_or_no_list_is_refused_with_its_place(string hocon, string text)
+    public void Unclosed_values_and_wrong_list_types_are_refused_with_their_position(string hocon, string text)
     {
         var result = Configured.From("--hocon=x.conf", files: new() { ["x.conf"] = hocon });
         Assert.Contains(text, Assert.IsType<ConfigResult.Refused>(result).Text, StringComparison.Ordinal);
@@ -114,7 +114,7 @@ public class HoconFileTests
         Assert.Equal(warning, Configured.Run("--hocon=x.conf", files: new() { ["x.conf"] = hocon }).Warnings.SingleOrDefault()?.Value);
 
     [Fact]
-    public void Every_key_of_the_examples_and_of_Akka_s_own_is_taken()
+    public void Every_key_of_the_examples_and_of_Akka_is_accepted()
     {
         foreach (var file in Directory.EnumerateFiles(Path.Combine(Repository.Root, "hocon"), "*.conf"))
         {
@@ -131,7 +131,7 @@ public class HoconFileTests
     }
 
     [Fact]
-    public void The_overlay_reads_back_as_what_was_decided()
+    public void The_overlay_parses_back_to_the_resolved_settings()
     {
         var options = Configured.Options("--name=a\"b\\c --max-txn-ops=9 --watch-progress-notify-interval=1m1.5s --listen-metrics-urls=http://[::1]:9");
         var config = ConfigurationFactory.ParseString(options.HoconOverlay);

@@ -8,7 +8,7 @@ namespace Kv.Gateway.Tests.Config;
 public class SrvDiscoveryTests
 {
     [Fact]
-    public async Task Members_come_from_the_records_and_the_one_with_our_address_is_us()
+    public async Task Members_come_from_the_records_and_the_local_member_is_found_by_its_address()
     {
         await using var dns = new DnsResponder()
             .Service("_etcd-server._tcp.example.test", "a.example.test", 2380)
@@ -49,7 +49,7 @@ public class SrvDiscoveryTests
     [InlineData("none.test", "me", "http://10.0.0.1:2380", "error querying DNS SRV records for _etcd-server-ssl no such host; error querying DNS SRV records for _etcd-server no such host")]
     [InlineData("example.test", "me", "http://10.0.0.9:2380", "cannot find local etcd member \"me\" in SRV records")]
     [InlineData("example.test", "me", "http://10.0.0.1:2380", "bootstrap at https://a.example.test:2380 from DNS for etcd-server-ssl has scheme mismatch with expected peer http://10.0.0.1:2380")]
-    public async Task What_is_missing_is_said_in_etcd_s_words(string domain, string name, string advertised, string expected)
+    public async Task Missing_records_are_reported_with_the_messages_of_etcd(string domain, string name, string advertised, string expected)
     {
         await using var dns = new DnsResponder()
             .Service("_etcd-server-ssl._tcp.example.test", "a.example.test", 2380).Host("a.example.test", "10.0.0.1").Start();
@@ -58,7 +58,7 @@ public class SrvDiscoveryTests
     }
 
     [Fact]
-    public async Task A_resolver_that_does_not_answer_is_given_up()
+    public async Task A_resolver_that_does_not_answer_times_out()
     {
         await using var silent = new DnsResponder();
         var names = new DnsSrvResolver(silent.EndPoint, DnsSearch.Parse(""));

@@ -11,7 +11,7 @@ public sealed class YamlConfigReaderTests
     [InlineData(" ~")]
     [InlineData(" null")]
     [InlineData(" # nothing yet")]
-    public void A_file_with_every_key_and_no_value_is_as_no_file(string nothing)
+    public void A_file_with_every_key_and_no_value_equals_no_file(string nothing)
     {
         var yaml = Write([.. YamlConfigReader.Keys.Keys.Select(static key => key.Split('.'))], 0);
         Assert.Contains("\nadvertise-client-urls:", yaml, StringComparison.Ordinal);
@@ -52,13 +52,13 @@ public sealed class YamlConfigReaderTests
     [InlineData("# nothing")]
     [InlineData("{}")]
     [InlineData("--- \n...\n--- \nname: b")]                  // the first document only
-    public void Nothing_said_leaves_the_defaults(string yaml) => Assert.Equal(Configured.Options("").HoconOverlay, Read(yaml).Options.HoconOverlay);
+    public void An_empty_file_keeps_the_defaults(string yaml) => Assert.Equal(Configured.Options("").HoconOverlay, Read(yaml).Options.HoconOverlay);
 
     [Theory]
     [InlineData("")]
     [InlineData("\nadvertise-client-urls:")]
     [InlineData("\nadvertise-client-urls: \"\"")]
-    public void Clients_may_be_listened_for_without_a_word_on_what_they_are_told(string rest)
+    public void Client_listen_urls_need_no_advertise_urls(string rest)
     {
         var options = Read("listen-client-urls: http://127.0.0.1:1,http://127.0.0.1:1" + rest).Options;
         Assert.Equal("http://127.0.0.1:1", Assert.Single(options.ListenClientUrls).ToString());
@@ -69,7 +69,7 @@ public sealed class YamlConfigReaderTests
     [InlineData("name: a\nname: b", "b")]                      // the last of equal keys
     [InlineData("name: a\nname:", "default")]
     [InlineData("NAME: b", "b")]
-    [InlineData("name: b\nNAME: a", "b")]                      // of others the last in the order of bytes
+    [InlineData("name: b\nNAME: a", "b")]                      // otherwise the last in byte order wins
     [InlineData("nAME: b\nName: a", "b")]
     [InlineData("NAME: b\nname:", "b")]
     [InlineData("{\"name\": \"b\"}", "b")]
@@ -90,7 +90,7 @@ public sealed class YamlConfigReaderTests
     [InlineData("0b11001000")]
     [InlineData("2e2")]
     [InlineData("200.0")]
-    public void Numbers_are_written_in_all_of_YAML_s_ways(string number) =>
+    public void All_YAML_number_forms_are_accepted(string number) =>
         Assert.Equal(TimeSpan.FromMilliseconds(200), Read($"heartbeat-interval: {number}").Options.HeartbeatInterval);
 
     [Theory]
@@ -98,7 +98,7 @@ public sealed class YamlConfigReaderTests
     [InlineData("off")]
     [InlineData("False")]
     [InlineData("n")]
-    public void So_are_truths(string no) => Assert.False(Read($"pre-vote: {no}").Options.PreVote);
+    public void All_YAML_boolean_forms_are_accepted(string no) => Assert.False(Read($"pre-vote: {no}").Options.PreVote);
 
     [Theory]
     [InlineData("name: 5", "line 1: invalid value 5 for name: a string in quotes is expected")]
@@ -116,7 +116,7 @@ public sealed class YamlConfigReaderTests
     public void A_value_of_another_type_is_refused(string yaml, string text) =>
         Assert.Contains(text, Configured.Refused("--config-file=c.yml", "", new() { ["c.yml"] = yaml }).Text, StringComparison.Ordinal);
 
-    /// <summary>The keys and values that the file has which etcd 3.5 comes with, without TLS's, <c>enable-pprof</c> and the proxy of the v2 API.</summary>
+    /// <summary>The keys and values of etcd 3.5's sample file, except those for TLS, <c>enable-pprof</c> and the v2 proxy.</summary>
     [Fact]
     public void A_file_made_from_etcd_s_sample_starts()
     {

@@ -17,7 +17,7 @@ public class ErrorMapTests
         Assert.Equal(StatusCode.OK, ErrorMap.Code(KvError.None));
     }
 
-    // What clients' own tables compare against; a typing mistake in ErrorMap shows here.
+    // Clients compare errors with these exact texts, so this catches a typo in ErrorMap.
     [Theory]
     [InlineData(KvError.EmptyKey, 3, "etcdserver: key is not provided")]
     [InlineData(KvError.KeyNotFound, 3, "etcdserver: key not found")]

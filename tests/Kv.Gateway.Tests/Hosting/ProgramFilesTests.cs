@@ -26,7 +26,7 @@ public sealed class ProgramFilesTests : IDisposable
     }
 
     [Fact]
-    public void Another_file_in_its_place_is_told_once()
+    public void A_replaced_file_is_reported_once()
     {
         using var files = Watch();
         var other = Path.Combine(_folder, "other");

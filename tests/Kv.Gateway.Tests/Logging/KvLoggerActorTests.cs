@@ -28,7 +28,7 @@ public class KvLoggerActorTests
     }
 
     [Fact]
-    public async Task What_actors_log_reaches_the_sink_with_its_level_class_and_path()
+    public async Task Actor_logs_reach_the_sink_with_level_class_and_path()
     {
         const string name = "logger-test";
         var output = new MemoryStream();
@@ -38,7 +38,7 @@ public class KvLoggerActorTests
             var system = ActorSystem.Create(name, KvLoggerActor.Hocon(KvLogLevel.Info));
             var talker = system.ActorOf(Props.Create(() => new Talker()), "talker");
             await talker.Ask<string>("go", TimeSpan.FromSeconds(10));
-            await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it answers behind all that it was told
+            await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it replies after processing all earlier messages
             await system.Terminate();
             KvLoggerActor.Forget(name);
         }
@@ -84,7 +84,7 @@ public class KvLoggerActorTests
             system.EventStream.Publish(back);
             log.Warning("Association with remote system {0} has failed; address is now gated for {1} ms. Reason is: [{2}]", b, 300, "gone");
             log.Warning("Association with remote system {0} has failed; address is now gated for {1} ms. Reason is: [{2}]", b, 300, "gone");
-            await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it answers behind all that it was told
+            await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it replies after processing all earlier messages
             await system.Terminate();
             KvLoggerActor.Forget(name);
         }

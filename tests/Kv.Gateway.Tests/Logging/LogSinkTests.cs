@@ -60,7 +60,7 @@ public class LogSinkTests
     }
 
     [Fact]
-    public void A_person_at_a_prompt_gets_short_lines_and_nothing_that_a_terminal_would_obey()
+    public void Interactive_output_has_short_lines_and_no_terminal_control_codes()
     {
         var (sink, text) = Sink(format: LogFormat.Prompt);
         sink.Write(KvLogLevel.Info, "a", "plain", []);
@@ -104,7 +104,7 @@ public class LogSinkTests
     }
 
     [Fact]
-    public async Task What_may_wait_is_bounded_and_waiting_loses_nothing()
+    public async Task The_queue_is_bounded_and_blocked_writers_lose_no_lines()
     {
         var output = new SlowStream();
         var sink = new LogSink(KvLogLevel.Info, LogFormat.Json, TimeProvider.System, output);

@@ -17,7 +17,7 @@ public sealed class RotatingFileTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_file_that_would_grow_too_large_is_set_aside_and_as_many_as_wanted_are_kept(bool compress)
+    public void A_full_file_is_rotated_and_the_configured_number_of_old_files_is_kept(bool compress)
     {
         var path = Path.Combine(_folder, "etcd.log");
         File.WriteAllText(path, "left by a run before\n");
@@ -40,7 +40,7 @@ public sealed class RotatingFileTests : IDisposable
     }
 
     [Fact]
-    public void Old_ones_are_removed_and_lines_are_written_though_the_file_cannot_be_set_aside()
+    public void Old_files_are_removed_and_lines_are_written_when_rotation_fails()
     {
         var path = Path.Combine(_folder, "a.log");
         var old = Path.Combine(_folder, "a-2025-12-30T00-00-00.000.log");

@@ -9,13 +9,13 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Tests.Process;
 
-/// <summary>Users of three members: what one member is told holds at once on the others, a stopped one among them.</summary>
+/// <summary>Tests auth on three members: a change through one member applies at once on the others, including a stopped member.</summary>
 public sealed class AuthClusterTests
 {
     private const string NoUser = "etcdserver: user name is empty";
 
     [Fact]
-    public async Task A_login_and_its_end_count_on_every_member()
+    public async Task A_login_and_its_revocation_apply_on_every_member()
     {
         var servers = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4");
         var channels = servers.Select(static server => GrpcChannel.ForAddress($"http://{server.Endpoint}")).ToList();
@@ -46,7 +46,7 @@ public sealed class AuthClusterTests
                 }
             }
 
-            // One that was away while the user went knows it before it serves.
+            // A member that was down when the user was deleted learns of it before it serves.
             var status = await new Api.Maintenance.MaintenanceClient(channels[0]).StatusAsync(new StatusRequest(), root);
             var (stays, goes) = status.Leader == status.Header.MemberId ? (0, 1) : (1, 0);
             var last = await LoginAsync(auth[goes], "user");
@@ -68,8 +68,8 @@ public sealed class AuthClusterTests
     }
 
     /// <summary>
-    /// Auth goes on and off while strangers write, two administrators change one role, and one member is held up and misses each switch. That member
-    /// once added members for anybody, and told the keys of foreign leases, until it had heard that auth was on.
+    /// Auth is switched on and off while anonymous clients write, two administrators change one role, and a paused member misses each switch.
+    /// Regression: until it learned that auth was on, that member let anyone add members and list the keys of other users' leases.
     /// </summary>
     [Fact]
     public async Task Auth_is_switched_while_clients_write_and_one_member_hears_of_it_late()

@@ -16,7 +16,7 @@ namespace Kv.Gateway.Tests.Process;
 public sealed class CheckpointStallTests(ITestOutputHelper output)
 {
     private const int Keys = 4000, ValueBytes = 32 << 10, Checkpoints = 5;
-    private const double MaxShare = 0.1;                       // 0.02 to 0.03 as it is, 0.15 to 0.25 when the whole file is flushed at once
+    private const double MaxShare = 0.1;                       // measured 0.02 to 0.03; 0.15 to 0.25 if the whole file is flushed at once
 
     [Fact]
     public async Task No_put_waits_for_a_checkpoint()
@@ -26,7 +26,7 @@ public sealed class CheckpointStallTests(ITestOutputHelper output)
         var (kv, maintenance) = (new KV.KVClient(channel), new Maintenance.MaintenanceClient(channel));
         await Parallel.ForAsync(0, Keys, async (key, cancel) => await kv.PutAsync(Put(key), cancellationToken: cancel));
 
-        // Whatever else the machine does may hold up a put once, but not beside each checkpoint.
+        // Other load on the machine may delay a put once, but not during every checkpoint.
         var shares = new List<double>();
         while (shares.Count < Checkpoints && !shares.Exists(static share => share <= MaxShare))
         {
@@ -36,7 +36,7 @@ public sealed class CheckpointStallTests(ITestOutputHelper output)
         Assert.True(shares[^1] <= MaxShare, $"the longest put beside each checkpoint took these shares of its time: {string.Join(", ", shares.Select(static share => $"{share:P0}"))}\n{server.Log}");
     }
 
-    /// <summary>Has a checkpoint written, and puts until it is durable.</summary>
+    /// <summary>Triggers a checkpoint, and sends puts until it is durable.</summary>
     /// <returns>The longest put's share of the time.</returns>
     private async Task<double> CheckpointAsync(KV.KVClient kv, Maintenance.MaintenanceClient maintenance)
     {

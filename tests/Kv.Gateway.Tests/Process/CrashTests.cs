@@ -16,8 +16,8 @@ public sealed class CrashTests
     private const int Writers = 16;
 
     /// <summary>
-    /// Each writer puts the ordinal of its own key's puts, one at a time. After a crash the key must hold the last acknowledged
-    /// ordinal, or the one that was on its way; and its version, which counts applied puts, must be that same ordinal.
+    /// Each writer puts a counter to its own key, one put at a time. After a crash the key must hold the last acknowledged value or the value in
+    /// flight. The key's version counts applied puts, so it must equal that value.
     /// </summary>
     [Fact]
     public async Task No_acknowledged_write_is_lost_and_none_is_applied_twice()
@@ -75,7 +75,7 @@ public sealed class CrashTests
                 acknowledged[writer]++;
             }
         }).ToArray();
-        await Task.Delay(load);                                // how much load precedes the crash is what is random here
+        await Task.Delay(load);                                // randomizes how much load precedes the crash
         await server.KillAsync();
         await Task.WhenAll(writers);
         return acknowledged;

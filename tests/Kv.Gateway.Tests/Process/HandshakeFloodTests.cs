@@ -12,12 +12,15 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Tests.Process;
 
-/// <summary>Ten thousand connections at a time that never finish their handshake, against a process of its own, for each needs a file on either side.</summary>
+/// <summary>
+/// Tests ten thousand concurrent connections that never finish their handshake. The server is a separate process, because each connection needs a
+/// file descriptor on both sides.
+/// </summary>
 [Collection(Alone.Name)]
 public sealed class HandshakeFloodTests
 {
     [Fact]
-    public async Task Ten_thousand_half_handshakes_hold_up_nobody_and_fill_no_log()
+    public async Task Ten_thousand_unfinished_handshakes_block_no_client_and_do_not_flood_the_log()
     {
         using var known = new Certificates();
         var (cert, key) = known.Make("server", "127.0.0.1");
@@ -34,7 +37,7 @@ public sealed class HandshakeFloodTests
     {
         HttpHandler = new SocketsHttpHandler
         {
-            // The test's own authority is in no store of this machine; all else must be right.
+            // This machine does not trust the test's CA; all other checks must pass.
             SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, errors) => errors == SslPolicyErrors.RemoteCertificateChainErrors },
         },
         DisposeHttpClient = true,

@@ -72,7 +72,7 @@ public sealed partial class LocalClusterRunnerTests : IDisposable
         }
     }
 
-    /// <summary>The members of the other cluster were taken for its own, and reported as healthy.</summary>
+    /// <summary>Regression: members of the other cluster were mistaken for the runner's own, and reported as healthy.</summary>
     [Fact]
     public async Task Ports_of_another_program_are_refused_before_anything_is_started()
     {

@@ -18,7 +18,10 @@ public sealed partial class MetricsPageTests : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary><c>etcd-3.5-metrics.txt</c>: name, type and labels of all that three members of etcd 3.5.30 showed, with <c>--metrics=extensive</c>.</summary>
+    /// <summary>
+    /// <c>etcd-3.5-metrics.txt</c> has the name, type and labels of every metric that three etcd 3.5.30 members exposed with
+    /// <c>--metrics=extensive</c>.
+    /// </summary>
     [Fact]
     public async Task Every_metric_that_etcd_shows_is_there_with_its_type_and_labels()
     {

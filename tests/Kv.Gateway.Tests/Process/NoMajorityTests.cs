@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
-/// <summary>A member whose cluster has no majority, as the first of three that is started.</summary>
+/// <summary>Tests a member without a quorum, such as the first of three to start.</summary>
 public sealed class NoMajorityTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed class NoMajorityTests
         await using var server = KvServer.Prepare("a");
         server.UseFlags(
             $"--initial-cluster=a={server.PeerUrl},b={absent},c=http://none.invalid:2380", $"--listen-metrics-urls={metrics}", "--experimental-wait-cluster-ready-timeout=10ms");
-        await server.LaunchAsync();                            // ready: a service manager does not give it up
+        await server.LaunchAsync();                            // it reports ready, so a service manager does not time it out
         using var http = new HttpClient();
         foreach (var pages in (string[])[metrics, server.Url])
         {

@@ -14,9 +14,11 @@ public sealed class OpenFilesTests
 {
     private const int Files = 256, Clients = 400;
 
-    /// <summary>A runtime without a free handle ended the process with "Out of memory.", or never served a page again whose code it could not load.</summary>
+    /// <summary>
+    /// Regression: without a free handle the runtime exited with "Out of memory.", or permanently failed a page whose code it could not load.
+    /// </summary>
     [Fact]
-    public async Task Whoever_connects_leaves_the_log_its_files_and_is_told_why_he_is_turned_away()
+    public async Task Connections_leave_file_handles_for_the_log_and_refused_clients_get_the_reason()
     {
         await using var server = await KvServer.StartUnderAsync(["/bin/sh", "-c", $"ulimit -n {Files}; exec \"$@\"", "sh"], "--log-level=info");
         using var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}");

@@ -37,14 +37,14 @@ public sealed class ParentTests : IDisposable
     }
 
     [Fact]
-    public async Task A_service_manager_that_cannot_be_told_is_no_reason_to_end()
+    public async Task An_unreachable_service_manager_does_not_stop_the_process()
     {
         await using var server = await KvServer.StartUnderAsync(["env", $"NOTIFY_SOCKET={_scratch}/nobody"]);
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
         Assert.Contains("failed to notify systemd for readiness", server.Log, StringComparison.Ordinal);
     }
 
-    /// <summary>Shells start jobs in the background with SIGINT ignored; <c>nohup</c> does the same with SIGHUP, and means it.</summary>
+    /// <summary>Shells start background jobs with SIGINT ignored. <c>nohup</c> ignores SIGHUP deliberately.</summary>
     [Theory]
     [InlineData("TERM", "", 143)]
     [InlineData("INT", "", 130)]
@@ -63,7 +63,7 @@ public sealed class ParentTests : IDisposable
     [Theory]
     [InlineData("USR1 USR2 ALRM VTALRM PROF IO PWR XCPU STKFLT PIPE WINCH CONT", "")]
     [InlineData("HUP", "HUP")]
-    public async Task Signals_that_ask_for_nothing_do_no_harm(string signals, string ignoredAtStart)
+    public async Task Signals_without_a_meaning_for_the_server_do_no_harm(string signals, string ignoredAtStart)
     {
         await using var server = await StartAsync(ignoredAtStart);
         foreach (var signal in signals.Split(' '))
@@ -127,7 +127,7 @@ public sealed class ParentTests : IDisposable
         Assert.Equal("ended 143\n", (await running).Succeeded());
     }
 
-    /// <summary>A number that came closed is soon one of the runtime's own: log lines once went into its pipe for signals, and it aborted.</summary>
+    /// <summary>The runtime soon reuses a descriptor that was closed at start. Regression: log lines went into its signal pipe, and it aborted.</summary>
     [Theory]
     [InlineData("0<&-")]
     [InlineData("1>&-")]
@@ -155,7 +155,7 @@ public sealed class ParentTests : IDisposable
     }
 
     [Fact]
-    public async Task At_a_prompt_lines_are_short_and_the_last_is_a_first_command()
+    public async Task Interactive_output_has_short_lines_and_ends_with_a_command_to_try()
     {
         var lines = await OnTerminalAsync($"set -m; {KvServer.Host} \"$@\"; true", "etcdctl --endpoints=127.0.0.1:");
         Assert.All(lines, static line => Assert.Matches(@"^\d\d:\d\d:\d\d  (\x1b\[\d+m)?\w+ ?(\x1b\[0m)?  .{1,200}$", line));
@@ -163,7 +163,7 @@ public sealed class ParentTests : IDisposable
     }
 
     [Fact]
-    public async Task At_a_prompt_a_flag_for_logs_is_obeyed_even_if_it_says_the_default()
+    public async Task A_log_flag_overrides_interactive_output_even_with_its_default_value()
     {
         var lines = await OnTerminalAsync($"set -m; {KvServer.Host} \"$@\" --log-format=json; true", "ready to serve client requests");
         Assert.All(lines, static line => Assert.Equal(JsonValueKind.Object, JsonDocument.Parse(line).RootElement.ValueKind));
@@ -182,7 +182,7 @@ public sealed class ParentTests : IDisposable
         Assert.Equal(error, line.GetProperty("error").GetString());
     }
 
-    /// <summary>Whatever ignored signals the tests themselves were started with, as by <c>nohup</c>.</summary>
+    /// <summary>Independent of the signals that the test process ignores, for example under <c>nohup</c>.</summary>
     private static Task<KvServer> StartAsync(string ignoredSignal) =>
         KvServer.StartUnderAsync(ignoredSignal.Length == 0 ? ["env", "--default-signal"] : ["env", "--default-signal", $"--ignore-signal={ignoredSignal}"]);
 

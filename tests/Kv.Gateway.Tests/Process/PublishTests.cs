@@ -12,7 +12,7 @@ public sealed class PublishTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task What_is_published_has_the_native_code_of_the_build()
+    public async Task The_published_output_has_the_native_code_of_the_build()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder, "small.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">

@@ -12,7 +12,7 @@ namespace Kv.Gateway.Tests.Process;
 public sealed class QuotaTests
 {
     [Fact]
-    public async Task A_small_quota_is_filled_tells_of_it_and_is_emptied()
+    public async Task A_small_quota_fills_up_is_reported_and_is_freed_again()
     {
         await using var server = await KvServer.StartAsync("--quota-backend-bytes=53248");
         using var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}");

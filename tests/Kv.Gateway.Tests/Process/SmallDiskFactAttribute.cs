@@ -11,7 +11,7 @@ namespace Kv.Gateway.Tests.Process;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class SmallDiskFactAttribute : FactAttribute
 {
-    /// <summary>Looks whether there can be one.</summary>
+    /// <summary>Checks whether a small file system can be created.</summary>
     public SmallDiskFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber)
     {

@@ -67,7 +67,7 @@ public sealed class StartTests : IDisposable
     }
 
     [Fact]
-    public void The_owner_of_a_directory_is_told_by_name() => Assert.Equal("root", Unix.FileOwner.Find("/"));
+    public void The_owner_of_a_directory_is_reported_by_name() => Assert.Equal("root", Unix.FileOwner.Find("/"));
 
     [Theory]
     [InlineData("unix://kv.sock")]
@@ -118,7 +118,7 @@ public sealed class StartTests : IDisposable
             Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         }
 
-        // kubeadm has one authority for members and clients; etcd says nothing of it.
+        // kubeadm uses one CA for members and clients; etcd does not warn about it.
         var warning = Assert.Single(server.Log.Split('\n'), static line => line.Contains("\"level\":\"warn\"", StringComparison.Ordinal)
             && !line.Contains("\"took\":", StringComparison.Ordinal));            // a busy machine may be slow at something
         Assert.Contains("--peer-cert-allowed-cn", warning, StringComparison.Ordinal);
@@ -140,14 +140,14 @@ public sealed class StartTests : IDisposable
     [InlineData("--initial-cluster=default=http://127.0.0.1:1", "--initial-cluster has default=http://127.0.0.1:1 but missing from --initial-advertise-peer-urls=")]
     [InlineData("--initial-cluster=default=http://127.0.0.1:1,x=http://127.0.0.1:1 --initial-advertise-peer-urls=http://127.0.0.1:1", "initial cluster default=http://127.0.0.1:1,x=http://127.0.0.1:1 has duplicate url")]
     [InlineData("--initial-cluster=default=http://127.0.0.1:1,default=http://127.0.0.1:2 --initial-advertise-peer-urls=http://127.0.0.1:1", "--initial-cluster has default=http://127.0.0.1:2 but missing from --initial-advertise-peer-urls=http://127.0.0.1:1")]
-    public async Task A_first_start_in_a_cluster_that_does_not_fit_is_refused_in_etcd_s_words(string flags, string text)
+    public async Task A_first_start_with_a_mismatched_member_list_is_refused_as_in_etcd(string flags, string text)
     {
         Assert.Contains(text, await RefusedAsync(flags.Split(' ')), StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(_scratch, "data", "member", "kvactors-member")), "it has an identity, which the next start would keep");
     }
 
     [Fact]
-    public async Task A_restart_does_not_look_at_what_the_first_start_was_told()
+    public async Task A_restart_ignores_the_initial_cluster_flags()
     {
         await using var server = await KvServer.StartAsync();
         await PutAsync(server.Endpoint, "still", "here");
@@ -158,7 +158,7 @@ public sealed class StartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_that_is_found_by_dns_starts_and_one_that_is_not_says_so()
+    public async Task A_member_starts_if_DNS_lists_it_and_reports_an_error_otherwise()
     {
         var server = KvServer.Prepare("me");
         await using var dns = new DnsResponder().Service("_etcd-server._tcp.example.test", "localhost", server.PeerPort).Start();
@@ -175,9 +175,9 @@ public sealed class StartTests : IDisposable
         Assert.Contains("error querying DNS SRV records for _etcd-server no such host", await RefusedAsync("--initial-cluster=", "--discovery-srv=none.test", $"--hocon={hocon}"), StringComparison.Ordinal);
     }
 
-    /// <summary>etcd's force-new-cluster: the data stays, the other members go, whatever they were.</summary>
+    /// <summary>etcd's force-new-cluster keeps the data and removes all other members.</summary>
     [Fact]
-    public async Task A_member_whose_others_are_lost_goes_on_alone()
+    public async Task A_member_that_lost_its_peers_can_be_forced_to_continue_alone()
     {
         var lost = $"http://127.0.0.1:{FreePorts.Next()}";
         await using var server = await KvServer.StartAsync();
@@ -199,7 +199,7 @@ public sealed class StartTests : IDisposable
         var cluster = new Protos.Etcdserverpb.Cluster.ClusterClient(alone);
         Assert.Single((await cluster.MemberListAsync(new MemberListRequest())).Members);
 
-        // Left in the flags, it must not throw out who joined since; once it was away, it counts again.
+        // A leftover flag must not remove members that joined since. After a start without the flag, it takes effect again.
         await cluster.MemberAddAsync(new MemberAddRequest { PeerURLs = { lost }, IsLearner = true });
         await server.TerminateAsync();
         await server.LaunchAsync();
@@ -249,7 +249,7 @@ public sealed class StartTests : IDisposable
         Directory.CreateDirectory(data);
         if (!await MountAsync(data, "ro,size=1m"))
         {
-            (await Command.RunAsync("chmod", ["u=rx", data])).Succeeded();     // enough for who is not root
+            (await Command.RunAsync("chmod", ["u=rx", data])).Succeeded();     // sufficient unless the test runs as root
         }
 
         try
@@ -264,7 +264,7 @@ public sealed class StartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_directory_of_etcds_is_refused_and_left_alone()
+    public async Task An_etcd_data_directory_is_refused_and_left_unchanged()
     {
         var data = Path.Combine(_scratch, "etcd");
         Directory.CreateDirectory(Path.Combine(data, "member", "snap"));
@@ -276,7 +276,7 @@ public sealed class StartTests : IDisposable
         Assert.Equal(before, Directory.GetFileSystemEntries(data, "*", SearchOption.AllDirectories).Order());
     }
 
-    /// <summary>The native program has the code that it was compiled with, and no other.</summary>
+    /// <summary>The native program cannot load code that was not compiled into it.</summary>
     [Fact]
     public async Task An_extension_without_its_file_is_refused_and_the_native_program_names_the_build_that_could_load_it()
     {
@@ -353,7 +353,7 @@ public sealed class StartTests : IDisposable
             var ends = await EndsOfStreamsAsync(server);
             await server.LaunchAsync();
             Assert.Equal("v", await GetAsync(server.Endpoint, "kept"));
-            // .NET's client forgets what an ended connection had brought if its reader wakes up after that end: then it is asked again.
+            // .NET's client drops data received on a closed connection if its reader wakes up after the close. The test then retries.
             if (attempt == 5 || !ends.Exists(static end => end.Status.Detail.Contains("NO_ERROR", StringComparison.Ordinal)))
             {
                 Assert.All(ends, static end => Assert.True(end is { StatusCode: StatusCode.Unavailable, Status.Detail: "etcdserver: server stopped" }, end.ToString()));
@@ -392,7 +392,7 @@ public sealed class StartTests : IDisposable
         Directory.CreateDirectory(folder);
         await using var disk = await SmallDisk.MountAsync(folder, megabytes: 160);
         await using var server = await KvServer.StartUnderAsync(disk.Launcher, "--data-dir", $"{folder}/data");
-        Assert.False(Directory.Exists($"{folder}/data"));     // out here the disk is not mounted: the server is on it
+        Assert.False(Directory.Exists($"{folder}/data"));     // the disk is mounted only for the server, not for the test
         await disk.ShellAsync($"cd {folder} && head -c $(( $(df --output=avail -B1 . | tail -1) - 6291456 )) /dev/zero > ballast");
         var acknowledged = 0;
         using (var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}"))
@@ -444,7 +444,7 @@ public sealed class StartTests : IDisposable
         return result.Output + result.Error;
     }
 
-    /// <summary>Runs it on ports of its own to its end.</summary>
+    /// <summary>Runs the server on its own ports until it exits.</summary>
     private Task<CommandResult> RunAsync(params string[] flags)
     {
         var (client, peer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");

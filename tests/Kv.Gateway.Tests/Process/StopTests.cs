@@ -11,10 +11,10 @@ namespace Kv.Gateway.Tests.Process;
 /// <summary>Tests that a stopping process waits for the calls in flight, and for nothing that a client does afterwards.</summary>
 public sealed class StopTests
 {
-    /// <summary>Far above what it takes, below every time-out that could be waited out instead.</summary>
+    /// <summary>Far above the usual time, and below every time-out that could end the wait instead.</summary>
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(3);
 
-    /// <summary>etcd closes its connections as soon as their calls are over; a client need not do it for it.</summary>
+    /// <summary>etcd closes connections as soon as their calls end, without waiting for the client.</summary>
     [Theory]
     [InlineData("nothing")]
     [InlineData("a call that is over")]
@@ -25,7 +25,7 @@ public sealed class StopTests
     [InlineData("a page over HTTP/1.1")]
     [InlineData("silence")]
     [InlineData("half a preface")]
-    public async Task A_client_that_keeps_its_connection_open_does_not_hold_it_up(string does)
+    public async Task A_client_that_keeps_its_connection_open_does_not_delay_the_stop(string does)
     {
         await using var server = await KvServer.StartAsync();
         using var client = new RawClient(server.Endpoint);
@@ -58,7 +58,7 @@ public sealed class StopTests
             if (what is "silence" or "half a preface")
             {
                 await SendAsync("PRI * HT"u8[..(what == "silence" ? 0 : 8)].ToArray());
-                using var other = new RawClient(endpoint);     // behind it: by now the silent one has been accepted
+                using var other = new RawClient(endpoint);     // connects later, so the silent client has been accepted by now
                 await other.DoAsync("nothing");
                 return;
             }
@@ -89,7 +89,7 @@ public sealed class StopTests
             }
         }
 
-        /// <summary>Reads until the server has closed; tells whether it said that it would.</summary>
+        /// <summary>Reads until the server closes the connection, and returns whether the server announced the close.</summary>
         public async Task<string> EndAsync()
         {
             var said = "";

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
-/// <summary>The page of a follower: it asks the other members over the peer port.</summary>
+/// <summary>Tests the web UI of a follower, which queries the other members over the peer port.</summary>
 public sealed class UiClusterTests
 {
     [Fact]

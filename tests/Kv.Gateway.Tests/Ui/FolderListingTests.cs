@@ -13,7 +13,7 @@ public sealed class FolderListingTests
     [Theory]
     [InlineData(1)]
     [InlineData(20261224)]
-    public void A_folder_has_the_names_that_a_look_at_every_key_finds(ulong seed)
+    public void A_folder_lists_the_same_names_as_a_full_scan(ulong seed)
     {
         var random = new Prng(seed);
         for (var round = 0; round < 300; round++)

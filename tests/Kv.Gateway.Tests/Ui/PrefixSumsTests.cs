@@ -8,7 +8,7 @@ namespace Kv.Gateway.Tests.Ui;
 public sealed class PrefixSumsTests
 {
     [Fact]
-    public void A_folder_gives_way_to_those_that_make_it_heavy()
+    public void A_folder_is_replaced_by_its_heavy_subfolders()
     {
         var sums = new PrefixSums();
         foreach (var (key, weight) in new[]
@@ -24,7 +24,7 @@ public sealed class PrefixSumsTests
             sums.Heaviest(10).Select(static folder => $"{Encoding.ASCII.GetString(folder.Prefix)} {folder.Keys} {folder.Weight}"));
     }
 
-    /// <summary>More folders than it holds: the heavy ones are found all the same, with all that is in them.</summary>
+    /// <summary>With more folders than its capacity, it still finds the heavy ones with their full sums.</summary>
     [Fact]
     public void Very_many_small_folders_push_no_heavy_one_out()
     {

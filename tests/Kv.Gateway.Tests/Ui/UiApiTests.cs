@@ -9,7 +9,7 @@ using static Kv.Gateway.Tests.Ui.UiClient;
 
 namespace Kv.Gateway.Tests.Ui;
 
-/// <summary>What the page is told, by a member without users.</summary>
+/// <summary>Tests the API of the web UI on a member without auth.</summary>
 public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDisposable
 {
     private readonly UiClient _page = new(node.Endpoint);
@@ -17,7 +17,7 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
     public void Dispose() => _page.Dispose();
 
     [Fact]
-    public async Task The_overview_shows_the_member_and_what_is_not_known_as_null()
+    public async Task The_overview_shows_the_member_and_null_for_unknown_values()
     {
         var overview = await _page.GetAsync("api/overview");
         var member = overview["members"]!.AsArray().Single()!;
@@ -76,7 +76,7 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
     }
 
     [Fact]
-    public async Task Figures_and_usage_name_who_writes_what()
+    public async Task Metrics_and_usage_show_clients_and_their_writes()
     {
         for (var i = 0; i < 20; i++)
         {
@@ -121,11 +121,11 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
     }
 }
 
-/// <summary>The same with users: each sees what he may read.</summary>
+/// <summary>Tests the same API with auth: users see only what they may read.</summary>
 public sealed class UiRightsTests(AuthHost node) : IClassFixture<AuthHost>
 {
     [Fact]
-    public async Task A_visitor_sees_no_key_that_he_may_not_read()
+    public async Task A_user_sees_only_readable_keys()
     {
         var root = await node.RootAsync();
         var login = await node.AddUserAsync("visitor", "u/own/");
@@ -152,7 +152,7 @@ public sealed class UiRightsTests(AuthHost node) : IClassFixture<AuthHost>
     }
 
     [Fact]
-    public async Task Who_is_not_logged_in_is_asked_to_and_sees_the_cluster_meanwhile()
+    public async Task An_anonymous_user_is_asked_to_log_in_and_sees_the_cluster_status()
     {
         await node.RootAsync();
         using (var stranger = new UiClient(node.Endpoint))

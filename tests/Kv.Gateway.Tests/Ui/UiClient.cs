@@ -8,18 +8,18 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Ui;
 
-/// <summary>Asks a member as the page does.</summary>
+/// <summary>Calls a member as the web UI does.</summary>
 internal sealed class UiClient(string endpoint, Metadata? login = null) : IDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false }) { BaseAddress = new Uri($"http://{endpoint}/ui/"), Timeout = ServiceHost.Patience };
 
-    /// <summary>A text as queries have it.</summary>
+    /// <summary>Encodes a text for a query string.</summary>
     public static string Q(string text) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(text));
 
     /// <summary>The text of a key or value in an answer.</summary>
     public static string Text(JsonNode? bytes) => Encoding.UTF8.GetString(Convert.FromBase64String((string)bytes!));
 
-    /// <summary>The answer to a question that is answered.</summary>
+    /// <summary>Returns the response to a query that must succeed.</summary>
     public async Task<JsonNode> GetAsync(string question)
     {
         var (status, answer) = await AskAsync(question);
@@ -27,7 +27,7 @@ internal sealed class UiClient(string endpoint, Metadata? login = null) : IDispo
         return answer!;
     }
 
-    /// <summary>The answer to a question, or to a call when there is a body.</summary>
+    /// <summary>Returns the response to a query, or to a call if there is a body.</summary>
     public async Task<(HttpStatusCode Status, JsonNode? Answer)> AskAsync(string question, string? body = null)
     {
         using var response = await SendAsync(question, static _ => { }, body);

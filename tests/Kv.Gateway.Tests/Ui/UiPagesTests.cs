@@ -5,7 +5,7 @@ using static Kv.Gateway.Tests.Ui.UiClient;
 
 namespace Kv.Gateway.Tests.Ui;
 
-/// <summary>The page's files, who may ask, and the calls that it makes.</summary>
+/// <summary>Tests the web UI's files, its access rules and its calls.</summary>
 public sealed class UiPagesTests(NodeHost node) : IClassFixture<NodeHost>, IDisposable
 {
     private readonly UiClient _page = new(node.Endpoint);
@@ -13,7 +13,7 @@ public sealed class UiPagesTests(NodeHost node) : IClassFixture<NodeHost>, IDisp
     public void Dispose() => _page.Dispose();
 
     [Fact]
-    public async Task The_page_comes_packed_once_and_runs_nothing_but_its_own_scripts()
+    public async Task The_web_UI_is_compressed_once_and_runs_only_its_own_scripts()
     {
         using var first = await _page.SendAsync("", static request => request.Headers.AcceptEncoding.ParseAdd("gzip"));
         Assert.Equal(("text/html", "gzip"), (first.Content.Headers.ContentType!.MediaType, first.Content.Headers.ContentEncoding.Single()));
@@ -75,15 +75,15 @@ public sealed class UiPagesTests(NodeHost node) : IClassFixture<NodeHost>, IDisp
     [InlineData("api/key?key=bm9uZQ", 404)]
     [InlineData("api/key?key=bm9uZQ&revision=1000000", 400)]
     [InlineData("api/tree?limit=0", 400)]
-    public async Task A_wrong_question_gets_an_error_for_a_person(string question, int status)
+    public async Task An_invalid_query_gets_a_readable_error(string question, int status)
     {
         var (found, answer) = await _page.AskAsync(question);
         Assert.Equal((status, true), ((int)found, ((string)answer!["error"]!).Length > 5 && (int)answer["code"]! > 0));
     }
 
-    /// <summary>Members serve it by default, and it can be turned off, or kept from changing anything.</summary>
+    /// <summary>Members serve the web UI by default. It can be disabled or made read-only.</summary>
     [Fact]
-    public async Task It_can_be_kept_from_writing_and_turned_off()
+    public async Task The_web_UI_can_be_made_read_only_or_disabled()
     {
         await using (var reading = new Settings("kv.ui.write = off"))
         {

@@ -31,7 +31,7 @@ public sealed class AuditLogTests
     }
 
     [Fact]
-    public async Task Lines_that_a_full_disk_refuses_are_counted_and_the_next_one_begins_anew()
+    public async Task Lines_lost_to_a_full_disk_are_counted_and_the_next_starts_on_a_new_line()
     {
         var disk = new Disk { IsFull = true };
         disk.Answers.SetResult();
@@ -48,7 +48,7 @@ public sealed class AuditLogTests
 
     private AuditLog Open(Stream disk) => new("audit.log", disk, _lost, NullLogger.Instance, new FakeTimeProvider());
 
-    /// <summary>A file on a disk that answers when it is told to; when it is full, a write gets no further than its first byte.</summary>
+    /// <summary>A file whose writes complete when the test allows it. When the disk is full, a write stops after its first byte.</summary>
     private sealed class Disk : MemoryStream
     {
         public TaskCompletionSource Reached { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -35,7 +35,7 @@ public sealed class AuditTrailTests : IDisposable
     }
 
     [Fact]
-    public async Task Changes_are_recorded_with_who_made_them_from_where_and_without_values()
+    public async Task Changes_are_recorded_with_user_and_address_and_without_values()
     {
         var file = Path.Combine(_folder, "audit.log");
         await using (var node = new AuthHost("kv.auth.bcrypt-cost = 4", $"--audit-log-path={file}"))

@@ -40,7 +40,7 @@ public sealed class JwtTokensTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Methods))]
-    public void A_token_that_was_changed_or_cut_or_signed_otherwise_is_not_taken(string method)
+    public void A_changed_truncated_or_wrongly_signed_token_is_refused(string method)
     {
         var (key, publicKey) = Keys(method);
         var tokens = New($"jwt,sign-method={method},priv-key={key}");
@@ -66,9 +66,9 @@ public sealed class JwtTokensTests : IDisposable
         Assert.Equal(_alice, checks.Find(New($"jwt,sign-method=RS256,priv-key={key}").Sign(_alice)));
     }
 
-    /// <summary>Of the form that etcd signs, with a secret shorter than the library itself would take.</summary>
+    /// <summary>A token in etcd's format, with a secret shorter than the library accepts.</summary>
     [Fact]
-    public void A_token_of_etcds_is_taken()
+    public void A_token_issued_by_etcd_is_accepted()
     {
         var secret = Path.Combine(_folder, "secret");
         File.WriteAllText(secret, "short");
@@ -118,7 +118,7 @@ public sealed class JwtTokensTests : IDisposable
 
     private static string Hmac(string signed, byte[] secret) => $"{signed}.{Encode(HMACSHA256.HashData(secret, Encoding.ASCII.GetBytes(signed)))}";
 
-    /// <summary>Files with a new key for a method; no public one for a secret.</summary>
+    /// <summary>Creates key files for a signing method. A shared secret has no public key file.</summary>
     private (string Private, string? Public) Keys(string method)
     {
         switch (method[..2])

@@ -10,7 +10,7 @@ public sealed class PasswordHasherTests
     private static AuthLogin Login(string hash) => new(ByteString.CopyFromUtf8(hash), null);
 
     [Fact]
-    public async Task A_hash_fits_its_password_alone_and_looks_like_etcds()
+    public async Task A_hash_matches_only_its_password_and_has_the_format_of_etcd()
     {
         using var passwords = new PasswordHasher(4);
         var hash = await passwords.HashAsync("pässword");
@@ -27,7 +27,7 @@ public sealed class PasswordHasherTests
 
     /// <summary>Made by etcd 3.5.30 for the password "alice".</summary>
     [Fact]
-    public async Task A_hash_of_etcds_is_understood()
+    public async Task A_hash_made_by_etcd_is_accepted()
     {
         using var passwords = new PasswordHasher(10);
         Assert.True(await passwords.VerifyAsync("alice", Login("$2a$10$Kz9xpWKLWapnfIQCp1KiHOQ9fsFoYfHztEaQ.tRs9PRhvNkPeyzCi")));
@@ -38,7 +38,7 @@ public sealed class PasswordHasherTests
     [InlineData("$2a$")]
     [InlineData("$2a$99$aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")]
     [InlineData("plain")]
-    public async Task What_is_no_hash_fits_no_password(string stored)
+    public async Task A_malformed_hash_matches_no_password(string stored)
     {
         using var passwords = new PasswordHasher(4);
         Assert.False(await passwords.VerifyAsync("", Login(stored)));
@@ -47,7 +47,7 @@ public sealed class PasswordHasherTests
     }
 
     [Fact]
-    public async Task More_than_may_wait_are_refused_at_once()
+    public async Task Checks_beyond_the_queue_limit_are_refused_at_once()
     {
         using var passwords = new PasswordHasher(12);
         var asked = Enumerable.Range(0, PasswordHasher.MaxWaiting + 64).Select(_ => passwords.VerifyAsync("x", null)).ToList();

@@ -10,7 +10,7 @@ public sealed class ClusterDiscoveryTests
 {
     [Theory]
     [InlineData(1, 200)]
-    public async Task Members_that_register_in_any_order_end_with_one_cluster_and_those_too_many_are_refused(int firstSeed, int runs)
+    public async Task Members_registering_in_any_order_form_one_cluster_and_surplus_members_are_refused(int firstSeed, int runs)
     {
         for (var seed = firstSeed; seed < firstSeed + runs; seed++)
         {
@@ -48,7 +48,7 @@ public sealed class ClusterDiscoveryTests
     [InlineData("0", "discovery: size key is bad")]
     [InlineData("-1", "discovery: size key is bad")]
     [InlineData("three", "discovery: size key is bad")]
-    public async Task A_cluster_that_nobody_has_founded_there_is_refused_in_etcd_s_words(string? size, string message)
+    public async Task A_cluster_unknown_to_the_discovery_service_is_refused_as_in_etcd(string? size, string message)
     {
         var service = new Service(size, new Random(1)) { Failures = 0 };
         var joining = new ClusterDiscovery(service.Open(), NullLogger.Instance, TimeProvider.System).JoinAsync("1", "m=http://m:2380");
@@ -57,12 +57,12 @@ public sealed class ClusterDiscoveryTests
         Assert.Empty(service.Members);
     }
 
-    /// <summary>A service whose calls wait until the test lets a random part of them be answered, or fail.</summary>
+    /// <summary>A service that holds calls until the test answers or fails a random subset of them.</summary>
     private sealed class Service(string? size, Random random)
     {
         private readonly List<(Func<bool> IsDue, TaskCompletionSource Answered)> _waiting = [];
 
-        /// <summary>Calls in ten that fail.</summary>
+        /// <summary>How many of ten calls fail.</summary>
         public int Failures { get; init; } = 2;
 
         public List<RegisteredMember> Members { get; } = [];

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Hosting.Discovery;
 
-/// <summary>Tests what is read of a StatefulSet; Kv.Interop has the same under a real API server.</summary>
+/// <summary>Tests reading a StatefulSet. Kv.Interop tests the same against a real API server.</summary>
 public sealed class StatefulSetReaderTests
 {
     [Theory]
@@ -20,7 +20,7 @@ public sealed class StatefulSetReaderTests
     [Theory]
     [InlineData("[]")]
     [InlineData("""{ "kind": "Status" }""")]
-    [InlineData("""{ "spec": {} }""")]                         // the members might take it for 1, and all but one leave
+    [InlineData("""{ "spec": {} }""")]                         // the members might read it as 1, and all but one would leave
     [InlineData("""{ "spec": { "replicas": "3" } }""")]
     [InlineData("""{ "spec": { "replicas": -1 } }""")]
     [InlineData("no json")]
@@ -52,7 +52,7 @@ public sealed class StatefulSetReaderTests
     }
 
     [Fact]
-    public async Task A_process_that_is_in_no_pod_is_told_so()
+    public async Task Running_outside_a_pod_is_reported()
     {
         var reader = new StatefulSetReader("/nowhere", static _ => null);
         Assert.Contains("does not run in a Kubernetes pod", (await Assert.ThrowsAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message, StringComparison.Ordinal);

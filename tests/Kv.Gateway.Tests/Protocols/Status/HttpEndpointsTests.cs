@@ -57,7 +57,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_asks_for_the_health_as_he_likes_does_not_fill_the_log()
+    public async Task Frequent_health_requests_do_not_flood_the_log()
     {
         _probe.HasLeader = false;
         for (var i = 0; i < 10; i++)
@@ -76,7 +76,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Health_is_true_in_etcd_s_bytes()
+    public async Task A_healthy_response_matches_etcd_byte_for_byte()
     {
         var (status, body, response) = await Get("/health");
         Assert.Equal(200, status);
@@ -121,7 +121,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         Assert.Equal(1, _metrics.HealthFailures.Value);
     }
 
-    /// <summary>A service manager that restarts what is not alive would have it begin anew.</summary>
+    /// <summary>A service manager would restart a member that is not alive, and the copy would start over.</summary>
     [Fact]
     public async Task A_member_that_copies_another_etcd_is_alive_and_not_ready()
     {

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.V2;
 
-/// <summary>The v2 keys API where the recorded calls do not go: expiry, and several who write at once.</summary>
+/// <summary>Tests v2 keys API cases that the recorded calls omit: expiry and concurrent writers.</summary>
 public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture<V2EndpointsTests.Host>
 {
     /// <summary>A node with the API.</summary>
@@ -32,7 +32,7 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
     }
 
     [Fact]
-    public async Task Of_many_who_swap_at_once_each_swap_is_made_once()
+    public async Task Concurrent_swaps_each_apply_once()
     {
         using var http = new HttpClient { Timeout = ServiceHost.Patience };
         (await http.PutAsync(Url("counter?value=0"), null)).EnsureSuccessStatusCode();
@@ -71,7 +71,7 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
         async Task<JsonNode> StatsAsync(string page) => JsonNode.Parse(await http.GetStringAsync(new Uri($"http://{node.Endpoint}/v2/stats/{page}")))!;
     }
 
-    /// <summary>Each part of a path is looked up: half a million of them, which HTTP/2 would carry, took all memory.</summary>
+    /// <summary>Each path segment is looked up. Regression: half a million segments, which HTTP/2 can carry, used all memory.</summary>
     [Fact]
     public async Task A_path_may_be_no_longer_than_over_http_1()
     {
@@ -88,7 +88,7 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
     [Theory]
     [InlineData(400, HttpStatusCode.Created, HttpStatusCode.OK)]
     [InlineData(401, HttpStatusCode.BadRequest, HttpStatusCode.NotFound)]
-    public async Task What_can_be_made_can_be_listed(int parts, HttpStatusCode made, HttpStatusCode listed)
+    public async Task Every_node_that_can_be_created_can_be_listed(int parts, HttpStatusCode made, HttpStatusCode listed)
     {
         using var http = new HttpClient { Timeout = ServiceHost.Patience };
         var path = $"deep{parts}" + string.Concat(Enumerable.Repeat("/a", parts - 1));
@@ -98,9 +98,9 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
         Assert.Equal(listed, list.StatusCode);
     }
 
-    /// <summary>The API knows no users: with auth it serves nobody, nor those who have waited since before.</summary>
+    /// <summary>The v2 API has no users. With auth enabled it serves no client, including those that were already waiting.</summary>
     [Fact]
-    public async Task Who_waits_is_told_nothing_more_once_auth_is_enabled()
+    public async Task Waiting_clients_get_no_more_events_once_auth_is_enabled()
     {
         await using var closing = new AuthHost("kv.auth.bcrypt-cost = 4", "--enable-v2");
         await closing.InitializeAsync();

@@ -6,10 +6,10 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.V2;
 
-/// <summary>The v2 keys API beside calls recorded from etcd 3.5.30 with <c>--enable-v2</c>.</summary>
+/// <summary>Compares the v2 keys API with calls recorded from etcd 3.5.30 with <c>--enable-v2</c>.</summary>
 /// <remarks>
-/// <c>etcd-3.5-calls.jsonl</c> holds a call a line with what was sent <c>then</c>, while it waited. Indexes are counted from another number here, so each is
-/// compared by its distance from that of the first answer.
+/// <c>etcd-3.5-calls.jsonl</c> has one call per line; <c>then</c> was sent while the call waited. Indexes start at another number here, so each is
+/// compared relative to the index of the first response.
 /// </remarks>
 public sealed partial class V2RecordedCallsTests(V2EndpointsTests.Host node) : IClassFixture<V2EndpointsTests.Host>, IDisposable
 {

@@ -12,7 +12,7 @@ using static Kv.Gateway.Tests.Http2.RawHttp2;
 
 namespace Kv.Gateway.Tests.Http2;
 
-/// <summary>Pages of a connection whose client reads none of them.</summary>
+/// <summary>Tests page requests on a connection whose client reads no response.</summary>
 public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposable
 {
     private const byte Headers = 1, Settings = 4;

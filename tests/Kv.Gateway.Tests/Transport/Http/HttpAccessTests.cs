@@ -15,7 +15,7 @@ public sealed class HttpAccessTests
     [InlineData("http://app.example:80", "http://app.example:80", "http://app.example:80")]
     [InlineData("http://app.example:80", "http://app.example", null)]
     [InlineData("http://app.example:80", null, null)]
-    public async Task Browsers_are_told_which_pages_may_call_and_the_call_is_served_all_the_same(string allowed, string? origin, string? told)
+    public async Task CORS_headers_name_the_allowed_origins_and_the_call_is_still_served(string allowed, string? origin, string? told)
     {
         var (http, isServed) = await AskAsync(new HttpAccess([allowed], ["*"]), "localhost:2379", "http", origin);
         Assert.True(isServed);
@@ -45,7 +45,7 @@ public sealed class HttpAccessTests
     [InlineData("http://app.example:80", "https://app.example", false)]
     [InlineData("http://app.example:80", "http://any.example", false)]
     [InlineData("http://app.example:80", "null", false)]
-    public async Task Only_pages_that_are_named_may_open_a_websocket(string allowed, string? origin, bool isServed)
+    public async Task Only_allowed_origins_may_open_a_websocket(string allowed, string? origin, bool isServed)
     {
         var (http, wasServed) = await AskAsync(new HttpAccess([allowed], ["*"]), "localhost:2379", "http", origin, new Upgrade());
         Assert.Equal((isServed, isServed ? 200 : 403), (wasServed, http.Response.StatusCode));

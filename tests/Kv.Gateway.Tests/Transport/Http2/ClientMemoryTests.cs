@@ -16,7 +16,7 @@ public sealed class ClientMemoryTests
     [Theory]
     [InlineData(300_000, true)]                                // a hundredth of it
     [InlineData(Held / 4, false)]
-    public void A_client_has_to_take_a_part_of_what_it_holds(int takenEach30Seconds, bool isStalled)
+    public void A_client_must_read_a_share_of_its_pending_data(int takenEach30Seconds, bool isStalled)
     {
         _client.Hold(Held);
         Assert.False(HasStalledAfter(0));
@@ -40,7 +40,7 @@ public sealed class ClientMemoryTests
 
     /// <summary>A proxy with hundreds of watch streams, each with a token of a kilobyte.</summary>
     [Fact]
-    public void Heads_of_open_requests_are_nothing_to_read()
+    public void Headers_of_open_requests_do_not_count_as_unread_data()
     {
         _client.HoldHead(Held);
         Assert.False(HasStalledAfter(0));
@@ -51,7 +51,7 @@ public sealed class ClientMemoryTests
     }
 
     [Fact]
-    public void Who_takes_nothing_is_left_alone_while_there_is_memory_and_not_a_moment_longer()
+    public void A_stalled_client_is_tolerated_only_while_memory_is_available()
     {
         _limit = long.MaxValue;
         _client.Hold(Held);

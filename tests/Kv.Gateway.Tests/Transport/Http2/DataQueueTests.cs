@@ -7,7 +7,7 @@ namespace Kv.Gateway.Tests.Http2;
 public sealed class DataQueueTests
 {
     [Fact]
-    public void Bytes_leave_in_order_and_a_long_answer_is_encoded_no_further_than_it_is_taken()
+    public void Bytes_leave_in_order_and_a_long_answer_is_encoded_on_demand()
     {
         var queue = new DataQueue();
         var (first, second) = (new Counted(300_000), new Counted(1_000));
@@ -34,7 +34,7 @@ public sealed class DataQueueTests
     }
 
     [Fact]
-    public void What_is_given_up_is_not_encoded()
+    public void Abandoned_data_is_not_encoded()
     {
         var (queue, data) = (new DataQueue(), new Counted(300_000));
         queue.Add(data);

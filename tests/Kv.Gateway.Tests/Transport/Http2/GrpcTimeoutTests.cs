@@ -14,7 +14,7 @@ public sealed class GrpcTimeoutTests
     [InlineData("1H", 3_600_000)]
     [InlineData("0S", 0)]
     [InlineData("99999999H", 49.0 * 24 * 3_600_000)]         // as long as a timer runs
-    public void A_number_and_a_unit_are_a_time(string text, double milliseconds)
+    public void A_number_with_a_unit_is_a_timeout(string text, double milliseconds)
     {
         Assert.True(GrpcTimeout.TryParse(text, out var timeout));
         Assert.Equal(milliseconds, timeout.TotalMilliseconds);
@@ -28,5 +28,5 @@ public sealed class GrpcTimeoutTests
     [InlineData("-5S")]
     [InlineData("5 S")]
     [InlineData("100000000S")]
-    public void Anything_else_is_none(string text) => Assert.False(GrpcTimeout.TryParse(text, out _));
+    public void Other_texts_are_invalid(string text) => Assert.False(GrpcTimeout.TryParse(text, out _));
 }

@@ -21,7 +21,7 @@ public sealed class HpackDecoderTests
 
     /// <summary>C.5: with room for 256 bytes entries are evicted.</summary>
     [Fact]
-    public void A_table_without_room_lets_the_oldest_go()
+    public void A_full_table_evicts_its_oldest_entry()
     {
         var decoder = new HpackDecoder();
         Assert.Equal(
@@ -42,7 +42,7 @@ public sealed class HpackDecoderTests
     [InlineData("00016182ffff")]                               // padding of more than seven bits
     [InlineData("00016184ffffffff")]                           // the code's own end mark
     [InlineData("0001617f81ffffff7f")]                         // a value of gigabytes
-    public void What_is_no_hpack_is_noticed(string block) => Assert.Equal("broken", Read(new HpackDecoder(), block));
+    public void Invalid_HPACK_is_detected(string block) => Assert.Equal("broken", Read(new HpackDecoder(), block));
 
     [Fact]
     public void A_field_that_is_cut_off_is_left_where_it_is()

@@ -37,7 +37,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     {
     }
 
-    /// <param name="unreadBytes">What the network takes before the client reads; 0 for any number.</param>
+    /// <param name="unreadBytes">Bytes that the network buffers before the client reads; 0 for unlimited.</param>
     /// <param name="memoryBytes">What may wait in all.</param>
     /// <param name="maxStreams">Requests that may be open.</param>
     private Http2ConnectionTests(long unreadBytes, long memoryBytes, uint maxStreams = 3)
@@ -79,18 +79,18 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>Malformed frames, and the code of the GOAWAY that answers each.</summary>
     [Theory]
-    [InlineData("0000040300000000" + "0100000000", 1)]      // RST_STREAM of a request that never was
+    [InlineData("0000040300000000" + "0100000000", 1)]      // RST_STREAM for a stream that was never opened
     [InlineData("000000000100000001", 1)]                   // DATA of such
     [InlineData("000001010400000002" + "83", 1)]            // a request with an even number
-    [InlineData("000001090400000001" + "83", 1)]            // CONTINUATION of nothing
+    [InlineData("000001090400000001" + "83", 1)]            // CONTINUATION without HEADERS
     [InlineData("000001010000000001" + "83" + "000000000100000001", 1)]     // DATA within a head
     [InlineData("000001010c00000001" + "09", 1)]            // more padding than frame
     [InlineData("000001050000000001" + "00", 1)]            // PUSH_PROMISE
     [InlineData("004001000000000001", 6)]                   // a frame longer than allowed
     [InlineData("000001060000000000" + "00", 6)]            // a short PING
     [InlineData("000003040000000000" + "000400", 6)]        // half a setting
-    [InlineData("000006040000000000" + "0004ffffffff", 3)]  // a window that cannot be
-    [InlineData("000004080000000000" + "00000000", 1)]      // a window larger by nothing
+    [InlineData("000006040000000000" + "0004ffffffff", 3)]  // an invalid window size
+    [InlineData("000004080000000000" + "00000000", 1)]      // a window increment of zero
     [InlineData("000004080000000000" + "7fffffff", 3)]      // a window beyond the largest
     [InlineData("000001010400000001" + "80", 9)]            // no HPACK
     [InlineData("000001010400000001" + "40", 9)]            // a field that never ends
@@ -132,7 +132,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>RFC 9113, sections 5.2.2 and 6.9.1.</summary>
     [Fact]
-    public async Task What_a_client_sends_is_bounded_by_what_was_taken_of_it()
+    public async Task A_client_can_send_more_only_as_its_data_is_consumed()
     {
         _application.HoldsData = true;
         await SendAsync([.. _preface, .. Frame(Headers, EndHeaders, 1, _post)]);
@@ -156,7 +156,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>RFC 9113, section 5.1.2.</summary>
     [Fact]
-    public async Task A_request_too_many_is_refused_and_one_that_was_reset_counts_as_long_as_it_is_worked_on()
+    public async Task An_excess_request_is_refused_and_a_reset_request_counts_until_its_handler_ends()
     {
         await SendAsync([.. _preface, .. Open(1), .. Open(3), .. Open(5), .. Open(7)]);
         Assert.Contains("reset 7 7", await UntilAsync("reset 7 7"), StringComparison.Ordinal);
@@ -205,7 +205,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>RFC 9113, section 6.8.</summary>
     [Fact]
-    public async Task After_a_good_bye_the_connection_ends_with_its_last_request()
+    public async Task After_GOAWAY_the_connection_ends_with_its_last_request()
     {
         await SendAsync([.. _preface, .. Frame(Headers, EndHeaders, 1, _post), .. Frame(Headers, EndHeaders, 3, _post), .. Frame(Ping, 0, 0, new byte[8])]);
         await UntilAsync("ping ack");
@@ -229,7 +229,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>RFC 9113, section 5.4.2.</summary>
     [Fact]
-    public async Task A_request_that_fails_as_none_should_ends_alone()
+    public async Task An_unexpected_failure_ends_only_its_own_request()
     {
         await SendAsync([.. _preface, .. Frame(Headers, EndHeaders, 1, _post), .. Frame(Headers, EndHeaders, 3, _post), .. Frame(Data, EndStream, 3, "no number"u8), .. Frame(Data, EndStream, 1, "5"u8)]);
         Assert.Equal($"{Begun}, reset 3 2, headers 1, data 1 5, headers 1 end", (await UntilAsync("headers 1 end")).Replace("settings ack, settings ack", "settings ack", StringComparison.Ordinal));
@@ -244,7 +244,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Answers_that_nobody_wants_any_more_are_forgotten_though_the_window_is_closed()
+    public async Task Cancelled_answers_are_released_while_the_window_is_closed()
     {
         await SendAsync([.. _preface, .. Frame(Settings, 0, 0, [0, 4, .. Number(1_000_000)]), .. Request(1, 70_000)]);
         await UntilAsync("data 1 16383");                    // the connection's window is closed, the stream's is not
@@ -318,7 +318,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_waits_for_a_client_is_counted_until_it_is_read_or_given_up()
+    public async Task Pending_output_is_counted_until_it_is_read_or_abandoned()
     {
         await SendAsync([.. _preface, .. Request(1, 300_000), .. Request(3, 300_000)]);
         await UntilAsync("data 3 16383");                    // the connection's window is closed
@@ -332,7 +332,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_client_that_reads_nothing_while_memory_is_short_is_given_up()
+    public async Task A_client_that_reads_nothing_while_memory_is_short_is_disconnected()
     {
         await SendAsync([.. _preface, .. Request(1, 300_000), .. Request(3, 300_000)]);
         await UntilAsync("data 3 16383");
@@ -345,7 +345,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>Two hundred thousand unread pages of a line each took half a gigabyte, and counted as sixteen megabytes.</summary>
     [Fact]
-    public async Task Short_answers_that_wait_count_with_what_their_streams_take()
+    public async Task Short_pending_answers_count_with_the_overhead_of_their_streams()
     {
         const int Streams = 1_000;
         await using var server = new Http2ConnectionTests(unreadBytes: 0, memoryBytes: 500_000, maxStreams: Streams);
@@ -369,7 +369,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     /// <summary>One byte every 20 s kept gigabytes for as long as the client liked.</summary>
     [Fact]
-    public async Task A_client_that_reads_a_byte_now_and_then_while_memory_is_short_is_given_up()
+    public async Task A_client_that_reads_a_byte_now_and_then_while_memory_is_short_is_disconnected()
     {
         await SendAsync([.. _preface, .. Request(1, 300_000), .. Request(3, 300_000)]);
         await UntilAsync("data 3 16383");                    // the connection's window is closed
@@ -384,7 +384,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_silent_client_is_pinged_and_given_up_when_it_does_not_answer()
+    public async Task A_silent_client_is_pinged_and_disconnected_when_it_does_not_answer()
     {
         await SendAsync(_preface);
         await UntilAsync("settings ack");
@@ -402,7 +402,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_actors_thread_that_answers_does_not_send_megabytes()
+    public async Task An_actor_thread_that_answers_does_not_send_megabytes_itself()
     {
         _application.HoldsData = true;
         await SendAsync([.. _preface, .. Frame(Settings, 0, 0, [0, 4, .. Number(int.MaxValue)]), .. Frame(WindowUpdate, 0, 0, Number(1_000_000_000)), .. Frame(Ping, 0, 0, new byte[8])]);
@@ -562,7 +562,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         };
     }
 
-    /// <summary>A long answer that knows who has encoded it.</summary>
+    /// <summary>A long answer that records which thread encoded it.</summary>
     private sealed class Zeros(int bytes) : IDeferredData
     {
         public ConcurrentQueue<int> Threads { get; } = [];

@@ -15,7 +15,10 @@ namespace Kv.Gateway.Tests.Http2;
 /// <summary>Sends the frames of <see cref="ProtocolRules"/> to Kestrel's own HTTP/2, as a second opinion on what the RFCs ask for.</summary>
 public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFixture<KestrelRulesTests.Host>
 {
-    /// <summary>Kestrel takes a client's GOAWAY for its farewell. It only says that the server may begin no further streams (RFC 9113, section 6.8), so here calls go on.</summary>
+    /// <summary>
+    /// Kestrel treats a client's GOAWAY as the end of the connection. It only forbids the server to start further streams (RFC 9113, section 6.8), so
+    /// this server continues the calls.
+    /// </summary>
     private const string FarewellRule = "6.8: GOAWAY";
 
     /// <summary>Rules for which Kestrel ends the connection where the RFC asks for the end of the stream, with the same code. RFC 9113, section 5.4, permits both; here the other calls go on.</summary>

@@ -23,7 +23,7 @@ public sealed class PingLimitTests
     }
 
     [Fact]
-    public void No_time_at_all_is_grpcs_own_default()
+    public void An_interval_of_zero_selects_the_gRPC_default()
     {
         var strikes = new PingLimit(TimeSpan.Zero);
         Assert.Equal([false, false, false, true], Enumerable.Range(0, 4).Select(i => strikes.IsTooMany(TimeSpan.FromSeconds(i * 299), true, false)));

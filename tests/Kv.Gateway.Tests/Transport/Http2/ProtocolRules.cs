@@ -3,10 +3,11 @@ using static Kv.Gateway.Tests.Http2.RawHttp2;
 
 namespace Kv.Gateway.Tests.Http2;
 
-/// <summary>The rules of HTTP/2 and HPACK for what a client may send, section by section, and what breaking each one ends.</summary>
+/// <summary>The HTTP/2 and HPACK rules for client input, by section, and whether a violation ends the stream or the connection.</summary>
 /// <remarks>
-/// Error codes: 1 protocol, 3 flow control, 5 stream closed, 6 frame size, 9 compression. Where the RFC asks for the end of a stream, the others go on.
-/// Not held: a wrong <c>content-length</c>, <c>te</c>, <c>transfer-encoding</c>, blanks around values and a missing <c>:scheme</c>, at which etcd does not look either.
+/// Error codes: 1 protocol, 3 flow control, 5 stream closed, 6 frame size, 9 compression. Where the RFC asks for the end of a stream, the others go
+/// on. Not checked: a wrong <c>content-length</c>, <c>te</c>, <c>transfer-encoding</c>, blanks around values and a missing <c>:scheme</c>, which etcd
+/// does not check either.
 /// </remarks>
 internal static class ProtocolRules
 {
@@ -15,14 +16,14 @@ internal static class ProtocolRules
     private const byte Data = 0, Headers = 1, Priority = 2, Reset = 3, Settings = 4, Push = 5, Ping = 6, GoAway = 7, Window = 8, Continuation = 9;
     private const byte End = 1, Ack = 1, EndHeaders = 4, Padded = 8, HasPriority = 0x20;
 
-    /// <summary>Head of a call that is answered when its request is there.</summary>
+    /// <summary>Headers of a call that is answered once its request arrives.</summary>
     public static readonly byte[] Range = Head("/etcdserverpb.KV/Range");
 
     private static readonly byte[] _watch = Head("/etcdserverpb.Watch/Watch"), _trailer = Field("x", "1");       // a call that stays open
     private static readonly byte[] _open = Frame(Headers, EndHeaders, 1, _watch), _halfClosed = Frame(Headers, EndHeaders | End, 1, _watch);
     private static readonly byte[] _closed = [.. _open, .. Frame(Reset, 0, 1, Number(8))];
 
-    /// <summary>By its section and subject: what is sent, and which end it has, as <see cref="RawHttp2.SendAsync"/> puts it.</summary>
+    /// <summary>The cases by section and subject: the frames to send, and the expected result as <see cref="RawHttp2.SendAsync"/> formats it.</summary>
     public static readonly Dictionary<string, (string Ended, byte[] Sent)> All = new()
     {
         ["RFC 9113, 4.1: an unknown type is ignored"] = (Fine, [.. Frame(0x16, 0xff, 0, new byte[8]), .. _open, .. Frame(0x16, 0, 1, [])]),

@@ -14,7 +14,7 @@ public sealed class ProtocolRulesTests(NodeHost node) : IClassFixture<NodeHost>
 
     [Theory]
     [MemberData(nameof(Rules))]
-    public async Task A_rule_that_is_broken_ends_what_it_concerns_and_no_more(string rule)
+    public async Task A_violation_ends_only_the_stream_or_connection_that_it_affects(string rule)
     {
         var (ended, sent) = ProtocolRules.All[rule];
         using var connection = await ConnectAsync(node.Endpoint);

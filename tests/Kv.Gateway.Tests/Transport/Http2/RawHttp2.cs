@@ -8,7 +8,7 @@ using Kv.Gateway.Tests.Services;
 
 namespace Kv.Gateway.Tests.Http2;
 
-/// <summary>One HTTP/2 connection that sends whatever header block it is given, which client libraries do not, and puts an answer into a line.</summary>
+/// <summary>An HTTP/2 connection that sends arbitrary header blocks, unlike client libraries, and formats each response as one line.</summary>
 /// <remarks><code>
 ///  200 0                  :status and grpc-status
 ///  400 13 num values of … with grpc-message
@@ -69,7 +69,7 @@ internal sealed class RawHttp2 : IDisposable
     }
 
     /// <summary>Sends frames and tells what they have ended: <c>reset 1 5</c>, <c>goaway 1</c>, both in a row, or nothing.</summary>
-    /// <remarks>What the server resets or ends for a frame it does before it answers the ping that follows it.</remarks>
+    /// <remarks>The server sends the reset or GOAWAY for a frame before it answers the following ping.</remarks>
     public async Task<string> SendAsync(byte[] frames)
     {
         await Stream.WriteAsync((byte[])[.. frames, .. Frame(Ping, 0, 0, new byte[8])], _patience.Token);

@@ -75,7 +75,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task A_short_head_that_names_a_long_field_again_and_again_is_refused()
+    public async Task A_short_header_block_that_repeats_a_long_indexed_field_is_refused()
     {
         byte[] Repeated(int times) => [.. _good, .. Field("m", new string('v', 3900), isIndexed: true), .. Enumerable.Repeat((byte)0xbe, times)];
         using var connection = await ConnectAsync(node.Endpoint);
@@ -85,7 +85,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task What_this_server_reads_is_read_behind_any_number_of_other_fields()
+    public async Task Known_fields_are_found_after_any_number_of_other_fields()
     {
         var others = Enumerable.Range(0, 500).SelectMany(static i => Field($"m{i}", new string('v', 500))).ToArray();
         using var connection = await ConnectAsync(node.Endpoint);
@@ -112,14 +112,14 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     [InlineData("content-length", "9", Served)]
     [InlineData("content-length", "many", Served)]
     [InlineData("host", "a,b", Served)]
-    public async Task A_field_is_read_as_in_Go_and_costs_one_call_at_most(string name, string value, string answer)
+    public async Task A_field_is_parsed_as_in_Go_and_fails_at_most_one_call(string name, string value, string answer)
     {
         using var connection = await ConnectAsync(node.Endpoint);
         Assert.Equal(answer, await connection.CallAsync([.. _good, .. Field(name, value)], frameBytes: 20));
         Assert.Equal(Served, await connection.CallAsync(_good));
     }
 
-    /// <summary>A client that has a wrong time or wrong bytes is told so, and not served as if it had none.</summary>
+    /// <summary>A malformed timeout or binary value causes an error instead of being ignored.</summary>
     [Theory]
     [InlineData("grpc-timeout", "5s", "malformed grpc-timeout: transport: timeout unit is not recognized: \"5s\"")]
     [InlineData("grpc-timeout", "5", "malformed grpc-timeout: transport: timeout string is too short: \"5\"")]
@@ -146,7 +146,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     [InlineData(":other", "x")]
     [InlineData(":authority", "again")]
     [InlineData(":method", "POST")]
-    public async Task A_pseudo_field_that_no_request_has_or_a_second_one_costs_one_call(string name, string value)
+    public async Task An_unknown_or_repeated_pseudo_header_fails_one_call(string name, string value)
     {
         using var connection = await ConnectAsync(node.Endpoint);
         Assert.Equal(Malformed, await connection.CallAsync(Head([.. Field(":authority", "a"), .. Field(name, value)])));

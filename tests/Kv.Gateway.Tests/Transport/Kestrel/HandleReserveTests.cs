@@ -10,13 +10,13 @@ public sealed class HandleReserveTests
     [InlineData(1_048_576, 512)]
     [InlineData(1024, 128)]
     [InlineData(256, 32)]
-    public void Files_have_their_handles_whoever_connects(double files, long reserved) =>
+    public void File_handles_stay_reserved_however_many_clients_connect(double files, long reserved) =>
         Assert.Equal(new HandleReserve((long)files, reserved), HandleReserve.Within(files));
 
     [Theory]
     [InlineData(double.NaN)]
     [InlineData(double.PositiveInfinity)]
-    public void Without_a_limit_of_files_there_is_none_of_connections(double files)
+    public void Without_a_file_limit_connections_are_unlimited(double files)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         Assert.False(HandleReserve.Within(files).IsTouchedBy(socket));

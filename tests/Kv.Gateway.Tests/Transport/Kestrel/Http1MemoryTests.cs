@@ -14,7 +14,7 @@ public sealed class Http1MemoryTests : IConnectionHeartbeatFeature
     private Action? _beat;
 
     [Fact]
-    public async Task A_client_that_reads_nothing_of_a_long_answer_while_memory_is_short_is_given_up()
+    public async Task A_client_that_reads_nothing_of_a_long_answer_while_memory_is_short_is_disconnected()
     {
         await using var connection = new DefaultConnectionContext("test");
         connection.Features.Set<IConnectionHeartbeatFeature>(this);

@@ -9,7 +9,7 @@ namespace Kv.Gateway.Tests.Kestrel;
 
 public sealed class ListenSocketsTests
 {
-    /// <summary>A client that lost power says nothing any more: the system asks for it, and ends the connection.</summary>
+    /// <summary>A client that lost power stays silent. The kernel probes it and closes the connection.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -63,7 +63,7 @@ public sealed class ListenSocketsTests
     [Theory]
     [InlineData("127.0.0.1")]
     [InlineData("::")]
-    public void A_port_is_shared_only_by_those_who_all_ask_for_it(string address)
+    public void A_port_is_shared_only_if_all_listeners_ask_for_it(string address)
     {
         var sharing = new ListenSockets(ReusesPort: true, ReusesAddress: false);
         using var first = sharing.Bind(new IPEndPoint(IPAddress.Parse(address), 0));

@@ -110,7 +110,7 @@ public sealed class PeerNetworkTests : IDisposable
     }
 
     [Fact]
-    public async Task A_stream_that_is_not_taken_says_why_and_pages_are_answered_beside()
+    public async Task A_refused_stream_gets_the_reason_and_pages_are_still_served()
     {
         var url = $"http://127.0.0.1:{FreePorts.Next()}";
         await using var network = await ListenAsync([url]);
@@ -120,7 +120,7 @@ public sealed class PeerNetworkTests : IDisposable
         Assert.Equal("404 page not found\n", await (await http.GetAsync(new Uri($"{url}/else"))).Content.ReadAsStringAsync());
     }
 
-    /// <summary>The stream's end inside the refusal was no failure that its sender expected, which then never tried again.</summary>
+    /// <summary>Regression: the sender did not expect the stream to end inside a refusal, and never retried.</summary>
     [Fact]
     public async Task A_refusal_that_breaks_off_is_a_failed_attempt_like_any_other()
     {
@@ -143,7 +143,7 @@ public sealed class PeerNetworkTests : IDisposable
     }
 
     [Fact]
-    public async Task A_renewed_certificate_and_another_authority_count_from_the_next_connection_on()
+    public async Task A_renewed_certificate_and_a_new_CA_apply_from_the_next_connection()
     {
         var (cert, key) = _known.Make("member", "127.0.0.1");
         var ca = Path.Combine(_known.Folder, "current-ca.pem");
@@ -173,7 +173,7 @@ public sealed class PeerNetworkTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_whose_certificate_is_another_authority_s_or_none_gets_no_stream()
+    public async Task A_member_without_a_certificate_from_the_trusted_CA_gets_no_stream()
     {
         var url = $"https://127.0.0.1:{FreePorts.Next()}";
         var (cert, key) = _known.Make("member", "127.0.0.1");
@@ -209,7 +209,7 @@ public sealed class PeerNetworkTests : IDisposable
         Assert.Equal(sent, back);
     }
 
-    /// <summary>The certificate that a server shows, whatever it thinks of us.</summary>
+    /// <summary>Returns the certificate that a server presents, even if it refuses this client.</summary>
     private static async Task<string> ShownAsync(string url)
     {
         using var client = new TcpClient("127.0.0.1", new Uri(url).Port);

@@ -7,9 +7,9 @@ namespace Kv.Gateway.Tests.Peers;
 
 public sealed class PromptSocketTests
 {
-    /// <summary>.NET does not promise the setter behind it. Without it members work as well, only slower, and nobody would notice.</summary>
+    /// <summary>This relies on a setter that .NET does not guarantee. Without it members still work but are slower, which would go unnoticed.</summary>
     [Fact]
-    public async Task What_the_socket_receives_is_handled_without_a_thread_of_the_pool()
+    public async Task Received_data_is_handled_without_a_pool_thread()
     {
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Tls;
 
-/// <summary>Whom an authority vouches for. Each case was put to etcd 3.5.30, which answered the same.</summary>
+/// <summary>Tests which certificates a CA vouches for. etcd 3.5.30 gave the same result in each case.</summary>
 public sealed class CertificateChainsTests : IDisposable
 {
     private const string Unknown = "x509: certificate signed by unknown authority";
@@ -18,7 +18,7 @@ public sealed class CertificateChainsTests : IDisposable
     public void Dispose() => _root.Dispose();
 
     [Fact]
-    public void Any_authority_of_a_chain_may_be_the_trusted_one_and_so_may_the_certificate()
+    public void Any_certificate_of_a_chain_may_be_the_trusted_one()
     {
         using var between = new Certificates(_root);
         using var last = new Certificates(between);
@@ -37,7 +37,7 @@ public sealed class CertificateChainsTests : IDisposable
     }
 
     [Fact]
-    public void Of_authorities_with_one_name_each_is_tried()
+    public void All_CAs_with_the_same_name_are_tried()
     {
         using var renewed = new Certificates();
         using var old = Load(_root.Make("old").Cert);
@@ -64,9 +64,9 @@ public sealed class CertificateChainsTests : IDisposable
         Assert.StartsWith("x509: certificate has expired or is not yet valid: current time ", WhyNot([_root.AuthorityFile], shown, outdated), StringComparison.Ordinal);
     }
 
-    /// <summary>.NET calls two certificates equal that have issuer and number in common, which anybody can write into his own.</summary>
+    /// <summary>.NET treats certificates with the same issuer and serial number as equal, but anyone can copy both into another certificate.</summary>
     [Fact]
-    public void Nobody_passes_for_a_trusted_certificate_by_its_number()
+    public void A_copied_serial_number_does_not_make_a_certificate_trusted()
     {
         using var trusted = Load(_root.Make("trusted").Cert);
         var file = Path.Combine(_root.Folder, "one.pem");
@@ -80,7 +80,7 @@ public sealed class CertificateChainsTests : IDisposable
     }
 
     [Fact]
-    public void An_authority_keeps_to_what_its_own_certificate_allows()
+    public void A_CA_is_limited_by_the_constraints_of_its_own_certificate()
     {
         using var servers = new Certificates(_root, new X509EnhancedKeyUsageExtension([new Oid(CertificateChains.ServerAuth)], critical: false));
         Assert.Equal("x509: certificate specifies an incompatible key usage", WhyNotFrom(servers));
@@ -119,7 +119,7 @@ public sealed class CertificateChainsTests : IDisposable
     [InlineData("127.0.0.0/8", "", "127.0.0.1", true)]
     [InlineData("10.0.0.0/8", "", "127.0.0.1", false)]
     [InlineData("", "127.0.0.0/8", "127.0.0.1", false)]
-    public void Names_are_kept_to_those_that_an_authority_may_vouch_for(string permitted, string excluded, string name, bool isValid)
+    public void Name_constraints_of_a_CA_are_enforced(string permitted, string excluded, string name, bool isValid)
     {
         var writer = new AsnWriter(AsnEncodingRules.DER);
         using (writer.PushSequence())

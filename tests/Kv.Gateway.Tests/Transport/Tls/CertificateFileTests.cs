@@ -53,14 +53,14 @@ public sealed class CertificateFileTests : IDisposable
                 Assert.Equal((made.Thumbprint, true), (own.Thumbprint, own.HasPrivateKey));
             }
 
-            // How Windows needs it. Its own TLS is not tested anywhere.
+            // The form that Windows needs. TLS on Windows itself is not tested.
             using var kept = CertificateFile.ReadOwn(Encoding.UTF8.GetBytes(cert), Encoding.UTF8.GetBytes(keys[0]), keepsKey: true).Own;
             Assert.Equal((made.Thumbprint, true), (kept.Thumbprint, kept.HasPrivateKey));
         }
     }
 
     [Fact]
-    public void What_cannot_be_used_is_told_with_a_way_out()
+    public void An_unusable_file_is_reported_with_a_remedy()
     {
         var (file, ownKey) = _known.Make("member");
         using var key = ECDsa.Create();

@@ -16,7 +16,7 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Tests.Tls;
 
-/// <summary>Clients over TLS: who is served, by which protocol, and what becomes of the others.</summary>
+/// <summary>Tests clients over TLS: which are served, by which protocol, and how the others are refused.</summary>
 [Collection(Alone.Name)]
 public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
 {
@@ -51,9 +51,9 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         await PutAsync(channel);
     }
 
-    /// <summary>Java's clients, and browsers, look there for which of their certificates to show.</summary>
+    /// <summary>Java clients and browsers use this list to choose a certificate.</summary>
     [Fact]
-    public async Task A_client_is_told_whose_certificates_are_taken()
+    public async Task The_handshake_lists_the_accepted_CAs()
     {
         string[] told = [];
         var handler = host.Client(null);
@@ -69,7 +69,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
 
     /// <summary>Kestrel would end the connection for each of these: over TLS, too, they are answered before it sees them.</summary>
     [Fact]
-    public async Task Odd_heads_are_answered_as_without_tls()
+    public async Task Unusual_headers_are_answered_as_without_TLS()
     {
         var (cert, key) = host.Known.Make("odd");
         using var certificate = X509Certificate2.CreateFromPemFile(cert, key);
@@ -102,7 +102,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         await host.LoggedAsync("tls: client didn't provide a certificate");
     }
 
-    /// <summary>.NET reads names only when they are asked for, and then throws: whoever showed such a certificate got a stack trace into the log.</summary>
+    /// <summary>.NET parses names lazily and throws then. Regression: such a certificate put a stack trace into the log.</summary>
     [Fact]
     public async Task A_certificate_whose_names_cannot_be_read_is_refused_by_one_plain_line()
     {
@@ -110,7 +110,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         byte[] subject = [0x30, 14, 0x31, 12, 0x30, 10, 0x06, 3, 0x55, 4, 3, 0x13, 3, .. "a_b"u8];           // CN=a_b, as a printable string, which has no _
         foreach (var authority in new[] { host.Known, strangers })
         {
-            // OpenSSL refuses an address of one byte by itself, a text of other letters it does not.
+            // OpenSSL itself refuses a one-byte address, but not a text with invalid characters.
             using var misplaced = host.Connect(authority.Make("misplaced", new X500DistinguishedName("CN=root"), new X509Extension("2.5.29.17", [0x30, 3, 0x87, 4, 1], critical: false)));
             await Assert.ThrowsAsync<RpcException>(() => PutAsync(misplaced));
             using var illegible = host.Connect(authority.Make("illegible", new X500DistinguishedName(subject)));
@@ -122,7 +122,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     }
 
     [Fact]
-    public async Task Who_speaks_no_tls_is_named_in_the_log_in_etcd_s_words()
+    public async Task A_client_without_TLS_is_logged_with_the_message_of_etcd()
     {
         using var http = new HttpClient();
         await Assert.ThrowsAsync<HttpRequestException>(() => http.GetStringAsync(new Uri($"http://127.0.0.1:{host.Port}/version")));
@@ -131,7 +131,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
 
     /// <summary>Load balancers check ports so, every few seconds.</summary>
     [Fact]
-    public async Task Who_connects_and_leaves_without_a_word_is_not_logged()
+    public async Task A_client_that_connects_and_sends_nothing_is_not_logged()
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, host.Port);
@@ -139,7 +139,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         socket.Shutdown(SocketShutdown.Send);
         Assert.Equal(0, await socket.ReceiveAsync(new byte[1]));
 
-        // A later refusal shows how far the log is. One for a certificate, as lines about rubbish are few in a second.
+        // A later refusal shows that the log has caught up. It is a certificate refusal, because lines about invalid bytes are rate-limited.
         using var strangers = new Certificates();
         using var later = host.Connect(strangers.Make("later"));
         await Assert.ThrowsAsync<RpcException>(() => PutAsync(later));
@@ -147,7 +147,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     }
 
     [Fact]
-    public async Task Renewed_files_count_from_the_next_connection_on_and_open_ones_go_on()
+    public async Task Renewed_files_apply_to_new_connections_and_open_connections_continue()
     {
         var friend = host.Known.Make("renewing");
         using var before = host.Connect(friend);
@@ -182,7 +182,9 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         File.Copy(host.Known.AuthorityFile, host.Files.Ca, overwrite: true);
     }
 
-    /// <summary>But for JSON, which is refused: its calls come from the gateway, not from the certificate's owner (CVE-2018-16886). Those of the page come from its visitor.</summary>
+    /// <summary>
+    /// JSON calls are refused: they come from the gateway, not from the certificate's owner (CVE-2018-16886). Calls of the web UI come from its user.
+    /// </summary>
     [Fact]
     public async Task The_certificate_s_common_name_is_the_user()
     {
@@ -206,7 +208,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
             using var read = await visitor.PostAsync(new Uri($"https://{host.Endpoint}/ui/v3/kv/range"), new StringContent("""{"key":"YQ=="}"""));
             Assert.Equal(HttpStatusCode.OK, read.StatusCode);
 
-            // No etcd has these calls, so there is no gateway's certificate that could be meant.
+            // etcd does not have these calls, so the certificate cannot be that of a gateway.
             foreach (var (user, answer) in new[] { ("alice", "etcdserver: permission denied"), ("root", "kvactors: this cluster follows no etcd") })
             {
                 using var own = new HttpClient(host.Client(host.Known.Make(user)));
@@ -220,7 +222,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         }
     }
 
-    /// <summary>The browser of somebody who has a certificate shows it for any page that calls (CVE-2018-1098), whether auth is on or off.</summary>
+    /// <summary>A browser presents its user's certificate for any page that calls the server (CVE-2018-1098), whether auth is on or off.</summary>
     [Fact]
     public async Task A_foreign_page_cannot_use_the_certificate_of_its_reader()
     {
@@ -249,7 +251,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     }
 
     [Fact]
-    public async Task Only_monitoring_is_asked_whether_it_connects_from_where_its_certificate_says()
+    public async Task Only_monitoring_clients_have_their_address_checked_against_their_certificate()
     {
         var elsewhere = host.Known.Make("elsewhere", "10.9.9.9");
         using var http = new HttpClient(host.Client(elsewhere));

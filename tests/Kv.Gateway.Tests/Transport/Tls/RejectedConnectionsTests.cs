@@ -7,7 +7,7 @@ namespace Kv.Gateway.Tests.Tls;
 public sealed class RejectedConnectionsTests
 {
     [Fact]
-    public void A_few_are_logged_each_then_one_a_second_with_the_number_of_those_left_out()
+    public void The_first_rejections_are_logged_singly_and_then_once_a_second_with_a_count()
     {
         var clock = new FakeTimeProvider();
         var lines = new List<(string Remote, long Unlogged)>();

@@ -12,11 +12,11 @@ internal static class Strangers
 
     /// <summary>Sends crowds of them to a port, and checks that each is gone within ten seconds, that others are served meanwhile, and that no memory is kept.</summary>
     /// <remarks>
-    /// The web server keeps the buffers of its busiest moment for the next one, and other tests share this process: memory may grow once. What a connection
-    /// leaves behind for good grows with every crowd, so one crowd that adds nothing is the proof.
+    /// The web server keeps its peak buffers for reuse, and other tests share this process, so memory may grow once. A leak would grow with every
+    /// crowd, so a single crowd without growth proves that there is none.
     /// </remarks>
     /// <param name="port">On 127.0.0.1.</param>
-    /// <param name="serve">Uses a connection of somebody who is served; fails if it is not.</param>
+    /// <param name="serve">Uses a legitimate connection, and fails if it is not served.</param>
     public static async Task ComeAndGoAsync(int port, Func<Task> serve)
     {
         await serve();
@@ -45,7 +45,7 @@ internal static class Strangers
             gone.Add(UntilClosedAsync(port, openings[i % openings.Length]));
             if (i % 50 == 0)
             {
-                await serve();                                 // the kernel drops whoever comes faster than he is accepted, and does not tell him
+                await serve();                                 // the kernel silently drops connections that arrive faster than they are accepted
             }
         }
 

@@ -25,7 +25,7 @@ public sealed class TlsCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void Only_the_authority_s_certificates_are_taken_and_its_file_may_change()
+    public void Only_certificates_of_the_CA_are_accepted_and_its_file_may_change()
     {
         var ca = Path.Combine(_known.Folder, "current.pem");
         File.Copy(_known.AuthorityFile, ca);
@@ -65,7 +65,7 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.Equal("tls: client didn't provide a certificate", Of(any).WhyNotClient(null, [], IPAddress.Loopback));
     }
 
-    /// <summary>An authority may have looked at the name that Go's tools show: another one in the same subject makes nobody somebody else.</summary>
+    /// <summary>The CA may have checked only the name that Go's tools show, so a second name in the subject must not change the identity.</summary>
     [Theory]
     [InlineData("CN=alice", "alice")]
     [InlineData("CN=root, CN=alice+OU=staff", "alice")]
@@ -109,7 +109,7 @@ public sealed class TlsCertificatesTests : IDisposable
 
     /// <summary>Its signature is verified once only.</summary>
     [Fact]
-    public void A_certificate_that_was_taken_is_refused_once_it_has_expired()
+    public void An_accepted_certificate_is_refused_once_it_has_expired()
     {
         var now = DateTimeOffset.UtcNow;
         var clock = new FakeTimeProvider(now);
@@ -138,7 +138,7 @@ public sealed class TlsCertificatesTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Who_is_in_the_revocation_list_is_not_taken_and_its_file_may_change(bool pem)
+    public void A_revoked_certificate_is_refused_and_the_revocation_list_may_change(bool pem)
     {
         using var kept = Shown(_known.Make("kept", "127.0.0.1"));
         using var lost = Shown(_known.Make("lost", "127.0.0.1"));
@@ -179,7 +179,7 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.Equal(renewed.Thumbprint, certificates.Own.TargetCertificate.Thumbprint);
     }
 
-    /// <summary>A folder of files that are links through one link in the middle: renewed by changing that one.</summary>
+    /// <summary>The files are symbolic links through one directory link, and a renewal changes that link.</summary>
     [Fact]
     public void A_certificate_is_renewed_as_kubernetes_renews_secrets()
     {
@@ -204,7 +204,7 @@ public sealed class TlsCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void Members_that_make_their_own_certificates_keep_them_and_take_any()
+    public void Members_with_self_signed_certificates_keep_them_and_accept_any_peer()
     {
         var settings = Settings() with { AutoTls = true };
         var (first, second) = (Of(settings), Of(settings));
@@ -213,7 +213,7 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.Null(first.WhyNotServer(stranger, [], "127.0.0.1"));
     }
 
-    /// <summary>Where no authority vouches for clients, a certificate that one has made for himself makes him nobody.</summary>
+    /// <summary>Without a client CA, a self-signed certificate identifies no user.</summary>
     [Fact]
     public void Certificates_say_who_a_client_is_only_where_they_are_verified()
     {

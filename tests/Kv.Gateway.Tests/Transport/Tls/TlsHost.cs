@@ -95,6 +95,6 @@ public sealed class TlsHost : ILoggerProvider, ILogger, IAsyncLifetime
 
     void IDisposable.Dispose()
     {
-        // The host that logs here ends before this does.
+        // The host that logs here is disposed of first.
     }
 }

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Concurrency;
 
-/// <summary>The queue for a lock on a store of its own, without node and network.</summary>
+/// <summary>Tests the queue of a lock directly on a store, without node and network.</summary>
 public sealed class ContenderTests
 {
     private readonly StateMachine _store = new(new NodeId(1), quotaBytes: 0);
@@ -33,7 +33,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void A_name_that_goes_on_with_a_slash_or_another_letter_is_another_queue()
+    public void A_name_extended_by_a_slash_or_a_letter_is_a_different_queue()
     {
         Grant(1);
         Assert.All(["m", "m/n", "mm", "", "/"], name =>
@@ -45,7 +45,7 @@ public sealed class ContenderTests
     }
 
     [Fact]
-    public void Whoever_lost_the_key_neither_proclaims_nor_removes_that_of_its_successor()
+    public void A_contender_that_lost_its_key_cannot_proclaim_or_delete_the_key_of_its_successor()
     {
         Grant(1);
         var (old, current) = (Of("m", 1), Of("m", 1));
@@ -58,9 +58,9 @@ public sealed class ContenderTests
         Assert.Equal(Standing.Owner, Contender.StandingOf(Apply(current.Check()), out _));
     }
 
-    /// <summary>Random comings, goings and ends of leases beside a list: the head of the list owns, everyone waits for the one before it.</summary>
+    /// <summary>Compares random joins, leaves and lease expiries with a list: its head owns the lock, and each contender waits for its predecessor.</summary>
     [Fact]
-    public void Owners_follow_each_other_in_the_order_in_which_they_came()
+    public void Contenders_own_the_lock_in_order_of_arrival()
     {
         var seed = Random.Shared.Next();
         var random = new Random(seed);

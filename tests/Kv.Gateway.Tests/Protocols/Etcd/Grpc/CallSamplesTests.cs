@@ -26,9 +26,9 @@ public sealed class CallSamplesTests
         Assert.Empty(samples.Clients(10));
     }
 
-    /// <summary>5,000 calls a second for a minute, a fifth of them of the second client: few of them are looked at.</summary>
+    /// <summary>5,000 calls a second for a minute, a fifth of them from the second client. Only a few are sampled.</summary>
     [Fact]
-    public void Of_many_calls_some_stand_for_the_others()
+    public void Frequent_calls_are_sampled()
     {
         var (samples, looked) = (new CallSamples(static _ => null, _clock), 0);
         for (var i = 0; i < 300_000; i++)

@@ -23,7 +23,7 @@ public class MemberStateCheckTests
     [InlineData("/v3lockpb.Lock/Lock", KvError.NotSupportedForLearner)]
     [InlineData("/grpc.health.v1.Health/Check", KvError.None)]
     [InlineData("/health", KvError.None)]
-    public void A_learner_serves_little(string path, KvError expected) =>
+    public void A_learner_serves_only_a_few_methods(string path, KvError expected) =>
         Assert.Equal(expected, MemberStateCheck.Refusal(_voter with { IsLearner = true }, path, null));
 
     [Theory]
@@ -32,11 +32,11 @@ public class MemberStateCheckTests
     [InlineData("false", 0, KvError.None)]
     [InlineData("TRUE", 0, KvError.None)]
     [InlineData(null, 0, KvError.None)]
-    public void A_call_that_asks_for_a_leader_is_not_served_without(string? hasLeader, int leader, KvError expected) =>
+    public void A_call_that_requires_a_leader_is_refused_without_one(string? hasLeader, int leader, KvError expected) =>
         Assert.Equal(expected, MemberStateCheck.Refusal(_voter with { Leader = (ulong)leader }, "/etcdserverpb.Watch/Watch", hasLeader));
 
     [Fact]
-    public void Streams_end_at_the_third_look_without_a_leader()
+    public void Streams_end_at_the_third_poll_without_a_leader()
     {
         var hasLeader = true;
         using var watch = new LeaderLossMonitor(() => hasLeader, TimeSpan.FromDays(1), TimeProvider.System);
@@ -47,7 +47,7 @@ public class MemberStateCheckTests
         Assert.False(first.IsCancellationRequested);
         watch.Check();
         Assert.True(SpinWait.SpinUntil(() => first.IsCancellationRequested, TimeSpan.FromSeconds(10)));
-        Assert.False(watch.Lost.IsCancellationRequested);          // whoever comes after that begins anew
+        Assert.False(watch.Lost.IsCancellationRequested);          // the count restarts for later streams
 
         void Check(int without)
         {

@@ -11,7 +11,7 @@ namespace Kv.Gateway.Tests.Grpc;
 public sealed class MessageMarshallerTests
 {
     [Fact]
-    public void Fields_that_nobody_knows_are_not_kept()
+    public void Unknown_fields_are_dropped()
     {
         byte[] bytes = [.. new RangeRequest { Limit = 7 }.ToByteArray(), 0xf8, 0x07, 0x01];
         Assert.Equal(bytes.Length, RangeRequest.Parser.ParseFrom(bytes).CalculateSize());

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Json;
 
-/// <summary>Single calls of the JSON API, with a client and a memory that the test controls.</summary>
+/// <summary>Tests single calls of the JSON API, with a client and a memory budget that the test controls.</summary>
 public sealed class JsonCallTests
 {
     private const string Serving = """{"status":"SERVING"}""";
@@ -24,7 +24,7 @@ public sealed class JsonCallTests
     public JsonCallTests() => _memory = new ResponseMemory(() => _limit);
 
     [Fact]
-    public async Task A_call_is_answered_and_holds_no_memory_then()
+    public async Task An_answered_call_holds_no_memory()
     {
         Assert.Equal(200, await CallAsync("Check", "{}"));
         Assert.Equal(Serving, await NextAsync());
@@ -32,7 +32,7 @@ public sealed class JsonCallTests
     }
 
     [Fact]
-    public async Task An_error_and_a_service_that_is_not_there_are_a_status()
+    public async Task Errors_and_unknown_services_return_a_status()
     {
         Assert.Equal(404, await CallAsync("Check", """{"service":"nope"}"""));
         Assert.Equal("""{"error":"unknown service","code":5,"message":"unknown service"}""", await NextAsync());

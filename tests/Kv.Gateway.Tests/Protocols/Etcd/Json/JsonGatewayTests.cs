@@ -11,7 +11,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Json;
 
-/// <summary>The JSON API where the recorded calls do not go: WebSockets, and clients that send too much, too little, or do not read.</summary>
+/// <summary>Tests JSON API cases that the recorded calls omit: WebSockets, and clients that send too much, too little, or do not read.</summary>
 public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private static readonly string _watch = """{"create_request":{"key":"d3M="}}""";
@@ -54,7 +54,7 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
         {
             await WriteAsync(half, $"GET /v3/watch HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {Convert.ToBase64String(new byte[16])}\r\n\r\n");
             Assert.StartsWith("HTTP/1.1 101", await ReadAsync(half, 12), StringComparison.Ordinal);
-            await half.SendAsync(new byte[] { 0x81, 0xfe, 0xff });     // a masked text of so many bytes that are not told
+            await half.SendAsync(new byte[] { 0x81, 0xfe, 0xff });     // a masked text frame whose payload is never sent
             Assert.Equal(200, (await PostAsync("/v3/kv/range", """{"key":"d3M="}""")).Http);
         }
 
@@ -64,7 +64,7 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
     [Theory]
     [InlineData("{\"key\":\"", "a")]                           // one value without an end
     [InlineData("{\"x\":", "[")]                               // lists in each other
-    public async Task A_body_without_an_end_is_refused_where_no_message_could_be_as_long(string begins, string goesOn)
+    public async Task An_endless_body_is_refused_once_it_exceeds_the_message_limit(string begins, string goesOn)
     {
         using var endless = await OpenAsync();
         await WriteAsync(endless, $"POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999999\r\n\r\n{begins}");
@@ -78,7 +78,7 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
         Assert.Equal("HTTP/1.1 429", await answer);
     }
 
-    /// <summary>The answer is only produced as the client reads it, so that its watch waits and no other one.</summary>
+    /// <summary>The response is produced only as the client reads it, so only that client's watch waits.</summary>
     [Fact]
     public async Task A_client_that_stops_reading_holds_up_its_own_watch_only()
     {

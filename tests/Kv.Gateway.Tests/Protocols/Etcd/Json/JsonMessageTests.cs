@@ -18,7 +18,9 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Json;
 
-/// <summary>Messages from JSON and to it, beside Google.Protobuf's own formatter; what etcd takes beyond it is in <see cref="RecordedCallsTests"/>.</summary>
+/// <summary>
+/// Compares JSON parsing and formatting with Google.Protobuf's formatter. <see cref="RecordedCallsTests"/> covers the extra forms that etcd accepts.
+/// </summary>
 public sealed class JsonMessageTests
 {
     private static readonly int _maxMessages = JsonLimits.MessagesFor(128);
@@ -30,7 +32,7 @@ public sealed class JsonMessageTests
         .Values.SelectMany(static method => new[] { method.InputType, method.OutputType }).Distinct().OrderBy(static type => type.FullName, StringComparer.Ordinal)];
 
     [Fact]
-    public void Random_messages_of_every_type_are_written_and_read_as_googles_formatter_has_them()
+    public void Random_messages_of_every_type_match_the_Google_formatter_in_both_directions()
     {
         var seed = Random.Shared.Next();
         var random = new Random(seed);
@@ -55,7 +57,7 @@ public sealed class JsonMessageTests
         Assert.Equal(limit, ((RangeRequest)JsonMessageReader.Read(Encoding.UTF8.GetBytes(json), RangeRequest.Descriptor, _maxMessages)).Limit);
 
     [Fact]
-    public async Task Half_an_object_counts_as_memory_until_it_is_whole_or_there_is_too_little()
+    public async Task A_partial_object_counts_as_memory_until_it_is_complete_or_memory_runs_out()
     {
         var full = false;
         var memory = new ResponseMemory(() => full ? 0 : long.MaxValue);
@@ -136,7 +138,7 @@ public sealed class JsonMessageTests
     }
 
     [Fact]
-    public void Objects_in_each_other_end_where_the_limit_is_and_an_error_repeats_little_of_a_long_value()
+    public void Nesting_is_limited_and_an_error_quotes_only_part_of_a_long_value()
     {
         var deep = Encoding.UTF8.GetBytes("{\"x\":" + new string('[', 1_000_000) + new string(']', 1_000_000) + "}");
         Assert.Equal(StatusCode.InvalidArgument, Assert.Throws<RpcException>(() => JsonMessageReader.Read(deep, RangeRequest.Descriptor, _maxMessages)).StatusCode);
@@ -151,7 +153,7 @@ public sealed class JsonMessageTests
     [InlineData("""{"a":[{},"{"]}{"b":1}""", 14)]
     [InlineData("""{"a":{}""", -1)]
     [InlineData("""{"a":"}""", -1)]
-    public void An_object_ends_at_the_same_place_however_it_is_cut_up(string json, int end)
+    public void An_object_ends_at_the_same_position_however_the_input_is_split(string json, int end)
     {
         for (var size = 1; size <= json.Length; size++)
         {

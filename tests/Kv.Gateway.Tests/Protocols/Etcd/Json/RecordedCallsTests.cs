@@ -6,20 +6,21 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Json;
 
-/// <summary>193 calls to etcd 3.5.30's JSON API, sent again in their order and answered alike.</summary>
+/// <summary>Replays 193 calls recorded from etcd 3.5.30's JSON API in order, and compares the responses.</summary>
 /// <remarks>
-/// <c>etcd-3.5-calls.jsonl</c> holds a call a line: the request, <c>then</c> what is sent while its stream is open, <c>save</c> a part of the answer for
-/// later requests; in answers <c>$any</c> is anything and <c>$member</c> the same everywhere. <c>ended</c> marks streams: whether the answer ends by itself.
+/// <c>etcd-3.5-calls.jsonl</c> has one call per line. Besides the request, <c>then</c> is sent while the stream is open, and <c>save</c> keeps part
+/// of the response for later requests. In responses, <c>$any</c> matches anything and <c>$member</c> must be the same everywhere. For streams,
+/// <c>ended</c> says whether the response ends by itself.
 /// </remarks>
 public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<NodeHost>, IDisposable
 {
     /// <summary>Time without data after which a stream counts as silent. On a slow machine that proves less, but no test fails by it.</summary>
     private static readonly TimeSpan _silence = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Fields of etcd 3.6, which this service is, in answers that 3.5 gave without them; and what the older forms of errors add.</summary>
+    /// <summary>Fields that this service returns as etcd 3.6 does but 3.5 did not, and the fields that older error formats add.</summary>
     private static readonly HashSet<string> _later = ["storageVersion", "kvactorsVersion", "dbSizeQuota", "downgradeInfo", "hash_revision"], _olderError = ["error", "grpc_code", "http_code", "http_status"];
 
-    /// <summary>Calls that are answered otherwise on purpose, or not yet.</summary>
+    /// <summary>Calls whose response differs, deliberately or because the feature is still missing.</summary>
     private static readonly Dictionary<int, (string Reason, string Answer)> _otherwise = new()
     {
         [35] = ("etcd 3.6 refuses orders that do not exist", """{"status":400,"json":[{"code":3,"message":"etcdserver: invalid sort option"}]}"""),

@@ -15,7 +15,7 @@ public sealed class AlarmTests(AlarmTests.Host node) : IClassFixture<AlarmTests.
     private static readonly ByteString Value = ByteString.CopyFrom(new byte[64 * 1024]);
 
     [Fact]
-    public async Task A_full_quota_raises_no_space_which_leaves_room_to_clear_up()
+    public async Task A_full_quota_raises_NOSPACE_and_still_allows_cleanup()
     {
         const string Text = "etcdserver: mvcc: database space exceeded";
         Assert.Equal(1_048_576, (await node.Maintenance.StatusAsync(new StatusRequest())).DbSizeQuota);

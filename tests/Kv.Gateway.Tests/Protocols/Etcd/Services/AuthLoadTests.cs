@@ -8,7 +8,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Many at once: who guesses passwords, and administrators who change permissions while others work.</summary>
+/// <summary>Tests auth under load: password guessing, and administrators who change permissions while clients work.</summary>
 public sealed class AuthLoadTests
 {
     [Fact]
@@ -23,7 +23,7 @@ public sealed class AuthLoadTests
             await node.Kv.PutAsync(new PutRequest { Key = B($"{i}") }, root);
         }
 
-        await node.LoginAsync("root");                         // who has logged in before is not held up either
+        await node.LoginAsync("root");                         // a user who has logged in before is not delayed either
         Assert.Contains(guesses, static guess => !guess.IsCompleted);
         foreach (var guess in guesses)
         {
@@ -31,7 +31,7 @@ public sealed class AuthLoadTests
         }
     }
 
-    /// <summary>Who sends them faster than they can be checked is told so at once; nothing piles up, and others write.</summary>
+    /// <summary>Logins that arrive faster than they can be checked are refused at once. Nothing queues up, and other clients keep writing.</summary>
     [Fact]
     public async Task Thousands_of_wrong_passwords_let_nobody_in_and_hold_up_no_write()
     {
@@ -54,9 +54,9 @@ public sealed class AuthLoadTests
         Assert.InRange(log.Of("invalid authentication request"), 1, 21 + (int)TimeProvider.System.GetElapsedTime(began).TotalSeconds);     // or they would fill the disk
     }
 
-    /// <summary>Each change makes the auth revision of requests under way an old one: they are checked again, and only what is forbidden fails.</summary>
+    /// <summary>Each change outdates the auth revision of requests in flight. They are checked again, and only forbidden requests fail.</summary>
     [Fact]
-    public async Task A_user_writes_on_while_permissions_of_others_change()
+    public async Task A_user_keeps_writing_while_permissions_of_others_change()
     {
         await using var node = new AuthHost();
         await node.InitializeAsync();
@@ -87,7 +87,7 @@ public sealed class AuthLoadTests
         Assert.Equal(81, (await node.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = "user" }, root)).Perm.Count);
     }
 
-    /// <summary>A stranger gets in only while auth is off, and nobody's write is lost or torn by the switch.</summary>
+    /// <summary>An anonymous client succeeds only while auth is off, and the switch loses or tears no write.</summary>
     [Fact]
     public async Task Auth_is_switched_on_and_off_under_load()
     {

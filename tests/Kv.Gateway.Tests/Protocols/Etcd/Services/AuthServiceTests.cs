@@ -32,7 +32,7 @@ public sealed class AuthHost : NodeHost
 
     public Api.Auth.AuthClient Auth => new(Channel);
 
-    /// <summary>The administrator's token; auth is on from the first time on.</summary>
+    /// <summary>The administrator's token. The first use enables auth.</summary>
     public async Task<Metadata> RootAsync()
     {
         await _gate.WaitAsync();
@@ -84,7 +84,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
 {
     private const string LoginFailed = "etcdserver: authentication failed, invalid user ID or password";
 
-    /// <summary>CVE-2026-33413 and whatever is added later: no method answers a stranger but those that have to.</summary>
+    /// <summary>Covers CVE-2026-33413 and future methods: only methods that must do so answer an anonymous caller.</summary>
     [Fact]
     public async Task No_method_answers_a_call_without_credentials()
     {
@@ -132,9 +132,9 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     [InlineData("")]
     [InlineData("x")]
     [InlineData("AbCdEfGhIjKlMnOp.1")]
-    [InlineData("AbCdEfGhIjKlMnOp.99999999999999")]        // of a login that is yet to come: does not wait for it
+    [InlineData("AbCdEfGhIjKlMnOp.99999999999999")]        // token of a future login: the server does not wait for it
     [InlineData("eyJhbGciOiJub25lIn0.eyJ1c2VybmFtZSI6InJvb3QiLCJyZXZpc2lvbiI6OTk5LCJleHAiOjk5OTk5OTk5OTl9.")]
-    public async Task A_token_that_nobody_was_given_is_refused(string token)
+    public async Task A_token_that_was_never_issued_is_refused(string token)
     {
         await node.RootAsync();
         foreach (var header in (string[])["token", "authorization"])
@@ -148,7 +148,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     }
 
     [Fact]
-    public async Task A_token_is_taken_from_either_header_with_or_without_its_kind()
+    public async Task A_token_is_accepted_in_either_header_with_or_without_its_scheme()
     {
         var token = (await node.RootAsync()).GetValue("token")!;
         Metadata[] ways = [new() { { "token", token } }, new() { { "authorization", token } }, new() { { "authorization", $"Bearer {token}" } }];
@@ -172,7 +172,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
             StatusCode.Unknown, "bcrypt: password length exceeds 72 bytes", node.Auth.UserAddAsync(new AuthUserAddRequest { Name = "long", Password = new string('x', 73) }, root));
     }
 
-    /// <summary>No checkpoint and no snapshot could be written any more, as names are keys in that file.</summary>
+    /// <summary>Names are keys in that file, so such a name would make every checkpoint and snapshot fail.</summary>
     [Fact]
     public async Task A_name_that_the_database_file_cannot_hold_is_refused()
     {
@@ -186,7 +186,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     }
 
     [Fact]
-    public async Task A_changed_password_ends_tokens_and_what_was_remembered_of_it()
+    public async Task A_password_change_invalidates_tokens_and_the_cached_password()
     {
         var old = await node.AddUserAsync("bob", "bob/");
         Assert.NotEmpty((await node.LoginAsync("bob")).GetValue("token")!);         // from memory
@@ -248,7 +248,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     }
 
     [Fact]
-    public async Task A_lease_shows_and_takes_no_keys_that_its_user_may_not_touch()
+    public async Task A_lease_neither_lists_nor_deletes_keys_that_its_user_may_not_access()
     {
         var (root, emil) = (await node.RootAsync(), await node.AddUserAsync("emil", "emil/"));
         var lease = (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 1000 }, emil)).ID;
@@ -278,7 +278,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         }
     }
 
-    /// <summary>An expired lease is ended by the cluster, whoever may write its keys.</summary>
+    /// <summary>The cluster revokes an expired lease regardless of the permissions on its keys.</summary>
     [Fact]
     public async Task A_lease_expires_while_auth_is_on()
     {
@@ -305,9 +305,9 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         }
     }
 
-    /// <summary>An actor and an Akka stream were made for whoever opened a call, before he said who he is.</summary>
+    /// <summary>Regression: every opened call got an actor and an Akka stream before it was authenticated.</summary>
     [Fact]
-    public async Task A_watch_call_takes_a_stream_of_the_node_only_once_somebody_known_watches()
+    public async Task A_watch_call_uses_a_node_stream_only_after_an_authenticated_watch_request()
     {
         const string Streams = "etcd_debugging_mvcc_watch_stream_total";
         var ida = await node.AddUserAsync("ida", "ida/");

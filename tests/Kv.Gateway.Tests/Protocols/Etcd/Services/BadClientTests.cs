@@ -108,7 +108,7 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
     {
         var stalled = new WatchCall(node, node.Connect());
         using var stop = new CancellationTokenSource();
-        // Created and cancelled without end, every answer unread: the server must stop reading, not keep the answers.
+        // Watches are created and cancelled endlessly, and no response is read. The server must stop reading instead of buffering responses.
         var flood = Task.Run(async () =>
         {
             for (var id = 1L; !stop.IsCancellationRequested; id++)

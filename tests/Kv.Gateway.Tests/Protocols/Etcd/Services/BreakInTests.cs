@@ -6,13 +6,16 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tries to see, change or delete a foreign key, lease, user or member by every call that there is, as nobody, as a user without roles and as one with keys of his own.</summary>
+/// <summary>
+/// Tries to read, change or delete another user's key or lease, a user or a member through every call: anonymously, as a user without roles, and as a
+/// user with access to other keys.
+/// </summary>
 /// <remarks>By JSON, which reaches every service. A word in angle brackets stands for its base64.</remarks>
 public sealed class BreakInTests(AuthHost node) : IClassFixture<AuthHost>
 {
     private const string Secret = "TOP-SECRET";
 
-    /// <summary>Each is for administrators or for who may read or write the key <c>secret</c>.</summary>
+    /// <summary>Each call requires the administrator role or access to the key <c>secret</c>.</summary>
     private static readonly (string Path, string Body)[] _tries =
     [
         ("kv/range", """{ "key": "<secret>" }"""),

@@ -24,7 +24,7 @@ public sealed class ClusterServiceTests : IAsyncLifetime
     [InlineData("http://exa mple:2380")]
     [InlineData("http://:2380")]
     [InlineData("http://127.0.0.1:2380 bad")]
-    public async Task Urls_that_nobody_could_be_reached_at_are_invalid(string urls)
+    public async Task Unusable_peer_urls_are_invalid(string urls)
     {
         var add = new MemberAddRequest();
         add.PeerURLs.AddRange(urls.Split(' ', StringSplitOptions.RemoveEmptyEntries));
@@ -87,9 +87,9 @@ public sealed class ClusterServiceTests : IAsyncLifetime
         await _node.Kv.PutAsync(new PutRequest { Key = B("still"), Value = B("here") });
     }
 
-    /// <summary>Whoever mends a cluster is told what it lacks, and not that time is out.</summary>
+    /// <summary>An operator who repairs a cluster needs to learn what is missing, instead of getting a time-out.</summary>
     [Fact]
-    public async Task Without_a_quorum_a_change_is_refused_for_what_is_missing()
+    public async Task Without_a_quorum_a_change_is_refused_with_the_reason()
     {
         await _node.Cluster.MemberAddAsync(new MemberAddRequest { PeerURLs = { Url() } });
         await FailsAsync(

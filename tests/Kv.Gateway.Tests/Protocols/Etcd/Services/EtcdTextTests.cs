@@ -23,7 +23,7 @@ public sealed class EtcdTextTests
     }
 
     [Fact]
-    public async Task What_is_no_call_goes_elsewhere()
+    public async Task Requests_that_are_not_gRPC_go_to_the_page_handler()
     {
         await using var host = await StartAsync();
 
@@ -32,7 +32,7 @@ public sealed class EtcdTextTests
     }
 
     [Fact]
-    public async Task Bodies_that_no_page_reads_hold_up_nobody()
+    public async Task Unread_request_bodies_do_not_block_the_connection()
     {
         await using var host = await StartAsync();
         for (var i = 0; i < 12; i++)                           // three times the connection's window
@@ -44,7 +44,7 @@ public sealed class EtcdTextTests
     [Theory]
     [InlineData(Limit + 1)]
     [InlineData(20_000_000)]
-    public async Task A_request_that_is_too_large_is_told_both_numbers(int length)
+    public async Task The_error_for_an_oversized_request_names_size_and_limit(int length)
     {
         await using var host = await StartAsync();
 
@@ -53,7 +53,7 @@ public sealed class EtcdTextTests
     }
 
     [Fact]
-    public async Task A_prefix_alone_is_enough_to_be_refused_by()
+    public async Task An_oversized_request_is_refused_by_its_length_prefix_alone()
     {
         await using var host = await StartAsync();
 

@@ -44,7 +44,7 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Revisions_ahead_and_compacted_are_refused_and_negative_ones_mean_now()
+    public async Task Future_and_compacted_revisions_are_refused_and_negative_ones_mean_current()
     {
         var old = (await node.Kv.PutAsync(new PutRequest { Key = B("rev"), Value = B("1") })).Header.Revision;
         var now = (await node.Kv.PutAsync(new PutRequest { Key = B("rev"), Value = B("2") })).Header.Revision;
@@ -103,7 +103,7 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Put_keeps_what_it_is_told_to_keep_and_refuses_contradictions()
+    public async Task Put_keeps_value_or_lease_on_request_and_refuses_contradictory_options()
     {
         const string KeyNotFound = "etcdserver: key not found";
         await FailsAsync(StatusCode.InvalidArgument, "etcdserver: value is provided", node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), IgnoreValue = true }));
@@ -127,7 +127,7 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task A_delete_of_several_keys_is_one_revision_and_of_none_is_no_revision()
+    public async Task Deleting_several_keys_takes_one_revision_and_deleting_none_takes_no_revision()
     {
         foreach (var name in (string[])["c", "a", "b"])
         {

@@ -32,7 +32,7 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task An_id_is_taken_once_and_may_be_negative()
+    public async Task An_id_can_be_granted_once_and_may_be_negative()
     {
         foreach (var id in (long[])[77, -3, long.MinValue])
         {
@@ -48,7 +48,7 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task A_keep_alive_answers_in_order_and_0_for_what_is_unknown()
+    public async Task Keep_alives_are_answered_in_order_and_with_0_for_an_unknown_lease()
     {
         var lease = (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 321 })).ID;
         using var call = node.Lease.LeaseKeepAlive();
@@ -73,7 +73,7 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Time_to_live_names_the_keys_when_asked_and_is_minus_1_for_what_is_unknown()
+    public async Task Time_to_live_lists_keys_on_request_and_is_minus_1_for_an_unknown_lease()
     {
         var unknown = await node.Lease.LeaseTimeToLiveAsync(new LeaseTimeToLiveRequest { ID = 987, Keys = true });
         Assert.Equal((987, -1, 0, 0), (unknown.ID, unknown.TTL, unknown.GrantedTTL, unknown.Keys.Count));
@@ -125,7 +125,7 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task A_lease_nobody_keeps_expires_and_takes_its_keys_in_one_revision_of_ascending_deletes()
+    public async Task An_unrenewed_lease_expires_and_deletes_its_keys_in_ascending_order_in_one_revision()
     {
         using var watch = new WatchCall(node);
         await watch.CreateAsync(new WatchCreateRequest { Key = B("expire/"), RangeEnd = B("expire0"), PrevKv = true });

@@ -17,12 +17,12 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
     private ElectionClient Elections => new(node.Channel);
 
     [Fact]
-    public async Task A_lock_goes_from_holder_to_holder_in_the_order_they_came_with_a_higher_number_each_time()
+    public async Task A_lock_passes_to_waiters_in_order_of_arrival_with_increasing_revisions()
     {
         var (a, b, c) = (await Grant(), await Grant(), await Grant());
         var first = await Locks.LockAsync(new LockRequest { Name = B("order"), Lease = a });
         Assert.Equal($"order/{a:x}", first.Key.ToStringUtf8());
-        Assert.Equal(first, await Locks.LockAsync(new LockRequest { Name = B("order"), Lease = a }));      // whoever holds it may ask again
+        Assert.Equal(first, await Locks.LockAsync(new LockRequest { Name = B("order"), Lease = a }));      // the holder may lock again
         using var second = Locks.LockAsync(new LockRequest { Name = B("order"), Lease = b });
         await Queued("order", 2);
         using var third = Locks.LockAsync(new LockRequest { Name = B("order"), Lease = c });
@@ -55,7 +55,7 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
 
     /// <summary>etcd issue 11456: a lock was given to a lease that had ended while it waited.</summary>
     [Fact]
-    public async Task A_lease_that_ends_while_it_waits_is_told_at_once_and_never_gets_the_lock()
+    public async Task A_waiter_whose_lease_ends_fails_at_once_and_never_gets_the_lock()
     {
         var (a, b) = (await Grant(), await Grant());
         await Locks.LockAsync(new LockRequest { Name = B("ends"), Lease = a });
@@ -66,7 +66,7 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Errors_are_those_of_etcd_whose_services_are_clients_themselves()
+    public async Task Errors_match_those_of_the_client_based_lock_services_of_etcd()
     {
         await FailsAsync(StatusCode.Unknown, "etcdserver: requested lease not found", Locks.LockAsync(new LockRequest { Name = B("x"), Lease = 987 }));
         await FailsAsync(StatusCode.Unknown, "etcdserver: key is not provided", Locks.UnlockAsync(new UnlockRequest()));

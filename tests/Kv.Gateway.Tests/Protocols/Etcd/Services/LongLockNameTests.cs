@@ -9,7 +9,10 @@ using LockClient = Kv.Gateway.Protos.V3Lockpb.Lock.LockClient;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Locks and elections whose keys cannot be watched, as others watch as many long keys as may be. Such calls started again at once, for ever.</summary>
+/// <summary>
+/// Tests locks and elections whose keys cannot be watched because the limit on long watched keys is reached. Regression: such calls retried at once,
+/// forever.
+/// </summary>
 public sealed class LongLockNameTests(LongLockNameTests.Host node) : IClassFixture<LongLockNameTests.Host>
 {
     private const string Refused = "etcdserver: too many watches of long keys";

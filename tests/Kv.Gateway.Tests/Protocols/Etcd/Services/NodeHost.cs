@@ -18,8 +18,8 @@ namespace Kv.Gateway.Tests.Services;
 
 /// <summary>A whole node with its gateway in this process, on a free loopback port and a temporary data directory.</summary>
 /// <remarks>
-/// <c>KV_TEST_ENDPOINT=HOST:PORT</c> points the tests at a server that runs already, a real etcd for instance, to see whether
-/// they expect what it does. What only later versions than that etcd have, fails then.
+/// <c>KV_TEST_ENDPOINT=HOST:PORT</c> points the tests at a running server, such as a real etcd, to verify their expectations. Tests of features newer
+/// than that etcd fail.
 /// </remarks>
 public class NodeHost : IAsyncLifetime
 {
@@ -133,7 +133,7 @@ public class NodeHost : IAsyncLifetime
         return double.Parse(line.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Asks until the answer is as wanted: for what the node does on its own, with nothing to wait for.</summary>
+    /// <summary>Polls until the answer is as expected. Used for background work that offers nothing to await.</summary>
     public static async Task<T> UntilAsync<T>(Func<Task<T>> ask, Func<T, bool> wanted)
     {
         using var patience = new CancellationTokenSource(ServiceHost.Patience);

@@ -16,7 +16,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     [Fact]
     public async Task Operations_are_counted_as_etcd_counts_them()
     {
-        // Each line: what is done, and what etcd 3.4 adds to its counters for it (measured on a real one, see also KV_TEST_ENDPOINT).
+        // Each line has an operation and the amounts that etcd 3.4 adds to its counters (measured on a real etcd; see KV_TEST_ENDPOINT).
         await AddsAsync(puts: 1, () => Put("c1", "v"));
         await AddsAsync(puts: 1, ranges: 1, txns: 1, act: () => node.Kv.PutAsync(new PutRequest { Key = B("c1"), Value = B("w"), PrevKv = true }).ResponseAsync);
         await AddsAsync(ranges: 1, act: () => node.Kv.RangeAsync(new RangeRequest { Key = B("c"), RangeEnd = B("d") }).ResponseAsync);
@@ -60,7 +60,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     }
 
     [Fact]
-    public async Task The_leader_of_the_start_is_the_first_leader_seen() =>
+    public async Task The_initial_leader_counts_as_the_first_leader_change() =>
         Assert.Equal(1, await node.MetricAsync("etcd_server_leader_changes_seen_total"));
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     }
 
     [Fact]
-    public async Task Events_count_when_they_were_sent_and_wait_when_nobody_reads()
+    public async Task Events_count_as_sent_or_as_pending_while_the_client_does_not_read()
     {
         using var watch = new WatchCall(node, node.Connect());
         await watch.CreateAsync(new WatchCreateRequest { Key = B("ev/"), RangeEnd = B("ev0") });
@@ -168,7 +168,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
         {
             await watch.NextAsync();
         }
-        // Other tests of this process may count meanwhile: at least.
+        // A lower bound, as other tests in this process may count too.
         Assert.True(await node.MetricAsync("grpc_server_msg_received_total" + Labels) >= received + 5);
         Assert.True(await node.MetricAsync("grpc_server_msg_sent_total" + Labels) >= sent + 10);
         Assert.True(await node.MetricAsync("etcd_network_client_grpc_received_bytes_total") >= bytesIn + put.CalculateSize());
@@ -238,7 +238,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     {
         var before = await ValueAsync(name);
         await act();
-        // What is measured around a call may be written down after its answer has left.
+        // A call's metrics may be recorded after its response was sent.
         await UntilAsync(() => ValueAsync(name), value => value >= before + by);
         Assert.Equal(before + by, await ValueAsync(name));
     }

@@ -5,16 +5,16 @@ using static Kv.Gateway.Tests.Http2.RawHttp2;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>What requests hold that are not whole, or whose answers nobody reads.</summary>
+/// <summary>Tests the memory held by incomplete requests and by requests whose responses are not read.</summary>
 public sealed class OpenRequestTests
 {
     private const byte Data = 0, Headers = 1, Reset = 3, Settings = 4, Continuation = 9, End = 1, EndHeaders = 4;
     private static readonly Marshaller<string> _text = Marshallers.StringMarshaller;
     private readonly ConcurrentQueue<WeakReference> _requests = new();
 
-    /// <summary>A thousand heads of nearly a megabyte each, without a body, were a gigabyte that nobody counted.</summary>
+    /// <summary>Regression: a thousand header blocks of nearly a megabyte each, without a body, held a gigabyte that was not counted.</summary>
     [Fact]
-    public async Task A_long_head_counts_as_memory_until_its_call_ends()
+    public async Task Large_headers_count_as_memory_until_their_call_ends()
     {
         const int Streams = 10, Bytes = 900_000;
         await using var host = await StartAsync();
@@ -27,7 +27,7 @@ public sealed class OpenRequestTests
     }
 
     [Fact]
-    public async Task A_long_head_is_refused_while_memory_is_short()
+    public async Task Large_headers_are_refused_while_memory_is_short()
     {
         await using var host = await StartAsync(memoryBytes: 500_000);
         using var client = await ConnectAsync(host.Endpoint);

@@ -7,7 +7,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>What a caller may not write costs the cluster nothing: no entry in its log, and no alarm.</summary>
+/// <summary>Tests that a forbidden write costs the cluster nothing: no log entry and no alarm.</summary>
 public sealed class RefusedWritesTests
 {
     [Fact]

@@ -45,13 +45,13 @@ public sealed class ServiceHost : IAsyncDisposable
     /// <summary>HOST:PORT.</summary>
     public string Endpoint => _http.BaseAddress!.Authority;
 
-    /// <summary>Counts what its clients hold.</summary>
+    /// <summary>Counts the memory that clients hold.</summary>
     internal ResponseMemory Memory { get; }
 
     /// <param name="bind">Binds the services.</param>
-    /// <param name="maxReceiveBytes">Longest message that they take.</param>
-    /// <param name="pages">Answers what is no call.</param>
-    /// <param name="memoryBytes">What clients may hold in all.</param>
+    /// <param name="maxReceiveBytes">Maximum message size.</param>
+    /// <param name="pages">Handles requests that are not gRPC calls.</param>
+    /// <param name="memoryBytes">Memory limit for all clients together.</param>
     /// <param name="maxStreams">Requests that a connection may have open.</param>
     public static async Task<ServiceHost> StartAsync(
         Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024 * 1024, RequestDelegate? pages = null, long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue)
@@ -68,7 +68,7 @@ public sealed class ServiceHost : IAsyncDisposable
         return new ServiceHost(app, memory);
     }
 
-    /// <summary>The methods of services, with a member around them that has nothing to say.</summary>
+    /// <summary>Binds the methods of services to a stub member.</summary>
     internal static GrpcServer ServerOf(Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024, TimeSpan? slowCall = null, NodeStatus? status = null, TimeProvider? clock = null, ILogger? log = null)
     {
         status ??= new NodeStatus(new NodeId(1), new ClusterId(1));

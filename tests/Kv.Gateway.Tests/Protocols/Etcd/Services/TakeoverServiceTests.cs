@@ -7,13 +7,13 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests what a cluster lets strangers do while it copies another: its users are not there yet.</summary>
+/// <summary>Tests what anonymous clients may do while a cluster copies another and has no users yet.</summary>
 public sealed class TakeoverServiceTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private const string Copying = "kvactors: the data of the etcd that this cluster takes over from are still being copied";
 
     [Fact]
-    public async Task While_data_are_copied_nobody_can_do_what_is_for_administrators()
+    public async Task Administrative_calls_are_refused_while_data_is_copied()
     {
         Assert.Equal(KvError.None, await node.Node.Takeover.BeginAsync(77));
         var takeover = new Protos.Kvactorspb.Takeover.TakeoverClient(node.Channel);
@@ -27,7 +27,7 @@ public sealed class TakeoverServiceTests(NodeHost node) : IClassFixture<NodeHost
             await FailsAsync(StatusCode.Unavailable, Copying, node.Maintenance.AlarmAsync(new AlarmRequest { Action = action, Alarm = AlarmType.Corrupt, MemberID = 1 }));
         }
 
-        // What tells how the cluster is goes on.
+        // Status calls still work.
         Assert.Equal("copying", (await takeover.StatusAsync(new TakeoverStatusRequest())).Phase);
         Assert.Empty((await node.Maintenance.StatusAsync(new StatusRequest())).Errors);
         Assert.Empty((await node.Maintenance.AlarmAsync(new AlarmRequest())).Alarms);

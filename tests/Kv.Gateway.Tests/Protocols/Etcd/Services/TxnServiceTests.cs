@@ -126,7 +126,7 @@ public sealed class TxnServiceTests(NodeHost node) : IClassFixture<NodeHost>
     [InlineData((Target)9, Result.Equal, 77, true)]
     [InlineData((Target)9, Result.NotEqual, 77, false)]
     [InlineData((Target)9, Result.Less, 77, false)]
-    public async Task Compares_hold_as_etcds_do_undefined_ones_too(Target target, Result result, long operand, bool holds)
+    public async Task Compares_evaluate_as_in_etcd_including_undefined_ones(Target target, Result result, long operand, bool holds)
     {
         await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("cmp") });
         await node.Kv.PutAsync(new PutRequest { Key = B("cmp"), Value = B("1") });
@@ -165,7 +165,7 @@ public sealed class TxnServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Responses_stand_in_order_with_the_revisions_of_their_moment()
+    public async Task Responses_are_in_order_and_carry_the_revision_at_their_execution()
     {
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("seq/a"), Value = B("0") })).Header.Revision;
         var done = await node.Kv.TxnAsync(Then(Get("seq/", "seq0"), Delete("seq/none"), Put("seq/b"), Get("seq/", "seq0"), Delete("seq/a"), Nested(Then(Get("seq/", "seq0")))));

@@ -14,7 +14,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     public sealed class Host() : NodeHost("", "--watch-progress-notify-interval=100ms");
 
     [Fact]
-    public async Task A_watch_is_created_then_told_every_change_in_order_with_what_was_before()
+    public async Task A_watch_is_created_and_gets_every_change_in_order_with_previous_values()
     {
         using var watch = new WatchCall(node);
         var created = await watch.CreateAsync(new WatchCreateRequest { Key = B("basic/"), RangeEnd = B("basic0"), PrevKv = true });
@@ -48,9 +48,9 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
         Assert.Equal(["txn/z", "txn/b", "txn/a"], (await watch.NextAsync()).Events.Select(static e => e.Kv.Key.ToStringUtf8()));
     }
 
-    /// <summary>All keys of a store larger than memory may be deleted at once: what was before is read while the client takes it.</summary>
+    /// <summary>A store larger than memory may be deleted at once, so previous values are read as the client consumes them.</summary>
     [Fact]
-    public async Task A_deletion_of_much_is_told_whole_to_each_watcher_with_what_was_before()
+    public async Task A_large_deletion_reaches_each_watcher_completely_with_previous_values()
     {
         using var one = new WatchCall(node);
         using var other = new WatchCall(node);
@@ -174,7 +174,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     }
 
     [Fact]
-    public async Task Progress_is_told_on_request_after_every_event_and_periodically_to_who_asked()
+    public async Task Progress_follows_all_events_on_request_and_is_periodic_if_enabled()
     {
         using var watch = new WatchCall(node);
         await watch.CreateAsync(new WatchCreateRequest { Key = B("progress") });
@@ -200,7 +200,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_large_response_is_split_for_who_allows_it_and_whole_for_others()
+    public async Task A_large_response_is_fragmented_only_for_watchers_that_allow_it()
     {
         var large = ByteString.CopyFrom(new byte[700_000]);
         await node.Kv.TxnAsync(Two());

@@ -84,9 +84,9 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
     [InlineData("0000000005")]                    // a message announced, none sent
     [InlineData("00000000050A016B")]              // less than announced
     [InlineData("00FFFFFFFF0A016B")]              // 4 GiB announced
-    [InlineData("01000000030A016B")]              // compressed, by no one says what
+    [InlineData("01000000030A016B")]              // marked as compressed, without an encoding
     [InlineData("02000000030A016B")]              // a flag that does not exist
-    public async Task A_frame_that_does_not_add_up_fails_its_call(string hex)
+    public async Task A_malformed_frame_fails_its_call(string hex)
     {
         foreach (var path in (string[])[Range, "/etcdserverpb.KV/Put"])
         {
@@ -111,7 +111,7 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
     }
 
     [Fact]
-    public async Task A_packed_message_is_read_and_one_that_unpacks_past_the_limit_is_refused_while_it_is_unpacked()
+    public async Task A_compressed_message_is_read_and_refused_once_it_decompresses_past_the_limit()
     {
         var fits = Packed(new PutRequest { Key = B("packed"), Value = ByteString.CopyFrom(new byte[1_000_000]) });
         Assert.Equal("0", (await node.PostAsync("/etcdserverpb.KV/Put", fits, encoding: "gzip")).Status);
@@ -217,7 +217,7 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
         }
         catch (IOException reset) when (reset.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
         {
-            return Encoding.Latin1.GetString(answer.ToArray());   // closed with bytes unread: as good an end as any
+            return Encoding.Latin1.GetString(answer.ToArray());   // a reset because of unread bytes also counts as closed
         }
 
         return Encoding.Latin1.GetString(answer.ToArray());

@@ -15,7 +15,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Http2.Calls;
 
-/// <summary>Calls without a connection: what they give back, whatever the client does.</summary>
+/// <summary>Tests calls without a connection: what they return and release, whatever the client does.</summary>
 public sealed class GrpcCallTests
 {
     private static readonly Marshaller<string> _text = Marshallers.StringMarshaller;
@@ -42,7 +42,7 @@ public sealed class GrpcCallTests
     [InlineData("99n", StatusCode.DeadlineExceeded)]
     [InlineData("-1S", StatusCode.Internal)]
     [InlineData("soon", StatusCode.Internal)]
-    public void A_call_whose_time_is_over_or_none_is_not_served(string timeout, StatusCode expected)
+    public void A_call_with_an_expired_or_invalid_timeout_is_not_served(string timeout, StatusCode expected)
     {
         foreach (var method in (string[])["One", "Many"])
         {
@@ -62,7 +62,7 @@ public sealed class GrpcCallTests
     [InlineData("List", "000000000261", StatusCode.Internal, "unexpected EOF")]
     [InlineData("Many", "000000", StatusCode.OK, "")]
     [InlineData("Many", "000000000261", StatusCode.Internal, "unexpected EOF")]
-    public void A_request_that_is_cut_off_is_told_so(string method, string sent, StatusCode code, string text)
+    public void A_truncated_request_gets_an_error(string method, string sent, StatusCode code, string text)
     {
         var transport = new Transport();
         Begin(transport, method).Receive(new ReadOnlySequence<byte>(Convert.FromHexString(sent)), isLast: true);
@@ -86,7 +86,7 @@ public sealed class GrpcCallTests
     [Theory]
     [InlineData("One")]
     [InlineData("Many")]
-    public void Half_a_request_counts_as_memory_until_it_is_whole_or_there_is_too_little(string method)
+    public void A_partial_request_counts_as_memory_until_it_is_complete_or_memory_runs_out(string method)
     {
         var transport = new Transport();
         var call = Begin(transport, method);
@@ -105,7 +105,7 @@ public sealed class GrpcCallTests
     }
 
     [Fact]
-    public void What_a_service_leaves_unread_is_the_clients_to_send_again()
+    public void Data_that_a_service_leaves_unread_is_returned_to_the_flow_control_window()
     {
         var transport = new Transport();
         var call = Begin(transport, "Many");                   // answers the first request and returns
@@ -116,7 +116,7 @@ public sealed class GrpcCallTests
     }
 
     [Fact]
-    public void A_refused_call_is_no_call_under_way()
+    public void A_refused_call_does_not_count_as_in_flight()
     {
         _status.Publish(new RaftView(3, 1, Role.Follower, IsSoleVoter: false, IsLearner: true));
         var transport = new Transport();
@@ -131,7 +131,7 @@ public sealed class GrpcCallTests
     [InlineData("whole", StatusCode.OK)]
     [InlineData("cut", StatusCode.Internal)]
     [InlineData("78200000", StatusCode.Internal)]              // zlib's "a dictionary is needed"
-    public void A_packed_request_is_taken_whole_or_not_at_all(string what, StatusCode expected)
+    public void A_compressed_request_is_accepted_completely_or_not_at_all(string what, StatusCode expected)
     {
         using var packed = new MemoryStream();
         using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
@@ -147,11 +147,11 @@ public sealed class GrpcCallTests
         Assert.Equal((expected, 1, 0), (transport.Status.StatusCode, transport.Left, transport.Held));
     }
 
-    /// <summary>A few bytes unpack to megabytes, which a client could have held by thousands of calls that wait for a leader.</summary>
+    /// <summary>A few bytes decompress to megabytes. A client could otherwise hold them in thousands of calls that wait for a leader.</summary>
     [Theory]
     [InlineData("WaitOne")]
     [InlineData("WaitMany")]
-    public void A_packed_request_counts_unpacked_as_memory_until_its_call_ends(string method)
+    public void A_compressed_request_counts_at_its_full_size_until_its_call_ends(string method)
     {
         using var packed = new MemoryStream();
         using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
@@ -180,9 +180,9 @@ public sealed class GrpcCallTests
         Assert.Equal((1, 0), (transport.Left, transport.Held));
     }
 
-    /// <summary>A hundred thousand heads without a request, each left open for a moment, filled the disk with lines.</summary>
+    /// <summary>Regression: a hundred thousand briefly open calls with headers but no request filled the disk with log lines.</summary>
     [Fact]
-    public async Task A_call_without_a_request_is_no_slow_one_and_slow_ones_cannot_fill_the_disk()
+    public async Task A_call_without_a_request_is_not_slow_and_slow_calls_cannot_flood_the_log()
     {
         var server = Server(slowCall: TimeSpan.FromSeconds(-1));         // every call is
         for (var i = 0; i < 100; i++)

@@ -7,7 +7,7 @@ public sealed class GrpcTextTests
 {
     /// <summary>An unknown path may have sixteen megabytes, and its refusal names it.</summary>
     [Fact]
-    public void A_client_s_words_are_repeated_to_a_limit() => Assert.Equal(GrpcText.MaxLength, GrpcText.Encode(new string('a', 16 << 20)).Length);
+    public void Client_input_in_an_error_text_is_truncated() => Assert.Equal(GrpcText.MaxLength, GrpcText.Encode(new string('a', 16 << 20)).Length);
 
     [Theory]
     [InlineData("no leader", "no leader")]
