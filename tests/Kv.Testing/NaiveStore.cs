@@ -365,8 +365,8 @@ public sealed class NaiveStore
 /// <summary>One change in the model's history.</summary>
 /// <param name="Key">The key, as Latin-1.</param>
 /// <param name="Main">Main revision.</param>
-/// <param name="Sub">The value that was put; null for a delete.</param>
-/// <param name="Put">What was put; null for a delete.</param>
+/// <param name="Sub">Position inside the transaction.</param>
+/// <param name="Put">The value that was put; null for a delete.</param>
 public sealed record NaiveRecord(string Key, long Main, int Sub, KeyValue? Put)
 {
     /// <summary>A delete.</summary>
