@@ -97,7 +97,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             var error = op.RequestCase switch
             {
                 RequestOp.RequestOneofCase.RequestRange => NoteRange(op.RequestRange.Revision),
-                RequestOp.RequestOneofCase.RequestPut when leases is not null => KeepsWhatIsNotThere(op.RequestPut) ? KvError.KeyNotFound : KvApplier.CheckPut(state, leases, op.RequestPut),
+                RequestOp.RequestOneofCase.RequestPut when leases is not null => KeepsMissingKey(op.RequestPut) ? KvError.KeyNotFound : KvApplier.CheckPut(state, leases, op.RequestPut),
                 RequestOp.RequestOneofCase.RequestDeleteRange => NoteDelete(op.RequestDeleteRange),
                 RequestOp.RequestOneofCase.RequestTxn => Check(op.RequestTxn),
                 _ => KvError.None,
@@ -128,7 +128,7 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
     /// Whether a put keeps the value or lease of a key that does not exist, or that an earlier operation deletes. Unlike for a standalone put, this is checked
     /// before the lease.
     /// </summary>
-    private bool KeepsWhatIsNotThere(PutRequest put) => (put.IgnoreValue || put.IgnoreLease)
+    private bool KeepsMissingKey(PutRequest put) => (put.IgnoreValue || put.IgnoreLease)
         && ((_deletedFrom is not null && put.Key.Span.SequenceCompareTo(_deletedFrom.Span) >= 0) || state.Get(put.Key.Span) is null);
 
     private KvError NoteRange(long revision)

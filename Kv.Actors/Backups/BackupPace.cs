@@ -7,8 +7,8 @@ namespace Kv.Actors.Backups;
 /// <param name="appliedIndex">Returns the store's applied index.</param>
 internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
 {
-    private const int RestPerWork = 4, BusyEntriesPerSecond = 2000;
-    private static readonly TimeSpan _shortestWork = TimeSpan.FromMilliseconds(20), _longestRest = TimeSpan.FromSeconds(5);
+    private const int PausePerWork = 4, BusyEntriesPerSecond = 2000;
+    private static readonly TimeSpan _shortestWork = TimeSpan.FromMilliseconds(20), _longestPause = TimeSpan.FromSeconds(5);
 
     private (long Time, ulong Index) _began = (clock.GetTimestamp(), appliedIndex());
 
@@ -17,12 +17,12 @@ internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
     {
         var worked = clock.GetElapsedTime(_began.Time);
         return worked >= _shortestWork && appliedIndex() - _began.Index >= BusyEntriesPerSecond * worked.TotalSeconds
-            ? TimeSpan.FromTicks(Math.Min((worked * RestPerWork).Ticks, _longestRest.Ticks))
+            ? TimeSpan.FromTicks(Math.Min((worked * PausePerWork).Ticks, _longestPause.Ticks))
             : TimeSpan.Zero;
     }
 
     /// <summary>Blocks the calling thread for the pause that is due.</summary>
-    public void Rest()
+    public void Pause()
     {
         if (clock.GetElapsedTime(_began.Time) >= _shortestWork)
         {

@@ -109,7 +109,7 @@ internal sealed class BackupWriter
     private BackupResult Inspect(StoreRoot state, bool isLeader, BackupPace pace)
     {
         var damaged = _catalog.Entries.Where(entry => entry.IsDamaged && entry.BelongsTo(_owner)).ToList();
-        bool IsGood(StoredBackup backup) => _catalog.Verify(backup, pace.Rest) is not null;
+        bool IsGood(StoredBackup backup) => _catalog.Verify(backup, pace.Pause) is not null;
         while (true)
         {
             var survey = Survey(state);
@@ -162,9 +162,9 @@ internal sealed class BackupWriter
                 file =>
                 {
                     file.Sync();
-                    pace.Rest();
+                    pace.Pause();
                 });
-            var (found, keys) = BackupReader.Verify(_disk, part, pace.Rest);
+            var (found, keys) = BackupReader.Verify(_disk, part, pace.Pause);
             if (found != records)
             {
                 throw new DamagedFileException(part, 0, string.Create(CultureInfo.InvariantCulture, $"it holds {found} of {records} records"));
@@ -212,7 +212,7 @@ internal sealed class BackupWriter
         {
             _catalog.Refresh();
             var retention = new BackupRetention(
-                _settings, backup => _catalog.Verify(backup, pace.Rest), backup => _catalog.Verify(backup, pace.Rest, again: true) is not null);
+                _settings, backup => _catalog.Verify(backup, pace.Pause), backup => _catalog.Verify(backup, pace.Pause, again: true) is not null);
             var outdated = retention.Outdated(Survey(state), written, Now);
             if (outdated.Count == 0)
             {

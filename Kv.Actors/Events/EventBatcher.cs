@@ -8,37 +8,37 @@ namespace Kv.Actors.Events;
 internal sealed class EventBatcher(IEventStore store)
 {
     /// <summary>Maximum number of transactions in flight.</summary>
-    private const int MaxUnderWay = 8;
+    private const int MaxInFlight = 8;
 
     /// <summary>
     /// Number of waiting writes, per transaction in flight, that justifies starting another transaction. A transaction costs as much as many events.
     /// </summary>
-    private const int WorthAnother = 32;
+    private const int MinWaitingPerTransaction = 32;
 
     /// <summary>The overhead in bytes and operations that each write adds to a transaction.</summary>
     private const int OverheadBytes = 64;
 
     private readonly Lock _gate = new();
     private readonly Queue<Waiting> _queue = new();
-    private int _underWay;
+    private int _inFlight;
 
     /// <summary>Commits a write, possibly in one transaction with other writes.</summary>
     /// <param name="write">The write. The caller must not modify it afterwards.</param>
     /// <param name="places">Four-byte values that receive each event's position in the transaction, in order.</param>
     /// <returns>The revision of the transaction, and whether the conditions were true.</returns>
     /// <exception cref="EventStoreException">The write failed, or its outcome is unknown.</exception>
-    public Task<(long Revision, bool IsMade)> CommitAsync(EventStoreWrite write, IReadOnlyList<byte[]>? places = null)
+    public Task<(long Revision, bool IsApplied)> CommitAsync(EventStoreWrite write, IReadOnlyList<byte[]>? places = null)
     {
         var waiting = new Waiting(write, places ?? [], store.Promise<(long, bool)>());
         lock (_gate)
         {
             _queue.Enqueue(waiting);
-            if (_underWay == MaxUnderWay || _queue.Count < _underWay * WorthAnother)
+            if (_inFlight == MaxInFlight || _queue.Count < _inFlight * MinWaitingPerTransaction)
             {
                 return waiting.Done.Task;
             }
 
-            _underWay++;
+            _inFlight++;
         }
 
         _ = SendAsync();
@@ -141,7 +141,7 @@ internal sealed class EventBatcher(IEventStore store)
         var (batch, bytes, operations, places) = (new List<Waiting>(), 0, 0, 0);
         lock (_gate)
         {
-            while ((batch.Count > 0 || _queue.Count >= (_underWay - 1) * WorthAnother) && _queue.TryPeek(out var next))
+            while ((batch.Count > 0 || _queue.Count >= (_inFlight - 1) * MinWaitingPerTransaction) && _queue.TryPeek(out var next))
             {
                 (bytes, operations, places) = (bytes + next.Bytes, Math.Max(operations, next.Operations), places + next.Places.Count);
                 if (batch.Count > 0 && (bytes > store.Limits.Bytes || batch.Count + 1 + operations > store.Limits.Operations || places > EventPosition.MaxPlace))
@@ -152,7 +152,7 @@ internal sealed class EventBatcher(IEventStore store)
                 batch.Add(_queue.Dequeue());
             }
 
-            _underWay -= batch.Count == 0 ? 1 : 0;
+            _inFlight -= batch.Count == 0 ? 1 : 0;
         }
 
         return batch;
@@ -164,7 +164,7 @@ internal sealed class EventBatcher(IEventStore store)
 
         public IReadOnlyList<byte[]> Places => places;
 
-        public TaskCompletionSource<(long Revision, bool IsMade)> Done => done;
+        public TaskCompletionSource<(long Revision, bool IsApplied)> Done => done;
 
         public int Operations { get; } = Math.Max(write.Conditions.Count, write.Puts.Count + write.Deletes.Count);
 

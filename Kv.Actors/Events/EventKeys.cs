@@ -88,7 +88,7 @@ internal sealed class EventKeys
     }
 
     /// <summary>The number at the end of a key.</summary>
-    public static long NumberOf(ReadOnlySpan<byte> key) => key.Length < Digits ? throw Strange(key) : ParseNumber(key[^Digits..]);
+    public static long NumberOf(ReadOnlySpan<byte> key) => key.Length < Digits ? throw ForeignKey(key) : ParseNumber(key[^Digits..]);
 
     /// <summary>The first key after all keys with this prefix.</summary>
     public static byte[] After(ReadOnlySpan<byte> prefix)
@@ -102,9 +102,9 @@ internal sealed class EventKeys
     public static byte[] Next(ReadOnlySpan<byte> key) => [.. key, 0];
 
     private static long ParseNumber(ReadOnlySpan<byte> text) =>
-        text.Length >= Digits && Utf8Parser.TryParse(text[..Digits], out long number, out var read) && read == Digits ? number : throw Strange(text);
+        text.Length >= Digits && Utf8Parser.TryParse(text[..Digits], out long number, out var read) && read == Digits ? number : throw ForeignKey(text);
 
-    private static InvalidDataException Strange(ReadOnlySpan<byte> key) => new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it.");
+    private static InvalidDataException ForeignKey(ReadOnlySpan<byte> key) => new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it.");
 
     private static byte[] Bytes(string text) => _utf8.GetBytes(text);
 

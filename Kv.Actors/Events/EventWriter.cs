@@ -71,14 +71,14 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     public async Task WriteAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
     {
         var (began, hasTags) = (store.Clock.GetTimestamp(), events.Any(static one => one.Record.Tags.Count > 0));
-        var mayBeThere = hasTags || owner is not { Revision: > 0, HasEvents: true };
+        var mayExist = hasTags || owner is not { Revision: > 0, HasEvents: true };
         for (var pause = _firstPause; ; pause = pause < _longestPause ? 2 * pause : pause)
         {
             try
             {
-                var (revision, isMade) = await SendAsync(owner, events, mayBeThere).ConfigureAwait(false);
-                mayBeThere = true;
-                if (isMade || await IsThereAsync(owner, events).ConfigureAwait(false))
+                var (revision, isMade) = await SendAsync(owner, events, mayExist).ConfigureAwait(false);
+                mayExist = true;
+                if (isMade || await IsStoredAsync(owner, events).ConfigureAwait(false))
                 {
                     owner.HasEvents = true;
                     if (isMade && hasTags)
@@ -96,7 +96,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
                     throw new EventStoreException(failure.Failure, string.Create(CultureInfo.InvariantCulture, $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {patience.TotalSeconds} s, but may still appear at the next recovery: {failure.Message}"), failure);
                 }
 
-                mayBeThere = true;
+                mayExist = true;
                 await store.PauseAsync(pause, CancellationToken.None).ConfigureAwait(false);
             }
         }
@@ -150,7 +150,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         }
 
         var note = new EventStoreWrite { Conditions = { (key, found[0]?.ModRevision ?? 0) }, Puts = { (key, Encoding.UTF8.GetBytes(highest.ToString(CultureInfo.InvariantCulture))) } };
-        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsMade ? true : throw new EventStoreException(EventStoreFailure.NotDone, $"Another process is deleting the events of {id} at the same time.");
+        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsApplied ? true : throw new EventStoreException(EventStoreFailure.NotDone, $"Another process is deleting the events of {id} at the same time.");
     }
 
     private static long DeletedOf(EventStoreEntry id) => long.TryParse(id.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
@@ -159,11 +159,11 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
 
     /// <param name="owner">The actor.</param>
     /// <param name="events">Its events.</param>
-    /// <param name="mayBeThere">Whether the events may already exist, from an earlier attempt or from a writer without the right to write.</param>
-    private async Task<(long Revision, bool IsMade)> SendAsync(EventOwner owner, IReadOnlyList<NewEvent> events, bool mayBeThere)
+    /// <param name="mayExist">Whether the events may already exist, from an earlier attempt or from a writer without the right to write.</param>
+    private async Task<(long Revision, bool IsApplied)> SendAsync(EventOwner owner, IReadOnlyList<NewEvent> events, bool mayExist)
     {
         var write = new EventStoreWrite { Conditions = { (owner.Writer, owner.Revision) } };
-        if (mayBeThere)
+        if (mayExist)
         {
             write.Conditions.Add((EventKeys.Numbered(owner.Events, events[0].SequenceNr), 0));
         }
@@ -202,7 +202,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     /// <summary>Finds out why the conditions of a write were not true.</summary>
     /// <returns>True if its events exist, from an attempt whose response was lost; false if it must be resent.</returns>
     /// <exception cref="EventStoreException">Another actor has the right to write, so these events will never be stored.</exception>
-    private async Task<bool> IsThereAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
+    private async Task<bool> IsStoredAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
     {
         var (number, record) = events[0];
         var key = EventKeys.Numbered(owner.Events, number);
@@ -260,7 +260,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
                 {
                     // Writers that still use the old section detect the change themselves.
                     _ = begun.Exception;
-                    Interlocked.CompareExchange(ref _section, begun.IsCompletedSuccessfully && begun.Result.IsMade ? begun.Result.Revision : section, section);
+                    Interlocked.CompareExchange(ref _section, begun.IsCompletedSuccessfully && begun.Result.IsApplied ? begun.Result.Revision : section, section);
                 },
                 CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }

@@ -13,7 +13,7 @@ internal sealed class AnyTypeSerializer : NewtonSoftJsonSerializer
 {
     /// <summary>Created by Akka.</summary>
     public AnyTypeSerializer(ExtendedActorSystem system, Config settings)
-        : base(system, settings) => RememberedUnions.UseIn(Settings);
+        : base(system, settings) => CachingUnionConverter.UseIn(Settings);
 
     /// <inheritdoc/>
     public override int Identifier => 1;

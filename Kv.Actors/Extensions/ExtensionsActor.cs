@@ -242,9 +242,9 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
             }
         }
 
-        if (_services.Memory.Check(running.Select(static extension => (extension, extension.AllocatedSinceStart))) is { Actor: { } actor } greediest)
+        if (_services.Memory.Check(running.Select(static extension => (extension, extension.AllocatedSinceStart))) is { Actor: { } actor } largestAllocator)
         {
-            greediest.Failure ??= new InsufficientMemoryException($"the process is low on memory, and this extension has allocated the most: {greediest.AllocatedSinceStart >> 20} MiB since it started");
+            largestAllocator.Failure ??= new InsufficientMemoryException($"the process is low on memory, and this extension has allocated the most: {largestAllocator.AllocatedSinceStart >> 20} MiB since it started");
             Context.Stop(actor);
         }
     }

@@ -40,7 +40,7 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
     public T? Check<T>(IEnumerable<(T Extension, long Allocated)> extensions)
         where T : class
     {
-        var (greediest, allocated) = extensions.DefaultIfEmpty().MaxBy(static extension => extension.Allocated);
+        var (largestAllocator, allocated) = extensions.DefaultIfEmpty().MaxBy(static extension => extension.Allocated);
         if (allocated < limit / SmallestPart)
         {
             _asked = null;
@@ -65,7 +65,7 @@ internal sealed class MemoryGuard(long limit, MemoryGuard.Heap heap)
         }
 
         (_asked, _inOrder) = (null, live < limit ? live : 0);
-        return live < limit ? null : greediest;
+        return live < limit ? null : largestAllocator;
     }
 
     /// <summary>A garbage-collected heap.</summary>

@@ -3,7 +3,7 @@ namespace Kv.Actors.Extensions;
 /// <summary>Limits the requests that an extension has in flight, and counts them. Thread-safe.</summary>
 internal sealed class RequestLimiter(int limit)
 {
-    private int _underWay;
+    private int _inFlight;
     private long _accepted;
     private long _refused;
     private long _nextWarning = 1;
@@ -17,9 +17,9 @@ internal sealed class RequestLimiter(int limit)
     /// <summary>Begins a request; false when the limit is reached.</summary>
     public bool TryBegin()
     {
-        if (Interlocked.Increment(ref _underWay) > limit)
+        if (Interlocked.Increment(ref _inFlight) > limit)
         {
-            Interlocked.Decrement(ref _underWay);
+            Interlocked.Decrement(ref _inFlight);
             Interlocked.Increment(ref _refused);
             return false;
         }
@@ -29,7 +29,7 @@ internal sealed class RequestLimiter(int limit)
     }
 
     /// <summary>Ends a request that was begun.</summary>
-    public void End() => Interlocked.Decrement(ref _underWay);
+    public void End() => Interlocked.Decrement(ref _inFlight);
 
     /// <summary>
     /// Returns the number of refused requests if a warning is due: at the first refusal, and each time the number has doubled. Called by one thread only.

@@ -189,7 +189,7 @@ internal sealed class IncomingSnapshot : IDisposable
         _file.Dispose();
         if (!isWhole)
         {
-            BeginAnew();
+            Restart();
             return null;
         }
 
@@ -203,7 +203,7 @@ internal sealed class IncomingSnapshot : IDisposable
 
     private IncrementalSnapshotLoader CreateLoader() => new(_snapshots.Values?.Open(_path, _aboutBytes));
 
-    private void BeginAnew()
+    private void Restart()
     {
         _snapshots.Disk.Delete(_path);
         if (++_failures >= MaxFailures)

@@ -127,7 +127,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         }
 
         // After "member update" a member listens at its old URLs until it restarts: they stay until its ping no longer has them.
-        var toldUrls = known?.ToldUrls ?? [];
+        var toldUrls = known?.PingedUrls ?? [];
         if (known is not null && !member.IsAt(toldUrls))
         {
             toldUrls = [.. toldUrls.Union(known.Member.PeerUrls.Except(member.PeerUrls))];
@@ -245,7 +245,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
                 return;
             }
         }
-        else if (message is PeerMessage.Ping { PeerUrls: [_, ..] } ping && FindNew(ping.PeerUrls, peer) is var told && !told.SequenceEqual(peer.ToldUrls))
+        else if (message is PeerMessage.Ping { PeerUrls: [_, ..] } ping && FindNew(ping.PeerUrls, peer) is var told && !told.SequenceEqual(peer.PingedUrls))
         {
             peer = Moved(peer, told);
         }
@@ -344,7 +344,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private Peer Moved(Peer peer, ImmutableArray<string> urls)
     {
         var id = peer.Member.Id.Value;
-        _peers[id] = peer with { ToldUrls = urls };
+        _peers[id] = peer with { PingedUrls = urls };
         Start(peer.Member, peer.IsUnknown);
         Publish();
         return _peers[id];
@@ -354,7 +354,7 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private static ImmutableArray<string> FindNew(ImmutableArray<string> urls, Peer peer)
     {
         var hasTls = peer.Member.PeerUrls.All(IsTls);
-        return [.. urls.Except(peer.Member.PeerUrls).Where(url => !hasTls || IsTls(url) || peer.ToldUrls.Contains(url))];
+        return [.. urls.Except(peer.Member.PeerUrls).Where(url => !hasTls || IsTls(url) || peer.PingedUrls.Contains(url))];
 
         static bool IsTls(string url) => url.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
     }
@@ -461,12 +461,12 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     /// <param name="Actor">Its <see cref="PeerActor"/>.</param>
     /// <param name="Member">What this member knows of it.</param>
     /// <param name="Urls">The URLs used to reach it: those in the log, then those in its ping.</param>
-    /// <param name="ToldUrls">The URLs in its last ping that are not in the log.</param>
+    /// <param name="PingedUrls">The URLs in its last ping that are not in the log.</param>
     /// <param name="IsUnknown">Whether this member's own list lacks it.</param>
     /// <param name="ReceivedBytes">Counts the bytes received from it.</param>
     /// <param name="Forwards">Drops repeated forwards.</param>
     private sealed record Peer(
-        IActorRef Actor, ClusterMember Member, ImmutableArray<string> Urls, ImmutableArray<string> ToldUrls, bool IsUnknown, Counter ReceivedBytes, ForwardDeduplicator Forwards);
+        IActorRef Actor, ClusterMember Member, ImmutableArray<string> Urls, ImmutableArray<string> PingedUrls, bool IsUnknown, Counter ReceivedBytes, ForwardDeduplicator Forwards);
 
     private sealed record RejoinDecided(PeerMessage.MemberListRequest Ask, string Wait);
 }

@@ -51,13 +51,13 @@ internal sealed class SnapshotSendWindow(int chunkBytes, long windowBytes, Monot
             return;                                            // a late acknowledgement; a receiver that restarted will repeat it
         }
 
-        var (repeated, anew) = (offset == Acknowledged && at.Since(_rewoundAt) >= RewindPause, offset < Acknowledged);
-        if (offset > Acknowledged || anew)
+        var (repeated, restarted) = (offset == Acknowledged && at.Since(_rewoundAt) >= RewindPause, offset < Acknowledged);
+        if (offset > Acknowledged || restarted)
         {
             ProgressAt = at;
         }
 
-        if (repeated || anew || offset > _sent)
+        if (repeated || restarted || offset > _sent)
         {
             (_sent, _tailSent) = (offset, false);              // some or all data was lost, or the receiver has more than this sender sent
             _rewoundAt = at;

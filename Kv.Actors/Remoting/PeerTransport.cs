@@ -20,7 +20,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     private const string OtherMember = "to field mismatch";
 
     /// <summary>The message size limit for senders without a cluster id, such as a joining member that requests the member list.</summary>
-    private const int MaxBytesOfStranger = 64 * 1024;
+    private const int MaxUnidentifiedMessageBytes = 64 * 1024;
 
     /// <summary>
     /// The limit on outgoing connections, including those that answer member list requests, so that an unknown sender cannot make this member connect to many
@@ -164,7 +164,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         head = IsOfOtherLineage(head) ? head with { Cluster = default, From = default } : head;        // it must not count as the member with its id
         var isBulk = head.Kind == PeerStreamKind.Bulk;
         var reader = new PeerFrameReader(
-            stream, isBulk ? BulkBufferBytes : PromptBufferBytes, head.Cluster.Value == 0 ? MaxBytesOfStranger : PeerFrame.MaxBytes, shares: !isBulk);
+            stream, isBulk ? BulkBufferBytes : PromptBufferBytes, head.Cluster.Value == 0 ? MaxUnidentifiedMessageBytes : PeerFrame.MaxBytes, shares: !isBulk);
         using var inbound = new InboundStream(head, remote, stream, reader, CancellationTokenSource.CreateLinkedTokenSource(ended));
         _inbound.TryAdd(inbound, true);
         Spoke(inbound);
@@ -263,7 +263,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
 
         _log.Debug("member {0} is unreachable at {1}: {2}", member, urls, reason.Message);
-        TellIfGone(member);
+        NotifyIfGone(member);
     }
 
     /// <summary>Reports that a stream to a member is open.</summary>
@@ -363,7 +363,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
             }
         }
 
-        TellIfGone(from);
+        NotifyIfGone(from);
     }
 
     /// <summary>Returns the process that is accepted instead of the one that opens a stream; null if that one is accepted.</summary>
@@ -401,7 +401,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         }
     }
 
-    private void TellIfGone(NodeId member)
+    private void NotifyIfGone(NodeId member)
     {
         if (member.Value == 0 || ConnectionsTo(member).Any(static connection => !connection.IsDown))
         {

@@ -34,7 +34,7 @@ internal sealed class FirstElection(bool isShortened, int electionTicks, TimeSpa
     /// <summary>
     /// Returns the number of ticks that an initial member may skip after waiting for the others, since it would have heard of any leader by then.
     /// </summary>
-    public int Founded() => _isOver ? 0 : Skip(0);
+    public int SkipAfterBootstrap() => _isOver ? 0 : Skip(0);
 
     private int Skip(int waited)
     {

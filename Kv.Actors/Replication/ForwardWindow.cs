@@ -15,7 +15,7 @@ namespace Kv.Actors.Replication;
 internal sealed class ForwardWindow(long maxBytes, Func<RequestId, bool> isUnanswered)
 {
     private readonly Queue<Proposal> _waiting = new();
-    private readonly Queue<(RequestId Id, int Bytes)> _underWay = new();
+    private readonly Queue<(RequestId Id, int Bytes)> _inFlight = new();
     private long _bytes;                                       // bytes in flight, including some proposals that have been answered since
 
     /// <summary>Whether proposals wait.</summary>
@@ -33,7 +33,7 @@ internal sealed class ForwardWindow(long maxBytes, Func<RequestId, bool> isUnans
             taken.Add(_waiting.Dequeue());
             if (maxBytes > 0)
             {
-                _underWay.Enqueue((next.Id, next.Bytes.Length));
+                _inFlight.Enqueue((next.Id, next.Bytes.Length));
                 _bytes += next.Bytes.Length;
             }
         }
@@ -51,15 +51,15 @@ internal sealed class ForwardWindow(long maxBytes, Func<RequestId, bool> isUnans
     /// <summary>Resets the in-flight count after the leader or the connection has changed, because the proposals in flight may be lost.</summary>
     public void Restart()
     {
-        _underWay.Clear();
+        _inFlight.Clear();
         _bytes = 0;
     }
 
     private bool HasRoom(int bytes)
     {
-        while (maxBytes > 0 && _bytes + bytes > maxBytes && _underWay.TryPeek(out var oldest) && !isUnanswered(oldest.Id))
+        while (maxBytes > 0 && _bytes + bytes > maxBytes && _inFlight.TryPeek(out var oldest) && !isUnanswered(oldest.Id))
         {
-            _bytes -= _underWay.Dequeue().Bytes;
+            _bytes -= _inFlight.Dequeue().Bytes;
         }
 
         return maxBytes == 0 || _bytes == 0 || _bytes + bytes <= maxBytes;

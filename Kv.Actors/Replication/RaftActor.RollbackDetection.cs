@@ -144,7 +144,7 @@ internal sealed partial class RaftActor
                 _log.Warning("the cluster starts without members that have not answered. If one of them has earlier data of this cluster, one side stops when they meet: {0}", Text(missing));
             }
 
-            Skip(_firstElection.Founded());
+            Skip(_firstElection.SkipAfterBootstrap());
             return;
         }
 

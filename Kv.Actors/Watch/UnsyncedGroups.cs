@@ -9,10 +9,10 @@ internal sealed class UnsyncedGroups
     private const int MaxSeparate = 8;
 
     /// <summary>The number of changes scanned per watcher before groups are merged again, so that merging takes less time than reading.</summary>
-    private const int LooksPerMergedWatcher = 8;
+    private const int ScansPerMergedWatcher = 8;
 
     private readonly Queue<UnsyncedWatchers> _groups = new();
-    private long _looksUntilMerge;
+    private long _scansUntilMerge;
 
     /// <summary>Number of groups.</summary>
     public int Count => _groups.Count;
@@ -24,7 +24,7 @@ internal sealed class UnsyncedGroups
     public UnsyncedWatchers Take() => _groups.Dequeue();
 
     /// <summary>Counts changes that the groups have scanned.</summary>
-    public void CountLooks(long looks) => _looksUntilMerge -= looks;
+    public void CountScanned(long changes) => _scansUntilMerge -= changes;
 
     /// <summary>Removes cancelled watchers.</summary>
     public void DropClosed()
@@ -48,18 +48,18 @@ internal sealed class UnsyncedGroups
     /// </remarks>
     public void Merge(long current)
     {
-        if (_groups.Count <= MaxSeparate || _looksUntilMerge > 0)
+        if (_groups.Count <= MaxSeparate || _scansUntilMerge > 0)
         {
             return;
         }
 
         var byDistance = _groups.GroupBy(group => BitOperations.Log2((ulong)Math.Max(1, current - group.Next))).ToList();
         _groups.Clear();
-        _looksUntilMerge = 0;
+        _scansUntilMerge = 0;
         foreach (var alike in byDistance)
         {
             var merged = UnsyncedWatchers.Merge([.. alike]);
-            _looksUntilMerge += LooksPerMergedWatcher * (long)merged.Cursors.Length;
+            _scansUntilMerge += ScansPerMergedWatcher * (long)merged.Cursors.Length;
             _groups.Enqueue(merged);
         }
     }

@@ -52,14 +52,14 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
     /// <param name="history">The history to read.</param>
     /// <param name="upTo">The last revision to read.</param>
     /// <param name="limits">Bounds of revisions.</param>
-    /// <param name="looks">The number of changes that may still be scanned in this turn; at least one whole revision is read. It is reduced by the number
+    /// <param name="scanBudget">The number of changes that may still be scanned in this turn; at least one whole revision is read. It is reduced by the number
     /// scanned, or by one.</param>
     /// <param name="budgetBytes">No further watcher is served once this much was found. The others get that revision in the next turn.</param>
     /// <param name="touched">Gets the watchers with such events, in the order of their first revision.</param>
-    public void Read(IWatchHistory history, long upTo, WatchLimits limits, ref int looks, long budgetBytes, List<WatchCursor> touched)
+    public void Read(IWatchHistory history, long upTo, WatchLimits limits, ref int scanBudget, long budgetBytes, List<WatchCursor> touched)
     {
         var index = history.IndexOf(Next);
-        var (count, revisions, left) = (history.Count, 0, looks--);
+        var (count, revisions, left) = (history.Count, 0, scanBudget--);
         while (budgetBytes > 0 && revisions < limits.CatchUpRevisions && left > 0)
         {
             if (index >= count || history[index].ModRevision > upTo)
@@ -79,7 +79,7 @@ internal sealed class UnsyncedWatchers(WatchCursor[] cursors, long next)
             revisions += bytes > 0 ? 1 : 0;
             budgetBytes -= bytes;
             left -= end - index;
-            looks = Math.Min(looks, left);
+            scanBudget = Math.Min(scanBudget, left);
             Next = isWhole ? revision + 1 : revision;
             if (!isWhole)
             {

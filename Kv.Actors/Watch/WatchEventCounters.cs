@@ -73,7 +73,7 @@ internal sealed class WatchEventCounters
         /// <summary>From the actor: sets the number of queued events.</summary>
         public void Queued(long events) => Volatile.Write(ref _queued, events);
 
-        /// <summary>From the actor: sets the number of events being written.</summary>
+        /// <summary>From the actor: adds events that are being written.</summary>
         public void Taken(long events) => Volatile.Write(ref _taken, _taken + events);
 
         /// <summary>From the flow: those that were taken are written.</summary>

@@ -286,8 +286,8 @@ public sealed class WatchStreamCore
         var revision = root.CurrentRevision;
         if (next <= revision)
         {
-            var (gap, looks) = (new UnsyncedWatchers(joining, next), _limits.CatchUpScan);
-            if (!Read(gap, root, revision, ref looks))
+            var (gap, scanBudget) = (new UnsyncedWatchers(joining, next), _limits.CatchUpScan);
+            if (!Read(gap, root, revision, ref scanBudget))
             {
                 joining = InState(joining, WatchState.Joining);
                 SetState(joining, WatchState.Unsynced);
@@ -312,8 +312,8 @@ public sealed class WatchStreamCore
     {
         CheckPermissions(history);
         _unsynced.Merge(history.CurrentRevision);
-        var looks = _limits.CatchUpScan;                       // shared by all watchers, because a client may have thousands that start far back
-        for (var turns = _unsynced.Count; turns > 0 && looks > 0 && !IsFull; turns--)
+        var scanBudget = _limits.CatchUpScan;                       // shared by all watchers, because a client may have thousands that start far back
+        for (var turns = _unsynced.Count; turns > 0 && scanBudget > 0 && !IsFull; turns--)
         {
             var group = _unsynced.Take();
             var unsynced = InState(group.Cursors, WatchState.Unsynced);
@@ -322,7 +322,7 @@ public sealed class WatchStreamCore
                 continue;
             }
 
-            if (!Read(group, history, history.CurrentRevision, ref looks))
+            if (!Read(group, history, history.CurrentRevision, ref scanBudget))
             {
                 _unsynced.Add(group);
                 continue;
@@ -337,7 +337,7 @@ public sealed class WatchStreamCore
             Join(unsynced);
         }
 
-        _unsynced.CountLooks(_limits.CatchUpScan - looks);
+        _unsynced.CountScanned(_limits.CatchUpScan - scanBudget);
         return _unsynced.Count > 0 && !IsFull;
     }
 
@@ -444,7 +444,7 @@ public sealed class WatchStreamCore
 
     /// <summary>Reads history for a group, ends the watchers whose next revision is compacted, and queues the events of the others.</summary>
     /// <returns>Whether the group has read all up to <paramref name="upTo"/>.</returns>
-    private bool Read(UnsyncedWatchers group, IWatchHistory history, long upTo, ref int looks)
+    private bool Read(UnsyncedWatchers group, IWatchHistory history, long upTo, ref int scanBudget)
     {
         var compacted = history.CompactRevision;
         if (group.Next < compacted)
@@ -460,7 +460,7 @@ public sealed class WatchStreamCore
             group.SkipTo(compacted);
         }
 
-        group.Read(history, upTo, _limits, ref looks, _queue.FreeBytes, _touched);
+        group.Read(history, upTo, _limits, ref scanBudget, _queue.FreeBytes, _touched);
         foreach (var cursor in _touched)
         {
             var found = cursor.Found!;

@@ -110,7 +110,7 @@ public sealed class BoltLeafStream(int pageSize = BoltWriter.DefaultPageSize)
         }
     }
 
-    /// <summary>The size in bytes of the page that begins here, including its overflow, which holds at least one record.</summary>
+    /// <summary>The size in bytes of the page that begins here, including its overflow pages, so at least the size of one record.</summary>
     private long BytesOf(ReadOnlySpan<byte> page)
     {
         var header = BoltPageHeader.Read(page);

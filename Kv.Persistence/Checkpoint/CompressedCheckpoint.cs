@@ -24,24 +24,24 @@ internal static class CompressedCheckpoint
     /// <summary>Writes a compressed copy of a checkpoint beside it, and reads it again to verify it. The copy is durable under <see cref="TemporaryOf"/> when this returns true.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The checkpoint.</param>
-    /// <param name="goOn">Called after each megabyte; may block. Returning false cancels the work.</param>
+    /// <param name="shouldContinue">Called after each megabyte; may block. Returning false cancels the work.</param>
     /// <returns>False if the work was cancelled, or the copy would save less than an eighth of the file. The copy is then deleted.</returns>
     /// <exception cref="DamagedFileException">The checkpoint, or the copy, does not hold what was written.</exception>
-    public static bool TryWrite(IDisk disk, string path, Func<bool> goOn)
+    public static bool TryWrite(IDisk disk, string path, Func<bool> shouldContinue)
     {
         var temporary = TemporaryOf(path);
-        DeleteIfThere(disk, temporary);
+        DeleteIfExists(disk, temporary);
         var isDone = false;
         try
         {
-            isDone = Compress(disk, path, temporary, goOn) && Verify(disk, path, temporary, goOn);
+            isDone = Compress(disk, path, temporary, shouldContinue) && Verify(disk, path, temporary, shouldContinue);
             return isDone;
         }
         finally
         {
             if (!isDone)
             {
-                DeleteIfThere(disk, temporary);
+                DeleteIfExists(disk, temporary);
             }
         }
     }
@@ -62,7 +62,7 @@ internal static class CompressedCheckpoint
     {
         var path = entry.Path[..^Suffix.Length];
         var temporary = path + ".tmp";
-        DeleteIfThere(disk, temporary);
+        DeleteIfExists(disk, temporary);
         try
         {
             using var source = disk.Open(entry.Path, DiskOpen.Read);
@@ -78,7 +78,7 @@ internal static class CompressedCheckpoint
         }
         catch (Exception failure) when (failure is InvalidDataException or IOException)
         {
-            DeleteIfThere(disk, temporary);
+            DeleteIfExists(disk, temporary);
             if (failure is StorageException or FileNotFoundException)
             {
                 throw;
@@ -97,7 +97,7 @@ internal static class CompressedCheckpoint
     /// <summary>The name of a copy that is not finished. Every release deletes such files when it starts.</summary>
     public static string TemporaryOf(string path) => path + Suffix + CheckpointFile.Temporary;
 
-    private static bool Compress(IDisk disk, string path, string temporary, Func<bool> goOn)
+    private static bool Compress(IDisk disk, string path, string temporary, Func<bool> shouldContinue)
     {
         using var source = disk.Open(path, DiskOpen.Read);
         using var target = disk.Open(temporary, DiskOpen.Create);
@@ -108,14 +108,14 @@ internal static class CompressedCheckpoint
             for (long at = 0; at < source.Length;)
             {
                 var read = source.Read(piece, at);
-                if (read == 0 || !goOn())
+                if (read == 0 || !shouldContinue())
                 {
                     return false;
                 }
 
                 packed.Write(piece, 0, read);
                 at += read;
-                if (at >= Math.Min(TestedBytes, source.Length) && !IsWorthIt(written.Length, at))
+                if (at >= Math.Min(TestedBytes, source.Length) && !SavesEnough(written.Length, at))
                 {
                     return false;
                 }
@@ -125,13 +125,13 @@ internal static class CompressedCheckpoint
         written.Flush();
         target.Sync();
         source.DropCache();
-        return IsWorthIt(target.Length, source.Length);
+        return SavesEnough(target.Length, source.Length);
     }
 
-    private static bool IsWorthIt(long packedBytes, long bytes) => packedBytes < bytes - (bytes / 8);
+    private static bool SavesEnough(long packedBytes, long bytes) => packedBytes < bytes - (bytes / 8);
 
     /// <summary>Decompresses the copy and verifies it against the checksum at its end, which is all that a later reader will have.</summary>
-    private static bool Verify(IDisk disk, string path, string temporary, Func<bool> goOn)
+    private static bool Verify(IDisk disk, string path, string temporary, Func<bool> shouldContinue)
     {
         using var file = disk.Open(temporary, DiskOpen.Read);
         using var packed = Read(file);
@@ -163,7 +163,7 @@ internal static class CompressedCheckpoint
                 return isWhole ? true : throw new DamagedFileException(path, 0, "the SHA-256 at its end does not match its content");
             }
 
-            if (!goOn())
+            if (!shouldContinue())
             {
                 return false;
             }
@@ -176,7 +176,7 @@ internal static class CompressedCheckpoint
 
     private static GZipStream Read(IDiskFile file) => new(new BufferedStream(new DiskStream(file), 256 << 10), CompressionMode.Decompress);
 
-    private static void DeleteIfThere(IDisk disk, string path)
+    private static void DeleteIfExists(IDisk disk, string path)
     {
         if (disk.FileExists(path))
         {

@@ -17,7 +17,7 @@ namespace Kv.Persistence.GarbageCollection;
 public sealed class HeapTrimmer : IDisposable
 {
     /// <summary>Time between two polls of the heap size.</summary>
-    public static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Time between two steps.</summary>
     public static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(2);
@@ -31,13 +31,13 @@ public sealed class HeapTrimmer : IDisposable
     /// <summary>A heap with up to this many bytes of objects is compacted, if that frees at least as much.</summary>
     public const long MovableBytes = 48 << 20;
 
-    private const int CalmLooks = 3;
+    private const int StablePolls = 3;
     private const int YoungCollections = 4;                    // per step, which gives twenty in five steps
     private readonly Heap _heap;
     private readonly ITimer _timer;
     private long _trimmed = SmallHeapBytes;                    // the size after the last trim, or any smaller size since
     private long _highest;
-    private int _calm;
+    private int _stablePolls;
     private int _left;
 
     /// <summary>Starts polling the heap.</summary>
@@ -47,7 +47,7 @@ public sealed class HeapTrimmer : IDisposable
     {
         ArgumentNullException.ThrowIfNull(clock);
         _heap = heap;
-        _timer = clock.CreateTimer(_ => Look(), null, LookInterval, Timeout.InfiniteTimeSpan);
+        _timer = clock.CreateTimer(_ => Poll(), null, PollInterval, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Starts trimming this process's heap. Returns null with the server GC, which manages this itself.</summary>
@@ -65,7 +65,7 @@ public sealed class HeapTrimmer : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _timer.Dispose();
 
-    private void Look()
+    private void Poll()
     {
         if (_left > 0)
         {
@@ -76,7 +76,7 @@ public sealed class HeapTrimmer : IDisposable
             Watch(_heap.Committed());
         }
 
-        _timer.Change(_left > 0 ? StepInterval : LookInterval, Timeout.InfiniteTimeSpan);
+        _timer.Change(_left > 0 ? StepInterval : PollInterval, Timeout.InfiniteTimeSpan);
     }
 
     private void Watch(long bytes)
@@ -84,13 +84,13 @@ public sealed class HeapTrimmer : IDisposable
         _trimmed = Math.Max(SmallHeapBytes, Math.Min(_trimmed, bytes));
         if (bytes <= _trimmed + _trimmed / 4)
         {
-            (_highest, _calm) = (0, 0);
+            (_highest, _stablePolls) = (0, 0);
         }
         else if (bytes > _highest + _highest / 64)
         {
-            (_highest, _calm) = (bytes, 0);                    // still growing
+            (_highest, _stablePolls) = (bytes, 0);                    // still growing
         }
-        else if (++_calm == CalmLooks)
+        else if (++_stablePolls == StablePolls)
         {
             _left = Steps;
         }
@@ -115,7 +115,7 @@ public sealed class HeapTrimmer : IDisposable
             _heap.Compact();
         }
 
-        (_trimmed, _highest, _calm) = (Math.Max(SmallHeapBytes, _heap.Committed()), 0, 0);
+        (_trimmed, _highest, _stablePolls) = (Math.Max(SmallHeapBytes, _heap.Committed()), 0, 0);
     }
 
     /// <summary>A garbage-collected heap.</summary>

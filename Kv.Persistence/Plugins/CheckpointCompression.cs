@@ -75,7 +75,7 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
     private void Compress(CheckpointFile.Entry entry, CancellationToken stop)
     {
         var since = clock.GetTimestamp();
-        if (!CompressedCheckpoint.TryWrite(disk, entry.Path, Rest))
+        if (!CompressedCheckpoint.TryWrite(disk, entry.Path, Throttle))
         {
             return;
         }
@@ -93,7 +93,7 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
 
         ended(entry.Path, null);
 
-        bool Rest()
+        bool Throttle()
         {
             Wait(clock.GetElapsedTime(since), stop);
             since = clock.GetTimestamp();

@@ -19,7 +19,7 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     {
         if (system.Serialization.FindSerializerForType(typeof(object)) is NewtonSoftJsonSerializer json)
         {
-            RememberedUnions.UseIn(json.Settings);
+            CachingUnionConverter.UseIn(json.Settings);
         }
 
         return new(KvClients.Get(system, config), new EventStoreLimits((int)(config.GetByteSize("max-batch-bytes", 512 * 1024) ?? 512 * 1024), config.GetInt("max-txn-ops", 128)));

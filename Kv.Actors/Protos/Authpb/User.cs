@@ -2,7 +2,7 @@ using Google.Protobuf;
 
 namespace Kv.Actors.Protos.Authpb;
 
-// Its hash does not show when it is made into text.
+// ToString hides the password hash.
 
 public partial class User : ICustomDiagnosticMessage
 {

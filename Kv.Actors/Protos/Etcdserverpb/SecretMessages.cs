@@ -2,7 +2,7 @@ using Google.Protobuf;
 
 namespace Kv.Actors.Protos.Etcdserverpb;
 
-// Messages with passwords, hashes or tokens say no more than their type when they are made into text, also inside others.
+// Messages with passwords, hashes or tokens print only their type in ToString, even when nested in other messages.
 
 public partial class AuthenticateRequest : ICustomDiagnosticMessage
 {

@@ -2,7 +2,7 @@ using Google.Protobuf;
 
 namespace Kv.Actors.Protos.Internal;
 
-// What becomes a token does not show when it is made into text.
+// ToString hides the token's secret.
 
 public partial class InternalAuthenticateRequest : ICustomDiagnosticMessage
 {

@@ -9,7 +9,7 @@ namespace Kv.Client.Connections;
 /// <param name="markerPrefix">The prefix of the markers of <see cref="KvTransaction.CommitOnceAsync"/>, which the client adds to the caller's keys.</param>
 internal sealed class KeyAccess(string markerPrefix)
 {
-    private const int MostKeys = 6;
+    private const int MaxKeys = 6;
     private const int LongestKey = 100;
     private readonly OrderedDictionary<string, (bool Reads, bool Writes)> _keys = new(StringComparer.Ordinal);
 
@@ -44,8 +44,8 @@ internal sealed class KeyAccess(string markerPrefix)
     /// <inheritdoc/>
     public override string ToString()
     {
-        var told = _keys.Take(MostKeys).Select(static key => $"{(key.Value.Reads ? key.Value.Writes ? "read and write" : "read" : "write")} {key.Key}");
-        return string.Join(", ", told) + (_keys.Count > MostKeys ? $" and {_keys.Count - MostKeys} more" : "");
+        var told = _keys.Take(MaxKeys).Select(static key => $"{(key.Value.Reads ? key.Value.Writes ? "read and write" : "read" : "write")} {key.Key}");
+        return string.Join(", ", told) + (_keys.Count > MaxKeys ? $" and {_keys.Count - MaxKeys} more" : "");
     }
 
     private static string Describe(KvRange range)

@@ -63,14 +63,14 @@ internal sealed class KvEndpointProvider(KvGroup instances) : IServiceEndpointPr
             {
                 _known = now;
                 _read.TrySetResult();
-                await TellAsync().ConfigureAwait(false);
+                await NotifyAsync().ConfigureAwait(false);
             }
         }
         finally
         {
-            await TellAsync().ConfigureAwait(false);             // the next caller starts over, or gets the error
+            await NotifyAsync().ConfigureAwait(false);             // the next caller starts over, or gets the error
         }
     }
 
-    private Task TellAsync() => Interlocked.Exchange(ref _changed, new CancellationTokenSource()).CancelAsync();
+    private Task NotifyAsync() => Interlocked.Exchange(ref _changed, new CancellationTokenSource()).CancelAsync();
 }

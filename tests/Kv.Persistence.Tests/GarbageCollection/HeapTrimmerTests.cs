@@ -44,7 +44,7 @@ public sealed class HeapTrimmerTests : IDisposable
         for (var i = 0; i < 60; i++)
         {
             _committed += Small;
-            Pass(HeapTrimmer.LookInterval);
+            Pass(HeapTrimmer.PollInterval);
         }
 
         Assert.Equal((0, 0), (_young, _full));

@@ -9,13 +9,13 @@ namespace Kv.Actors.Events;
 /// Akka's JSON serializer calls this converter for every value that it writes. The original reads the attributes by reflection each time, which takes a fifth
 /// of the CPU time of a program that stores small events.
 /// </remarks>
-internal sealed class RememberedUnions : DiscriminatedUnionConverter
+internal sealed class CachingUnionConverter : DiscriminatedUnionConverter
 {
     private readonly ConditionalWeakTable<Type, object> _known = [];
 
     /// <summary>Replaces the original converter in a serializer's settings. The serialized form does not change.</summary>
     public static void UseIn(JsonSerializerSettings settings) =>
-        settings.Converters = [.. settings.Converters.Select(static converter => converter.GetType() == typeof(DiscriminatedUnionConverter) ? new RememberedUnions() : converter)];
+        settings.Converters = [.. settings.Converters.Select(static converter => converter.GetType() == typeof(DiscriminatedUnionConverter) ? new CachingUnionConverter() : converter)];
 
     /// <inheritdoc/>
     public override bool CanConvert(Type objectType)

@@ -8,15 +8,15 @@ using Xunit;
 namespace Kv.Actors.Tests.Events;
 
 /// <summary>Tests that Akka's JSON serializer writes and reads the same with the converter that remembers types.</summary>
-public sealed class RememberedUnionsTests
+public sealed class CachingUnionConverterTests
 {
     [Fact]
     public void Records_unions_and_references_to_actors_keep_their_form()
     {
         using var system = ActorSystem.Create("json", ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }"));
         var (original, remembering) = (new NewtonSoftJsonSerializer((ExtendedActorSystem)system), new NewtonSoftJsonSerializer((ExtendedActorSystem)system));
-        RememberedUnions.UseIn(remembering.Settings);
-        Assert.Contains(remembering.Settings.Converters, static converter => converter is RememberedUnions);
+        CachingUnionConverter.UseIn(remembering.Settings);
+        Assert.Contains(remembering.Settings.Converters, static converter => converter is CachingUnionConverter);
         object[] events = [new Bought("tea", 3, 1.5m, FSharpOption<string>.Some("green"), system.DeadLetters), FSharpOption<int>.Some(7), FSharpResult<int, string>.NewError("sold out"), "text", 5];
         foreach (var one in events)
         {
