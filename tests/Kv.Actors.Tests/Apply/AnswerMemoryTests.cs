@@ -8,7 +8,10 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Apply;
 
-/// <summary>A store may have more values in its files than fit into memory: a write that answers with them must not read them on every member, and again whenever one starts.</summary>
+/// <summary>
+/// A store's files may hold more values than fit into memory. A write that returns such values must not read them on every member, or again at every
+/// start.
+/// </summary>
 public sealed class AnswerMemoryTests
 {
     private static readonly ByteString _from = ByteString.CopyFromUtf8("a"), _to = ByteString.CopyFromUtf8("z");
@@ -53,7 +56,7 @@ public sealed class AnswerMemoryTests
 
     [Theory]
     [MemberData(nameof(Writes))]
-    public void Values_for_an_answer_are_not_read_where_nobody_waits_for_it(string kind)
+    public void Values_for_a_response_are_not_read_if_no_caller_waits_for_it(string kind)
     {
         Assert.Equal(KvError.None, _machine.Apply(Request(kind), isAwaited: false).Error);
         Assert.Equal((5, 0), (_machine.Store.CurrentRevision, _file.Reads));
@@ -63,7 +66,7 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    public void What_a_delete_answers_with_is_read_while_the_client_takes_it()
+    public void The_response_of_a_delete_is_read_as_the_client_consumes_it()
     {
         var answer = Assert.IsType<DeleteRangeResponseEncoder>(_machine.Apply(Request("delete")).Response);
         Assert.Equal((3, 0), (answer.Deleted, _file.Reads));
@@ -73,7 +76,7 @@ public sealed class AnswerMemoryTests
     }
 
     [Fact]
-    public void A_transactions_answer_has_all_that_was_asked_for()
+    public void A_transaction_response_has_all_requested_values()
     {
         var response = Assert.IsType<TxnResponse>(_machine.Apply(Request("txn")).Response);
         Assert.Equal((3, 1, 2), (response.Responses[0].ResponseRange.Kvs.Count, response.Responses[1].ResponsePut.PrevKv.Version, response.Responses[2].ResponseDeleteRange.PrevKvs.Count));

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Apply;
 
-/// <summary>A log of changes of permissions and of what users do, checked by a plain model of who may see and write which letter when.</summary>
+/// <summary>Compares a log of permission changes and user requests with a plain model of which user may read and write which key at each point.</summary>
 public sealed class AuthModelTests
 {
     private const string Letters = "abcdefgh";
@@ -23,7 +23,7 @@ public sealed class AuthModelTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(20261218)]
-    public void Nobody_is_shown_or_changes_a_key_that_is_not_his_then(int seed)
+    public void No_user_reads_or_changes_a_key_without_current_permission(int seed)
     {
         var random = new Random(seed);
         var (machine, model) = (new StateMachine(new NodeId(1), quotaBytes: 0), new Model());
@@ -58,7 +58,7 @@ public sealed class AuthModelTests
                 published.Add((machine.Publish((ulong)step + 1, 1), model.Copy()));
             }
 
-            // A member that lags serves an old root: by the permissions of that time, keys and all.
+            // A lagging member serves an old root, with the permissions and keys of that time.
             if (published.Count > 0)
             {
                 var (root, then) = published[random.Next(published.Count)];
@@ -138,7 +138,7 @@ public sealed class AuthModelTests
         }
     }
 
-    /// <summary>A letter, letters up to another, or all from one on.</summary>
+    /// <summary>A single letter, a range of letters, or an open-ended range.</summary>
     private static (ByteString Key, ByteString End) AnyRange(Random random)
     {
         var from = random.Next(Letters.Length);
@@ -162,7 +162,10 @@ public sealed class AuthModelTests
         _ => [],
     };
 
-    /// <summary>Lists, and a loop over every key: nothing merged, nothing remembered. Between two letters lies a key that nobody writes, and one beyond the last.</summary>
+    /// <summary>
+    /// A naive model: lists and a loop over every key, without merging or caching. An unwritten key lies between any two letters, and another after
+    /// the last.
+    /// </summary>
     private sealed class Model
     {
         private static readonly string[] _keys = [.. Letters.SelectMany(static letter => (string[])[$"{letter}", $"{letter}x"]), "z"];
@@ -186,7 +189,7 @@ public sealed class AuthModelTests
             return copy;
         }
 
-        /// <summary>Whether a change is one that succeeds.</summary>
+        /// <summary>Whether a change succeeds.</summary>
         public bool Apply(InternalRaftRequest change)
         {
             switch (change.BodyCase)
@@ -242,7 +245,7 @@ public sealed class AuthModelTests
 
         public bool MayRead(string user, ByteString key, ByteString end) => Selected(key, end).All(one => MayRead(user, one));
 
-        /// <summary>Notes which keys hang on which lease after a request that was carried out.</summary>
+        /// <summary>Records which keys are attached to which lease after a successful request.</summary>
         public void Follow(InternalRaftRequest request, object response)
         {
             switch (request.BodyCase)

@@ -8,7 +8,7 @@ public class AutoCompactorTests
 {
     private static readonly MonotonicTime _start = new(1_000_000_000);
 
-    /// <summary>Runs a compactor for <paramref name="minutes"/>; the revision is the minute. Answers (minute, target) of each compaction.</summary>
+    /// <summary>Runs a compactor for <paramref name="minutes"/>; the revision is the minute. Returns (minute, target) of each compaction.</summary>
     private static List<(int Minute, long Target)> Run(AutoCompactor compactor, int minutes, Func<int, bool>? succeeds = null, Func<int, long>? revisionAt = null)
     {
         var done = new List<(int, long)>();
@@ -54,7 +54,7 @@ public class AutoCompactorTests
         Run(AutoCompactor.Periodic(TimeSpan.FromHours(1), _start), 400, revisionAt: _ => 7));
 
     [Fact]
-    public void Paused_it_samples_but_does_not_compact()
+    public void While_paused_it_samples_but_does_not_compact()
     {
         var compactor = AutoCompactor.Periodic(TimeSpan.FromHours(1), _start);
         compactor.Pause();
@@ -64,7 +64,7 @@ public class AutoCompactorTests
     }
 
     [Fact]
-    public void Revision_mode_keeps_that_many_every_five_minutes() => Assert.Equal(
+    public void Revision_mode_keeps_the_configured_number_of_revisions_every_five_minutes() => Assert.Equal(
         [(5, 95), (10, 100), (15, 105)],
         Run(AutoCompactor.Revisions(10, _start), 19));
 
@@ -76,7 +76,7 @@ public class AutoCompactorTests
     }
 
     [Fact]
-    public void It_says_when_it_wants_to_be_asked_and_ignores_earlier_calls()
+    public void It_reports_its_next_due_time_and_ignores_earlier_calls()
     {
         var compactor = AutoCompactor.Revisions(10, _start);
         Assert.Equal(_start.Plus(TimeSpan.FromMinutes(5)), compactor.NextCheck);

@@ -17,11 +17,11 @@ public class DataVersionTests
     [InlineData(1, new[] { 9, 9, 1 }, 1)]                     // the last one runs the old release still
     [InlineData(1, new int[0], 1)]
     [InlineData(DataVersion.Latest, new[] { 1, 9 }, DataVersion.Latest)]
-    public void The_version_is_what_all_members_know_and_never_goes_back(int inForce, int[] known, int next) =>
+    public void The_version_is_the_highest_that_all_members_know_and_never_decreases(int inForce, int[] known, int next) =>
         Assert.Equal(next, DataVersion.Next(inForce, Members(known)));
 
     [Fact]
-    public void A_program_that_does_not_know_the_version_is_told_so()
+    public void A_program_that_does_not_know_the_version_gets_an_error()
     {
         var newer = DataVersion.Latest + 1;
         Assert.Throws<NewerDataException>(() => DataVersion.Next(1, Members(newer, newer)));

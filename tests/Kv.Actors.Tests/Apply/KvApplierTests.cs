@@ -11,7 +11,7 @@ namespace Kv.Actors.Tests.Apply;
 
 public sealed class KvApplierTests
 {
-    /// <summary>The whole of the key-value reference at once: whatever the model answers, the store answers.</summary>
+    /// <summary>Tests the whole key-value reference at once: the store must answer exactly as the model does.</summary>
     [Theory]
     [InlineData(1, 300)]
     [InlineData(1001, 300)]
@@ -196,7 +196,7 @@ public sealed class KvApplierTests
     }
 
     [Fact]
-    public void A_parsed_requests_bytes_are_taken_over_and_a_slice_of_a_larger_array_is_copied()
+    public void The_bytes_of_a_parsed_request_are_reused_and_a_slice_of_a_larger_array_is_copied()
     {
         var parsed = PutRequest.Parser.ParseFrom(new PutRequest { Key = ByteString.CopyFromUtf8("key") }.ToByteArray());
         Assert.Same(KvMapper.Take(parsed.Key), KvMapper.Take(parsed.Key));

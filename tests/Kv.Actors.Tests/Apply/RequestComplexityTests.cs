@@ -30,7 +30,7 @@ public sealed class RequestComplexityTests
     [InlineData("0800", false)]                                // a field of another type is skipped, as by the parser
     [InlineData("12040a000a00", true)]                         // an operation with two ranges
     [InlineData("120422002200", true)]
-    [InlineData("12040a002a00", false)]                        // a range and a field that nobody knows
+    [InlineData("12040a002a00", false)]                        // a range and an unknown field
     public void An_operation_has_one_request(string txn, bool isExcessive) =>
         Assert.Equal(isExcessive, RequestComplexity.IsTxnExcessive(Convert.FromHexString(txn), Limit));
 
@@ -43,7 +43,7 @@ public sealed class RequestComplexityTests
     public void A_message_of_a_watch_stream_has_one_request(string watch, bool isExcessive) => Assert.Equal(isExcessive, RequestComplexity.IsWatchExcessive(Convert.FromHexString(watch)));
 
     [Fact]
-    public void Transactions_too_deep_for_protobuf_are_refused_without_going_down()
+    public void Transactions_too_deep_for_protobuf_are_refused_without_descending_into_them()
     {
         var txn = Array.Empty<byte>();
         for (var i = 0; i < 5000; i++)
@@ -58,8 +58,8 @@ public sealed class RequestComplexityTests
     [InlineData("0aff")]
     [InlineData("12020a")]
     [InlineData("ffffffff")]
-    [InlineData("0b0c")]                                       // a group, which no field of these is
-    public void What_is_no_message_is_said_to_be_none(string hex)
+    [InlineData("0b0c")]                                       // a group; these messages have none
+    public void Malformed_bytes_are_reported_as_no_message(string hex)
     {
         var bytes = Convert.FromHexString(hex);
         Assert.Throws<InvalidDataException>(() => RequestComplexity.IsTxnExcessive(bytes, Limit));
@@ -73,7 +73,7 @@ public sealed class RequestComplexityTests
     [InlineData(128, 10_000)]
     [InlineData(50_000, 200_000)]
     [InlineData(int.MaxValue, int.MaxValue / 2)]
-    public void The_limit_grows_with_that_of_operations(int maxOps, int expected) => Assert.Equal(expected, RequestComplexity.MaxTxnParts(maxOps));
+    public void The_limit_grows_with_the_operation_limit(int maxOps, int expected) => Assert.Equal(expected, RequestComplexity.MaxTxnParts(maxOps));
 
     private static byte[] Nested(int field, byte[] message)
     {

@@ -43,7 +43,7 @@ public class RequestTextTests
     }
 
     [Fact]
-    public void No_value_and_no_password_is_in_it_and_its_length_is_bounded()
+    public void The_text_has_no_values_or_passwords_and_a_bounded_length()
     {
         Assert.Equal("header:<ID:7 > auth_user_add:<>", Describe(new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "peter", Password = "secret" } }));
         var many = new TxnRequest();
@@ -54,7 +54,7 @@ public class RequestTextTests
     }
 
     [Fact]
-    public void A_key_that_is_no_text_is_escaped() =>
+    public void A_binary_key_is_escaped() =>
         Assert.Equal("""key:"a\"\x00\xffü" range_end:"\x00" limit:1 """, RequestText.Describe(new RangeRequest
         {
             Key = ByteString.CopyFrom([(byte)'a', (byte)'"', 0, 0xff, 0xc3, 0xbc]),

@@ -115,7 +115,7 @@ public sealed class RequestValidationTests
     }));
 
     [Fact]
-    public void A_stream_takes_no_orders_and_no_bounds()
+    public void A_range_stream_refuses_descending_order_and_revision_filters()
     {
         Assert.Equal(KvError.None, RequestValidation.CheckRangeStream(new RangeRequest { Key = B("k"), SortOrder = RangeRequest.Types.SortOrder.Ascend }));
         Assert.Equal(KvError.RangeStreamSort, RequestValidation.CheckRangeStream(new RangeRequest { Key = B("k"), SortOrder = RangeRequest.Types.SortOrder.Descend }));
@@ -135,7 +135,7 @@ public sealed class RequestValidationTests
     }
 
     [Fact]
-    public void A_transaction_costs_its_dearer_branch()
+    public void A_transaction_costs_as_much_as_its_costlier_branch()
     {
         Assert.Equal(0, RequestValidation.PutCost(Txn([Get("a"), Del("b")])));
         Assert.Equal(256 + 3, RequestValidation.PutCost(Txn([Put("a", "22")], Put("b", "1"))));

@@ -35,7 +35,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
     }
 
     [Fact]
-    public async Task While_a_snapshot_is_loaded_readers_have_what_was_and_what_comes_waits_its_turn()
+    public async Task While_a_snapshot_loads_readers_see_the_old_state_and_new_entries_wait()
     {
         var disk = NewDisk(1);
         var ten = Write(disk, "k", "ten", index: 10);
@@ -65,7 +65,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_was_loaded_while_it_came_takes_the_place_of_everything_without_reading_a_leaf_again()
+    public async Task A_state_loaded_during_the_transfer_is_installed_without_reading_a_leaf_again()
     {
         var (source, disk) = (NewDisk(1), NewDisk(2));
         var meta = Write(source, "k", new string('v', 20_000), index: 10);
@@ -87,9 +87,9 @@ public sealed class SnapshotInstallTests : PatientTestKit
         Assert.Equal("eleven", TestRequests.Value(_roots.Current, "k"));
     }
 
-    /// <summary>A member that came back was ready a request's time-out later when what it had told of itself was in the snapshot already.</summary>
+    /// <summary>Regression: a returning member became ready one request time-out late if the snapshot already held its published attributes.</summary>
     [Fact]
-    public async Task What_this_member_told_of_itself_is_answered_when_the_snapshot_holds_it_and_else_waits()
+    public async Task A_publish_request_is_answered_if_the_snapshot_holds_it_and_waits_otherwise()
     {
         var (disk, raft) = (NewDisk(1), new Recorder(Sys));
         var meta = Write(disk, "k", "ten", index: 10, member: new ClusterMember(_self, "one", ["http://a:2380"], ["http://a:2379"], IsLearner: false));
@@ -104,7 +104,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_snapshot_that_is_damaged_on_the_shelf_ends_the_store_and_readers_keep_what_they_have()
+    public async Task A_damaged_stored_snapshot_stops_the_store_and_readers_keep_their_state()
     {
         var disk = NewDisk(1);
         var meta = Write(disk, "k", "ten", index: 10);
@@ -123,14 +123,16 @@ public sealed class SnapshotInstallTests : PatientTestKit
         Assert.Empty((await raft.TakeAsync()).OfType<RaftCommand.Applied>());
     }
 
-    /// <summary>The machine goes away at each change to the disk in turn, from the first piece on. What Raft was told of is there after it,
-    /// what lies there under its name is whole, and otherwise the snapshot is taken in when it is offered again.</summary>
+    /// <summary>
+    /// Crashes the machine at each disk change in turn, from the first chunk on. A snapshot reported to Raft survives the crash, and a file under its
+    /// final name is complete. Otherwise the snapshot is accepted when it is offered again.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public async Task A_crash_at_any_step_of_taking_one_in_leaves_all_of_it_or_one_that_can_be_taken_in_again(int seed)
+    public async Task A_crash_at_any_step_leaves_the_snapshot_complete_or_able_to_be_received_again(int seed)
     {
         var (crashes, told) = (0, 0);
         for (var step = 1; ; step++)
@@ -180,7 +182,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         return disk;
     }
 
-    /// <summary>A snapshot of one key with lease 7, whole on the snapshots.</summary>
+    /// <summary>Stores a complete snapshot of one key with lease 7.</summary>
     private static SnapshotMeta Write(SimDisk disk, string key, string value, ulong index, ClusterMember? member = null)
     {
         var machine = new StateMachine(new NodeId(2), 0);
@@ -227,7 +229,9 @@ public sealed class SnapshotInstallTests : PatientTestKit
         return Props.Create(() => new StoreActor(setup));
     }
 
-    /// <summary>Sends a snapshot as a leader does, until it is stored or refused, or the disk is gone. What Raft was told of it, if anything.</summary>
+    /// <summary>
+    /// Sends a snapshot as a leader does, until it is stored or refused, or the disk is gone. Returns the message that Raft got about it, if any.
+    /// </summary>
     private async Task<RaftCommand.SnapshotArrived?> TakeInAsync(SimDisk disk, SnapshotMeta meta, byte[] bytes)
     {
         const int ChunkBytes = 4096;
@@ -242,7 +246,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         while (true)
         {
             parent.Child.Tell(next);
-            // Of no use, and so answered at once, also by a successor of one that failed over a disk that is gone.
+            // This message is useless and so is answered at once, even by an actor that restarted after losing its disk.
             parent.Child.Tell(new PeerMessage.SnapshotOffer(SnapshotMeta.Empty, 1, ReadOnlyMemory<byte>.Empty) { From = two });
             PeerMessage.SnapshotAck? answer = null;
             while (await parent.NextAsync<object>() is var told && told is not PeerCommand.Send { Message: PeerMessage.SnapshotAck { Id.IsEmpty: true } })

@@ -56,7 +56,7 @@ public class StateMachineTests
     }
 
     [Fact]
-    public void A_body_of_a_later_version_stops_the_member_rather_than_let_it_differ() =>
+    public void A_body_of_a_later_version_stops_the_member_rather_than_let_it_diverge() =>
         Assert.Throws<NewerDataException>(() => _machine.Apply(new InternalRaftRequest { Header = new RequestHeader { Id = 3 } }));
 
     [Fact]
@@ -100,7 +100,7 @@ public class StateMachineTests
     }
 
     [Fact]
-    public void A_no_space_alarm_refuses_what_grows_the_store_and_nothing_else_until_it_is_cleared()
+    public void A_no_space_alarm_refuses_only_growing_writes_until_it_is_cleared()
     {
         Apply<PutResponse>(Put("a", "1"));
         Apply<LeaseGrantResponse>(Grant(7, 60));
@@ -151,7 +151,7 @@ public class StateMachineTests
     }
 
     [Fact]
-    public void Past_the_quota_puts_are_answered_with_no_space_and_the_alarm_is_asked_for_until_it_is_raised()
+    public void Past_the_quota_puts_fail_with_no_space_and_the_alarm_is_requested_until_it_is_raised()
     {
         var machine = New(quota: 200_000);
         var big = new string('x', 10_000);
@@ -171,7 +171,7 @@ public class StateMachineTests
     }
 
     [Fact]
-    public void Members_come_change_are_promoted_and_go_for_good()
+    public void Members_are_added_updated_promoted_and_permanently_removed()
     {
         _machine.Apply(Change(ConfChangeType.AddNode, 1, Member(1, "http://a")));
         _machine.Apply(Change(ConfChangeType.AddLearner, 2, Member(2, "http://b")));
@@ -191,14 +191,14 @@ public class StateMachineTests
         MemberSet Members() => _machine.Publish(1, 1).Members;
     }
 
-    /// <summary>A checkpoint is the state: whatever happens next happens alike on both.</summary>
+    /// <summary>A checkpoint holds the whole state, so later requests have the same effect on both.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void A_state_restored_from_a_checkpoint_equals_the_original_and_goes_on_alike(int seed)
+    public void A_state_restored_from_a_checkpoint_equals_the_original_and_behaves_the_same(int seed)
     {
         var random = new Random(seed);
         var machine = New();

@@ -64,9 +64,11 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(0, _waiting.Count);
     }
 
-    /// <summary>A thousand transactions of a hundred bytes, each over all keys, kept the leader from sending heartbeats for half a minute.</summary>
+    /// <summary>
+    /// Regression: a thousand transactions of a hundred bytes, each over all keys, kept the leader from sending heartbeats for half a minute.
+    /// </summary>
     [Fact]
-    public async Task A_batch_that_takes_long_is_applied_in_turns_between_which_raft_hears_of_it_and_nothing_overtakes_it()
+    public async Task A_long_batch_is_applied_in_turns_with_progress_reports_to_raft_and_nothing_overtakes_it()
     {
         var store = Start(applyTurn: TimeSpan.Zero);
         var puts = Enumerable.Range(0, 4).Select(i => Waiting<PutResponse>(_waiting, Put("a", $"{i}"))).ToList();
@@ -95,7 +97,7 @@ public sealed class StoreActorBatchTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Raft_has_its_turn_on_the_thread_that_they_share_before_the_next_part_is_applied()
+    public async Task Raft_runs_on_the_shared_thread_before_the_next_part_is_applied()
     {
         const ulong Entries = 10;
         var store = Start(applyTurn: TimeSpan.Zero, dispatcher: "one-thread");
@@ -109,7 +111,7 @@ public sealed class StoreActorBatchTests : PatientTestKit
             }
         };
         var raft = Sys.ActorOf(Props.Create(() => new Raft(hear)).WithDispatcher("one-thread"));
-        await raft.Ask<ActorIdentity>(new Identify(null), Patience);       // until it has started, what it is told waits elsewhere
+        await raft.Ask<ActorIdentity>(new Identify(null), Patience);       // messages wait elsewhere until it has started
         store.Tell(new StoreCommand.Apply(new LogSlice([.. Enumerable.Range(1, (int)Entries).Select(static i => Entry((ulong)i, Put("a", $"{i}"), id: 0, term: 1))]), 1), raft);
         await all.Task.WaitAsync(Patience);
         Assert.All(seen, static one => Assert.Equal(one.Told, one.Applied));
@@ -126,9 +128,12 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(2UL, _others.ExpectMsg<RaftCommand.Applied>().Root.AppliedIndex);
     }
 
-    /// <summary>Keep-alives that waited for a new leader's first entry met a lessor that was not promoted yet, and failed; one that waited for a grant was told that there is no such lease.</summary>
+    /// <summary>
+    /// Regression: keep-alives that waited for a new leader's first entry failed because the lessor was not promoted yet. A keep-alive that waited
+    /// for a grant got "lease not found".
+    /// </summary>
     [Fact]
-    public async Task The_lessor_learns_of_a_batch_before_anyone_who_waits_for_it()
+    public async Task The_lessor_learns_of_a_batch_before_any_waiter()
     {
         var seen = new List<(string Told, ulong Published)>();
         Action<object> hear = told => seen.Add((told.GetType().Name, _roots.Current.AppliedIndex));
@@ -158,16 +163,16 @@ public sealed class StoreActorBatchTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Another_member_s_request_is_decoded_from_its_bytes_and_answers_nobody()
+    public async Task A_request_of_another_member_is_decoded_from_its_bytes_and_has_no_local_caller()
     {
         var store = Start();
         Tell(store, term: 1, Put("a", "1"));
         Assert.Equal("1", Value(await _roots.WaitForAsync(1), "a"));
     }
 
-    /// <summary>Ids hold 16 bits of the member's: one cluster of three in twenty thousand has two members whose ids can meet.</summary>
+    /// <summary>Request ids hold 16 bits of the member id, so they can collide in one of twenty thousand three-member clusters.</summary>
     [Fact]
-    public async Task An_entry_with_the_id_of_a_request_that_waits_here_is_applied_as_the_log_has_it()
+    public async Task An_entry_with_the_id_of_a_waiting_request_is_applied_from_the_bytes_in_the_log()
     {
         var store = Start();
         var own = Waiting<PutResponse>(_waiting, Put("own", "1"));
@@ -222,9 +227,12 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(KvError.FutureRev, (await physical.Answered.WaitAsync(Patience)).Error);
     }
 
-    /// <summary>A thousand compactions in a row had a thousand threads read all keys, each with a state of its own in memory; a restart did it again.</summary>
+    /// <summary>
+    /// Regression: a thousand consecutive compactions made a thousand threads read all keys, each holding its own state in memory. A restart repeated
+    /// this.
+    /// </summary>
     [Fact]
-    public async Task Compactions_in_a_row_are_hashed_one_at_a_time_and_only_the_last_that_waited()
+    public async Task Consecutive_compactions_are_hashed_one_at_a_time_and_only_the_latest_waiting_one_is_kept()
     {
         var executor = new HeldHashes();
         var store = Start(executor: executor);
@@ -244,7 +252,7 @@ public sealed class StoreActorBatchTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Running_out_of_space_is_proposed_as_one_alarm_however_many_puts_met_it()
+    public async Task Running_out_of_space_proposes_one_alarm_however_many_puts_hit_it()
     {
         var store = Start(quota: new StateMachine(new NodeId(1), 0).Store.Stats.SizeBytes + 115_000);
         var big = new string('x', 60_000);
@@ -261,9 +269,9 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.True(_roots.Current.Alarms.HasNoSpace);
     }
 
-    /// <summary>Raft sends no heartbeats yet. In turns a restart with a long log took half as long again.</summary>
+    /// <summary>Raft sends no heartbeats yet. Applying in turns made a restart with a long log take 50 % longer.</summary>
     [Fact]
-    public async Task What_is_applied_while_the_log_is_read_is_not_divided_into_turns()
+    public async Task Entries_applied_during_log_replay_are_not_divided_into_turns()
     {
         var store = Start(applyTurn: TimeSpan.Zero);
         store.Tell(new StoreCommand.Apply(new LogSlice([.. Enumerable.Range(0, 10).Select(_ => Entry(++_index, Put("a", "1"), id: 0, term: 1))]), 1) { IsRecovery = true }, _others.Ref);
@@ -271,9 +279,9 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(10, Assert.Single(Taken().OfType<WatchHubCommand.Applied>()).Changes.Count);
     }
 
-    /// <summary>An operator who had made room and disarmed the alarm got it back from the next member that restarted.</summary>
+    /// <summary>Regression: after an operator freed space and disarmed the alarm, the next member to restart raised it again.</summary>
     [Fact]
-    public async Task Writes_of_before_the_start_raise_no_alarm_and_are_reported_once_the_log_is_read()
+    public async Task Replayed_writes_raise_no_alarm_and_are_reported_once_the_log_is_read()
     {
         var store = Start(quota: new StateMachine(new NodeId(1), 0).Store.Stats.SizeBytes + 115_000);
         var big = new string('x', 60_000);
@@ -293,7 +301,7 @@ public sealed class StoreActorBatchTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_store_that_stops_fails_who_waits_for_it()
+    public async Task A_store_that_stops_fails_its_waiters()
     {
         var store = Start(stepRecords: 1, pause: TimeSpan.FromHours(1));
         Tell(store, term: 1, [.. Enumerable.Range(0, 10).Select(static i => Put("a", $"{i}"))]);
@@ -329,7 +337,7 @@ public sealed class StoreActorBatchTests : PatientTestKit
         store.Tell(
             new StoreCommand.Apply(new LogSlice([.. proposals.Select(proposal => new Entry(1, ++_index, EntryType.Normal, proposal.Bytes))]), 1), _others.Ref);
 
-    /// <summary>Returns once everything told before has been handled.</summary>
+    /// <summary>Returns once all earlier messages have been handled.</summary>
     private static Task<ActorIdentity> Settled(IActorRef store) => store.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(20));
 
     private List<object> Taken()

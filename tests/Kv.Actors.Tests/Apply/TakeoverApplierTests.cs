@@ -16,14 +16,14 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Apply;
 
-/// <summary>Tests that a cluster which takes over from another ends with exactly its state, whatever breaks on the way.</summary>
+/// <summary>Tests that a cluster which takes over from another ends with exactly that cluster's state, whatever fails meanwhile.</summary>
 public sealed class TakeoverApplierTests
 {
     private const ulong Cluster = 77;
 
     [Theory]
     [InlineData(1, 400)]
-    public void The_state_at_the_end_is_the_other_s_and_goes_on_alike(int firstSeed, int runs)
+    public void The_final_state_equals_the_source_and_behaves_the_same(int firstSeed, int runs)
     {
         var (copies, refused) = (0, 0);
         for (var seed = firstSeed; seed < firstSeed + runs; seed++)
@@ -56,7 +56,7 @@ public sealed class TakeoverApplierTests
     }
 
     [Fact]
-    public void A_cluster_with_data_of_its_own_takes_over_from_nobody()
+    public void A_cluster_with_its_own_data_does_not_take_over()
     {
         var machine = New();
         machine.Apply(Put("a", "1"));
@@ -64,7 +64,7 @@ public sealed class TakeoverApplierTests
         Assert.Equal("1", Value(machine.Publish(2, 1), "a"));
     }
 
-    /// <summary>A change that turns out otherwise here is noticed by its version, and the content is not served until it was copied anew.</summary>
+    /// <summary>A change with a different local result is detected by the key's version. The content is not served until it has been copied again.</summary>
     [Fact]
     public void A_change_that_does_not_fit_the_content_asks_for_a_new_copy()
     {
@@ -79,7 +79,7 @@ public sealed class TakeoverApplierTests
     }
 
     [Fact]
-    public void While_data_are_copied_nobody_is_an_administrator_but_those_of_the_copy_before()
+    public void While_data_is_copied_only_administrators_of_the_previous_copy_have_access()
     {
         var machine = New();
         Assert.Equal(KvError.None, machine.Publish(1, 1).CheckAdmin(AuthCaller.Anonymous));
@@ -98,7 +98,7 @@ public sealed class TakeoverApplierTests
     }
 
     [Fact]
-    public void Who_has_logged_in_stays_so_while_users_are_copied_again_until_his_password_changes()
+    public void A_login_survives_a_new_copy_of_the_users_until_the_password_changes()
     {
         var (machine, user) = (New(), new User { Name = Text("root"), Roles = { "root" }, Password = Text("hash") });
         Apply(machine, new TakeoverStep { Begin = new TakeoverBegin { SourceCluster = Cluster } }, id: 5);
@@ -114,11 +114,11 @@ public sealed class TakeoverApplierTests
 
     private static StateMachine New() => new(new NodeId(1), quotaBytes: 0);
 
-    /// <summary>Applies a step as the log gives it back.</summary>
+    /// <summary>Applies a step as it is read back from the log.</summary>
     private static KvError Apply(StateMachine machine, TakeoverStep step, ulong id = 1) =>
         machine.Apply(InternalRaftRequest.Parser.ParseFrom(new InternalRaftRequest { Header = new RequestHeader { Id = id, Internal = true }, Takeover = step }.ToByteArray())).Error;
 
-    /// <summary>One history: their clients write, the copier works, and everything that can break does.</summary>
+    /// <summary>One random history: clients of the source write, the copier runs, and every possible failure occurs.</summary>
     private sealed class Run(int seed)
     {
         private readonly RandomKv _random = new(seed);
@@ -144,7 +144,7 @@ public sealed class TakeoverApplierTests
                     case < 11:
                         Advance();
                         break;
-                    case 11 when _sent.Count > 0:                      // a step that was given up for lost, or of a leader that was replaced
+                    case 11 when _sent.Count > 0:                      // a step that was presumed lost, or one from a replaced leader
                         var (late, id) = _sent[_random.Random.Next(_sent.Count)];
                         Refused += Apply(_ours, late, id) == KvError.None ? 0 : 1;
                         break;
@@ -238,7 +238,7 @@ public sealed class TakeoverApplierTests
             Assert.All(theirs.Leases.InOrder(), lease => Assert.Equal(theirs.LeaseKeys.KeysOf(lease.Id).ToArray(), [.. ours.LeaseKeys.KeysOf(lease.Id)]));
         }
 
-        /// <summary>Everything but this cluster's own, and the time that leases have left.</summary>
+        /// <summary>Everything except this cluster's own data and the remaining TTLs of leases.</summary>
         private static EtcdMetadata Compared(StoreRoot root) => EtcdMetadataMapper.From(root) with
         {
             TakeoverJson = "",

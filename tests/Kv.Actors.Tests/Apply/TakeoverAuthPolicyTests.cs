@@ -9,11 +9,11 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Apply;
 
-/// <summary>Tests that nobody keeps a right here that he has lost at the etcd which is followed.</summary>
+/// <summary>Tests that no user keeps a permission here that was revoked in the source etcd.</summary>
 public sealed class TakeoverAuthPolicyTests
 {
     [Fact]
-    public void An_etcd_that_tells_its_auth_revision_has_users_copied_when_it_changed()
+    public void Users_are_copied_when_the_reported_auth_revision_changes()
     {
         var ours = Copied(withPermissions: true);
         Assert.Equal((false, false), (TakeoverAuthPolicy.IsCopyDue(ours, 9, isLast: false), TakeoverAuthPolicy.IsCopyDue(ours, 9, isLast: true)));
@@ -21,7 +21,7 @@ public sealed class TakeoverAuthPolicyTests
     }
 
     [Fact]
-    public void Of_an_etcd_that_does_not_tell_only_administrators_read_until_the_last_copy()
+    public void Without_a_reported_auth_revision_only_administrators_read_until_the_last_copy()
     {
         var ours = Copied(withPermissions: false);
         Assert.False(ReadsAsAlice(ours));
@@ -30,19 +30,19 @@ public sealed class TakeoverAuthPolicyTests
 
         var last = Copied(withPermissions: true);
         Assert.True(ReadsAsAlice(last));
-        Assert.True(TakeoverAuthPolicy.IsCopyDue(last, null, isLast: false)); // the end was given up: they go again
+        Assert.True(TakeoverAuthPolicy.IsCopyDue(last, null, isLast: false)); // the cutover was abandoned: they are removed again
     }
 
-    /// <summary>It was updated while it was followed: the revision is the same, and the permissions would be lost.</summary>
+    /// <summary>The source was updated during the takeover. Its revision is unchanged, so the permissions would be lost.</summary>
     [Fact]
-    public void Permissions_that_were_left_out_come_with_the_last_copy_in_any_case() => Assert.True(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false), 9, isLast: true));
+    public void Omitted_permissions_always_come_with_the_last_copy() => Assert.True(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false), 9, isLast: true));
 
     [Fact]
     public void Without_auth_roles_keep_their_permissions() => Assert.False(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false, isEnabled: false), null, isLast: false));
 
     private static bool ReadsAsAlice(AuthState state) => state.FindAccess("alice", out var access) == KvError.None && access.CanRead("app/a"u8);
 
-    /// <summary>What is left here of the users of an etcd.</summary>
+    /// <summary>The local remainder of the source etcd's users.</summary>
     private static AuthState Copied(bool withPermissions, bool isEnabled = true)
     {
         var theirs = AuthState.Load(

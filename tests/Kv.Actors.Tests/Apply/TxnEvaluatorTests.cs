@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Apply;
 
-/// <summary>Rules of transactions that random runs may miss, one by one. Source: docs/reference/semantics/kv.md §6 to §7.</summary>
+/// <summary>Tests transaction rules that random runs may miss. Source: docs/reference/semantics/kv.md §6 to §7.</summary>
 public sealed class TxnEvaluatorTests
 {
     private readonly KvApplier _applier = new(new MvccStore(), new LeaseTable());
@@ -30,7 +30,7 @@ public sealed class TxnEvaluatorTests
     }
 
     [Fact]
-    public void Inner_headers_tell_the_old_revision_before_the_first_write_and_the_new_one_after()
+    public void Inner_headers_have_the_old_revision_before_the_first_write_and_the_new_one_after()
     {
         var response = Run(Get("a"), Del("none"), Put("a"), Get("a"), Del("none"), new RequestOp { RequestTxn = new TxnRequest() }).Value!;
         Assert.Equal(2, response.Header.Revision);
@@ -44,11 +44,11 @@ public sealed class TxnEvaluatorTests
         Assert.True(response.Responses[5].ResponseTxn.Succeeded);
     }
 
-    /// <summary>Validation lets it pass, as in etcd, which panics when it applies it: on every member, and again after each start.</summary>
+    /// <summary>Validation accepts it, as in etcd. etcd then panics when applying it, on every member and after every restart.</summary>
     [Theory]
     [InlineData("a", KvError.KeyNotFound)]
     [InlineData("c", KvError.None)]
-    public void A_put_cannot_keep_the_value_of_a_key_that_was_deleted_with_all_from_one_on(string from, KvError expected)
+    public void A_put_cannot_keep_the_value_of_a_key_deleted_by_an_open_ended_range(string from, KvError expected)
     {
         Run(Put("b"));
         var delete = new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = B(from), RangeEnd = ByteString.CopyFrom(0) } };
@@ -60,7 +60,7 @@ public sealed class TxnEvaluatorTests
     }
 
     [Fact]
-    public void A_range_that_asks_for_the_transactions_own_revision_fails_all_of_it()
+    public void A_range_at_the_revision_of_its_own_transaction_fails_the_transaction()
     {
         Assert.Equal(KvError.FutureRev, Run(Put("a"), Get("a", 2)).Error);
         Assert.Equal(1, _applier.Store.CurrentRevision);
@@ -68,7 +68,7 @@ public sealed class TxnEvaluatorTests
     }
 
     [Fact]
-    public void A_negative_revision_is_compacted_in_a_transaction_and_newest_on_its_own()
+    public void A_negative_revision_means_compacted_in_a_transaction_and_newest_outside()
     {
         Assert.Equal(KvError.None, Run(Get("a", -1)).Error);        // the compact revision of a store never compacted
         Assert.Equal(KvError.Compacted, Run(Get("a", -2)).Error);
@@ -85,7 +85,7 @@ public sealed class TxnEvaluatorTests
     }
 
     [Fact]
-    public void A_missing_key_comes_before_a_missing_lease_unlike_in_a_put_on_its_own_and_undoes_everything()
+    public void A_missing_key_is_reported_before_a_missing_lease_unlike_in_a_single_put_and_undoes_everything()
     {
         var put = new RequestOp { RequestPut = new PutRequest { Key = B("b"), Lease = 9, IgnoreValue = true } };
         Assert.Equal(KvError.KeyNotFound, Run(Put("a"), put).Error);
@@ -95,9 +95,9 @@ public sealed class TxnEvaluatorTests
         Assert.Equal(1, _applier.Store.CurrentRevision);
     }
 
-    /// <summary>Found by random requests to an etcd and to this service.</summary>
+    /// <summary>Found by sending random requests to etcd and to this service.</summary>
     [Fact]
-    public void An_error_of_a_put_comes_before_one_of_a_range_wherever_they_stand()
+    public void A_put_error_takes_precedence_over_a_range_error_in_any_order()
     {
         var put = new RequestOp { RequestPut = new PutRequest { Key = B("b"), Lease = 9 } };
         Assert.Equal(KvError.LeaseNotFound, Run(Get("a", 99), put).Error);
@@ -106,7 +106,7 @@ public sealed class TxnEvaluatorTests
         Assert.Equal(KvError.FutureRev, Run(new RequestOp { RequestTxn = nested }, Get("a", -9), Put("c")).Error);
     }
 
-    /// <summary>A request of 330 KB with 27,000 ranges over a thousand keys ended every member, and again whenever it started.</summary>
+    /// <summary>Regression: a 330 KB request with 27,000 ranges over a thousand keys crashed every member, also after each restart.</summary>
     [Theory]
     [InlineData("range")]
     [InlineData("range at a revision before the keys")]
@@ -139,9 +139,9 @@ public sealed class TxnEvaluatorTests
         Assert.Equal(how == "range of what is put before it" ? 1 : 2, _applier.Store.CurrentRevision);
     }
 
-    /// <summary>Whoever reads each key once or twice, in as many ranges as he likes, is served, and so are a few ranges over everything.</summary>
+    /// <summary>A transaction that reads each key once or twice is served, however many ranges it has. So are a few ranges over all keys.</summary>
     [Fact]
-    public void Many_ranges_that_share_the_keys_among_them_are_answered()
+    public void Many_ranges_that_partition_the_keys_are_answered()
     {
         Run([.. Enumerable.Range(0, 1000).Select(static i => Put($"k{i:000}"))]);
         var all = new RequestOp { RequestRange = new RangeRequest { Key = B("k"), RangeEnd = B("l") } };
@@ -149,9 +149,9 @@ public sealed class TxnEvaluatorTests
         Assert.Equal(5000, Run([.. parts, all, all, all, all]).Value!.Responses.Sum(static one => one.ResponseRange.Kvs.Count));
     }
 
-    /// <summary>Its writes are there: the answer is found too large while it is made, as by etcd, whose limit is higher.</summary>
+    /// <summary>The writes are applied: the response turns out too large while it is built. etcd does the same, with a higher limit.</summary>
     [Fact]
-    public void An_answer_that_would_fill_the_memory_is_not_made()
+    public void A_response_that_would_exhaust_memory_is_not_built()
     {
         const int Bytes = 1_000_000;
         _applier.Apply(new PutRequest { Key = B("big"), Value = ByteString.CopyFrom(new byte[Bytes]) });
@@ -165,7 +165,7 @@ public sealed class TxnEvaluatorTests
         Assert.Null(_applier.Store.Publish().Get("big"u8));
     }
 
-    /// <summary>Whether values are equal follows from their lengths where those differ; which is greater does not.</summary>
+    /// <summary>Different lengths prove that values are unequal, but not which is greater.</summary>
     [Theory]
     [InlineData("b", true, false, false)]
     [InlineData("a", false, true, false)]

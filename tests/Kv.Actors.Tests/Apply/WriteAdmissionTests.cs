@@ -31,7 +31,7 @@ public sealed class WriteAdmissionTests
     [InlineData("akka/event-tags/a/1", 10_000, true)]
     [InlineData("akka/snapshots/a/1", 10_000, false)]                     // an eighth more, so that events can be deleted after it
     [InlineData("akka/snapshots/a/1", 30_000, true)]
-    [InlineData("akka/writers/a", 20_000, false)]                         // or nobody could recover
+    [InlineData("akka/writers/a", 20_000, false)]                         // otherwise no actor could recover
     [InlineData("other", 20_000, false)]
     public void Events_have_a_quota_of_their_own(string key, int bytes, bool isOver)
     {

@@ -24,7 +24,7 @@ public sealed class AuthChangesTests
     }
 
     [Fact]
-    public void Every_change_counts_and_what_changes_nothing_does_not()
+    public void Every_change_raises_the_auth_revision_and_a_no_op_does_not()
     {
         var state = AuthState.Empty;
         Assert.Equal(1UL, state.Revision);
@@ -66,12 +66,12 @@ public sealed class AuthChangesTests
     [InlineData("", "\0")]
     [InlineData("k", "k")]
     [InlineData("k", "a")]
-    public void A_permission_for_no_key_is_refused(string key, string end) =>
+    public void A_permission_for_an_empty_range_is_refused(string key, string end) =>
         Assert.Equal(KvError.InvalidAuthMgmt, AuthChanges.Apply(
             AuthState.Empty.AddRole("r"), new AuthRoleGrantPermissionRequest { Name = "r", Perm = new Permission { Key = B(key), RangeEnd = B(end) } }).Error);
 
     [Fact]
-    public void A_permission_for_the_same_keys_takes_the_place_of_the_one_before()
+    public void A_permission_for_the_same_keys_replaces_the_previous_one()
     {
         var state = AuthState.Empty.AddRole("r").Permit("r", "k", "m").Permit("r", "a").Permit("r", "k").Permit("r", "k", "m", Permission.Types.Type.Write);
         Assert.Equal(
@@ -80,18 +80,18 @@ public sealed class AuthChangesTests
     }
 
     [Fact]
-    public void A_deleted_role_is_taken_from_its_users()
+    public void A_deleted_role_is_removed_from_its_users()
     {
         var state = AuthState.Empty.AddRole("r").AddRole("s").AddUser("a").Grant("a", "s").Grant("a", "r").Permit("r", "k");
         Assert.Equal(["r", "s"], state.Users["a"].Roles);
         state = AuthChanges.Apply(state, new AuthRoleDeleteRequest { Role = "r" }).Value!;
         Assert.Equal(["s"], state.Users["a"].Roles);
-        state = state.AddRole("r").Permit("r", "k");            // a new role of that name is nobody's
+        state = state.AddRole("r").Permit("r", "k");            // a new role of that name has no users
         Assert.Equal(["s"], state.Users["a"].Roles);
     }
 
     [Fact]
-    public void What_etcd_stored_is_read_and_written_back_as_it_was()
+    public void Records_stored_by_etcd_round_trip_unchanged()
     {
         var stored = new User { Name = B("old"), Password = B("$2a$10$x"), Roles = { "a", "b" } };          // etcd 3.3 wrote no options
         var state = AuthState.Load(true, 0, [stored], [new Role { Name = B("a") }]);

@@ -8,7 +8,10 @@ using static Kv.Actors.Tests.Auth.AuthStates;
 
 namespace Kv.Actors.Tests.Auth;
 
-/// <summary>Tests permissions. User "a" may read r.., write w.., and both for b..; it may write all keys of lease 1, and not all of lease 2.</summary>
+/// <summary>
+/// Tests permissions. User "a" may read keys with prefix r, write those with w, and do both for b. The user may write all keys of lease 1, but not
+/// all of lease 2.
+/// </summary>
 public sealed class RequestAccessTests
 {
     private static readonly AuthState _state = Enabled()
@@ -48,10 +51,10 @@ public sealed class RequestAccessTests
         { "delete that shows what was there, where both are allowed", Delete("b", "c", prevKv: true), true },
     };
 
-    /// <summary>Alone, in either branch of a transaction, and nested in others (CVE-2026-33343), an operation needs the same.</summary>
+    /// <summary>An operation needs the same permissions alone, in either branch of a transaction, and in nested transactions (CVE-2026-33343).</summary>
     [Theory]
     [MemberData(nameof(Operations))]
-    public void An_operation_needs_the_same_wherever_it_stands(string name, RequestOp operation, bool allowed)
+    public void An_operation_needs_the_same_permissions_in_any_position(string name, RequestOp operation, bool allowed)
     {
         Assert.NotEmpty(name);
         var expected = allowed ? KvError.None : KvError.PermissionDenied;
@@ -79,9 +82,9 @@ public sealed class RequestAccessTests
         Assert.Equal(KvError.None, Check(new InternalRaftRequest { Txn = new TxnRequest { Compare = { new Compare { Key = B("r"), RangeEnd = B("s") } } } }));
     }
 
-    /// <summary>CVE-2026-33413: some of these once needed nothing.</summary>
+    /// <summary>CVE-2026-33413: some of these once needed no permission.</summary>
     [Fact]
-    public void What_only_administrators_may_do_is_refused_to_others_and_to_nobody()
+    public void Administrative_requests_are_refused_to_other_users_and_anonymous_callers()
     {
         InternalRaftRequest[] requests =
         [
@@ -108,7 +111,7 @@ public sealed class RequestAccessTests
             Assert.Equal(KvError.PermissionDenied, Check(request));
             Assert.Equal(KvError.UserEmpty, Check(request, ""));
             Assert.Equal(KvError.PermissionDenied, Check(request, "ghost"));
-            Assert.Equal(KvError.None, Check(request, "root", revision: 1));       // as in etcd, an old token of an administrator does
+            Assert.Equal(KvError.None, Check(request, "root", revision: 1));       // as in etcd, an administrator's old token is enough
         });
     }
 
@@ -125,7 +128,7 @@ public sealed class RequestAccessTests
     }
 
     [Fact]
-    public void A_lease_is_revoked_by_who_may_write_its_keys()
+    public void Revoking_a_lease_needs_write_permission_for_its_keys()
     {
         Assert.Equal(KvError.None, Check(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = 1 } }));
         Assert.Equal(KvError.PermissionDenied, Check(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = 2 } }));
@@ -142,7 +145,7 @@ public sealed class RequestAccessTests
     }
 
     [Fact]
-    public void The_members_own_requests_and_everything_while_auth_is_off_pass()
+    public void Internal_requests_always_pass_and_all_requests_pass_while_auth_is_off()
     {
         var revoke = new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = 2 }, Header = new RequestHeader { Internal = true } };
         Assert.Equal(KvError.None, RequestAccess.Check(_state, revoke, Keys));
@@ -151,7 +154,7 @@ public sealed class RequestAccessTests
         Assert.Equal(KvError.None, RequestAccess.Check(AuthChanges.Disable(_state).Value!, revoke, Keys));
     }
 
-    /// <summary>Permissions of all roles count together, and a look at them changes nothing.</summary>
+    /// <summary>The permissions of all roles add up, and checking them has no side effect.</summary>
     [Theory]
     [InlineData(7)]
     [InlineData(8)]

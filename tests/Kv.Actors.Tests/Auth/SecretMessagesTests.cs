@@ -13,7 +13,7 @@ public sealed class SecretMessagesTests
     private const string Secret = "S3cret";
 
     [Fact]
-    public void No_message_with_a_secret_shows_it_as_text_nor_does_one_around_it()
+    public void No_secret_appears_in_the_text_of_its_message_or_of_an_enclosing_one()
     {
         var secretive = new[] { AuthReflection.Descriptor, RpcReflection.Descriptor, InternalReflection.Descriptor }
             .SelectMany(static file => file.MessageTypes)

@@ -13,7 +13,7 @@ public sealed class SimpleTokensTests
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
     [Fact]
-    public void A_token_lives_from_use_to_use()
+    public void Each_use_extends_the_life_of_a_token()
     {
         var state = Enabled();
         _tokens.Add(SimpleTokens.Hide("x"), 1, state.Users["a"], At(0));
@@ -54,10 +54,10 @@ public sealed class SimpleTokensTests
     [InlineData("x", 0UL)]
     [InlineData("", 0UL)]
     [InlineData("12345678901234567890123456789012345678901234567890123456789012345.7", 0UL)]
-    public void A_tokens_index_is_read_from_what_anybody_may_have_sent(string token, ulong index) => Assert.Equal(index, SimpleTokens.IndexOf(token));
+    public void The_index_of_a_token_is_parsed_from_untrusted_input(string token, ulong index) => Assert.Equal(index, SimpleTokens.IndexOf(token));
 
     [Fact]
-    public void A_user_who_logs_in_again_and_again_loses_his_oldest_tokens_and_nobody_elses()
+    public void Repeated_logins_evict_only_the_oldest_tokens_of_that_user()
     {
         var state = Enabled();
         _tokens.Add(SimpleTokens.Hide("x"), 1, state.Users["root"], At(0));

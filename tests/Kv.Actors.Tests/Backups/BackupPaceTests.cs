@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Backups;
 
-/// <summary>Tests that a backup gives way to a busy store, and to no other.</summary>
+/// <summary>Tests that a backup yields only to a busy store.</summary>
 public sealed class BackupPaceTests
 {
     [Theory]
@@ -12,7 +12,7 @@ public sealed class BackupPaceTests
     [InlineData(100, 10, 0)]
     [InlineData(1, 1000, 0)]
     [InlineData(60_000, 1_000_000, 5000)]
-    public void It_rests_four_times_as_long_as_it_worked_beside_many_writes(int workedMs, ulong entries, int restMs)
+    public void Under_write_load_it_pauses_four_times_as_long_as_it_worked(int workedMs, ulong entries, int restMs)
     {
         var (clock, index) = (new FakeTimeProvider(), 7UL);
         var pace = new BackupPace(clock, () => index);

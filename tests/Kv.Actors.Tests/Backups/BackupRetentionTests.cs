@@ -75,7 +75,7 @@ public sealed class BackupRetentionTests
     }
 
     [Fact]
-    public void The_last_good_backup_of_a_replaced_lineage_stays_if_its_newest_has_rotted()
+    public void The_last_good_backup_of_a_replaced_lineage_stays_if_its_newest_is_corrupt()
     {
         var old = _bench.Start(Bootstrapped(1), keep: 3);
         var newest = old.Days(3);
@@ -176,7 +176,7 @@ public sealed class BackupRetentionTests
         Assert.Equal([37, 41], _bench.Revisions(member.Lineage));
     }
 
-    /// <summary>Restores, empty starts, stale members, restarts, wrong clocks, rot, alarms and lost keys, in random order.</summary>
+    /// <summary>Restores, empty starts, stale members, restarts, wrong clocks, corruption, alarms and lost keys, in random order.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1000)]

@@ -12,7 +12,7 @@ public sealed class BackupScheduleTests
     [Theory]
     [InlineData("kvactors-cdf818194e3a8c32-20261224T030000Z-1234.db")]
     [InlineData("kvactors-0000000000000001-20261224T030000Z-1.db")]
-    public void A_name_tells_cluster_time_and_revision(string name)
+    public void A_name_holds_cluster_time_and_revision(string name)
     {
         Assert.True(BackupFile.TryParse(name, out var file));
         Assert.Equal(new DateTime(2026, 12, 24, 3, 0, 0, DateTimeKind.Utc), file.Taken);
@@ -25,7 +25,7 @@ public sealed class BackupScheduleTests
     [InlineData("kvactors-1-20261324T030000Z-1.db")]
     [InlineData("kvactors-cdf818194e3a8c32-20261224T030000Z-1234.db.part")]
     [InlineData("kvactors-cdf818194e3a8c32-20261224T030000Z--4.db")]
-    public void Other_files_are_no_backups(string name) => Assert.False(BackupFile.TryParse(name, out _));
+    public void Other_files_are_not_backups(string name) => Assert.False(BackupFile.TryParse(name, out _));
 
     [Fact]
     public void The_leader_writes_at_once_and_another_member_only_if_there_is_still_none_later()

@@ -27,7 +27,7 @@ public sealed class BackupSearchTests
     }
 
     [Fact]
-    public void A_file_of_any_name_is_taken_as_it_is()
+    public void A_file_with_any_name_is_used_as_given()
     {
         _bench.Disk.Overwrite("/backup/saved.db", _bench.Disk.ReadAll(_bench.Start(Bootstrapped(1)).Days(3).Path));
         var (backup, damaged) = BackupSearch.Find(_bench.Disk, "/backup/saved.db", new BackupOwner(default, []));

@@ -18,7 +18,7 @@ public sealed class BackupWriterTests
     public BackupWriterTests() => _member = _bench.Start(Bootstrapped(1));
 
     [Fact]
-    public void One_backup_is_written_for_each_interval_and_old_ones_go()
+    public void One_backup_is_written_for_each_interval_and_old_ones_are_deleted()
     {
         for (var day = 0; day < 5; day++)
         {
@@ -157,7 +157,7 @@ public sealed class BackupWriterTests
     }
 
     [Fact]
-    public void A_newest_backup_that_has_rotted_is_reported_and_replaced()
+    public void A_corrupt_newest_backup_is_reported_and_replaced()
     {
         var rotted = _member.Days(2);
         _bench.Rot(rotted);
@@ -213,7 +213,7 @@ public sealed class BackupWriterTests
 
     /// <summary>Each change to the disk fails once, and the machine crashes at each of them once.</summary>
     [Fact]
-    public void Whatever_fails_a_whole_backup_is_left_and_none_is_half_there()
+    public void Any_failure_leaves_a_complete_backup_and_no_partial_one()
     {
         var total = Operations(static _ => { });
         Assert.InRange(total, 5, 100);

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Backups;
 
-/// <summary>Tests that whole nodes write backups, and that new clusters begin with them.</summary>
+/// <summary>Tests that whole nodes write backups, and that new clusters start from them.</summary>
 public sealed class RestoreTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-restore-").FullName;
@@ -16,7 +16,7 @@ public sealed class RestoreTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Each_backup_is_the_state_at_its_revision_and_a_new_cluster_begins_with_the_newest()
+    public async Task Each_backup_is_the_state_at_its_revision_and_a_new_cluster_starts_from_the_newest()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
         var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 0 }}\nkv.cluster.restore-bump-revision = off";
@@ -53,17 +53,17 @@ public sealed class RestoreTests : IDisposable
 
         await using (var node = await KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""))
         {
-            Assert.Equal(52, node.PublishedState.Current.Kv.CurrentRevision);      // the backup counts at the first start only
+            Assert.Equal(52, node.PublishedState.Current.Kv.CurrentRevision);      // the backup is used at the first start only
         }
 
-        // A member that has lost nothing but its identity keeps its data, whatever is left in the flags.
+        // A member that has lost only its identity keeps its data, regardless of leftover flags.
         File.Delete(Path.Combine(_folder, "new", "member", "kvactors-member"));
         await Assert.ThrowsAnyAsync<IOException>(() => KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""));
         Assert.Empty(Directory.GetFiles(Path.Combine(_folder, "new", "member", "snap"), "*.broken"));
     }
 
     [Fact]
-    public async Task Three_members_begin_with_one_file()
+    public async Task Three_members_start_from_one_file()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
         await using (var old = await TestCluster.FoundAsync(hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
@@ -78,9 +78,9 @@ public sealed class RestoreTests : IDisposable
         Assert.All(restored.Nodes.Values, static node => Assert.Equal(3, node.PublishedState.Current.Members.Count));
     }
 
-    /// <summary>By then the directory has a newer backup, which the others have written since, and with which it could not take part.</summary>
+    /// <summary>By then the others have written a newer backup. The member could not join them if it restored that one.</summary>
     [Fact]
-    public async Task A_founder_that_starts_late_gets_the_others_data()
+    public async Task An_initial_member_that_starts_late_gets_the_data_of_the_others()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
         var setting = $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}\nkv.cluster.restore-bump-revision = off";

@@ -39,7 +39,7 @@ public sealed class ClusterFenceTests
     }
 
     [Fact]
-    public async Task An_actor_that_was_held_up_goes_on_when_the_node_turns_out_to_be_in_no_cluster()
+    public async Task A_suspended_actor_continues_when_the_node_turns_out_to_be_in_no_cluster()
     {
         var judge = new JudgeActorSetup(_ttl, _clock);
         var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }").WithFallback(ReferenceConfig.ClusterRequirements);
@@ -58,7 +58,7 @@ public sealed class ClusterFenceTests
     }
 
     [Fact]
-    public async Task A_lease_is_renewed_six_times_in_its_life_and_counts_from_when_the_renewal_was_asked_for()
+    public async Task A_lease_is_renewed_six_times_per_ttl_and_counts_from_the_renewal_request()
     {
         await using var lease = Lease();
         _clock.Advance(_ttl / 6);

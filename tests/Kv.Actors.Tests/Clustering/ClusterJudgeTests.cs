@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Clustering;
 
-/// <summary>Tests who may begin, join and leave the Akka cluster.</summary>
+/// <summary>Tests which nodes may start, join and leave the Akka cluster.</summary>
 public sealed class ClusterJudgeTests
 {
     private static readonly ClusterNode _self = Node("a:1", 1);
@@ -12,7 +12,7 @@ public sealed class ClusterJudgeTests
     private readonly ClusterJudge _judge = new(_self);
 
     [Fact]
-    public void The_first_node_begins_a_cluster_on_condition_that_there_is_none()
+    public void The_first_node_starts_a_cluster_only_if_none_exists()
     {
         var enter = Assert.IsType<JudgeStep.Enter>(Decide(View(1)));
         Assert.Null(enter.Through);
@@ -22,7 +22,7 @@ public sealed class ClusterJudgeTests
     }
 
     [Fact]
-    public void A_node_joins_through_one_that_is_in_and_says_so_when_it_is_let_in()
+    public void A_node_joins_through_a_member_and_records_its_admission()
     {
         var (founder, joining) = (Node("b:1", 2) with { IsIn = true }, Node("c:1", 3));
         Assert.Equal(founder, Assert.IsType<JudgeStep.Enter>(Decide(View(3, joining, founder))).Through);
@@ -32,15 +32,15 @@ public sealed class ClusterJudgeTests
     }
 
     [Fact]
-    public void Nobody_begins_a_second_cluster_while_others_are_joining() =>
+    public void No_node_starts_a_second_cluster_while_others_are_joining() =>
         Assert.Null(Assert.IsType<JudgeStep.Wait>(Decide(View(1, Node("b:1", 2)))).Obstacle);
 
     [Fact]
-    public void A_node_waits_until_the_place_of_its_last_run_is_free() =>
+    public void A_node_waits_until_the_registration_of_its_previous_run_is_gone() =>
         Assert.IsType<JudgeStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true }, Node("a:1", 77))));
 
     [Fact]
-    public void A_node_that_was_joining_one_that_is_gone_gives_its_key_back_and_begins_anew()
+    public void A_node_whose_join_target_is_gone_releases_its_key_and_starts_over()
     {
         _judge.Entered(2);
         Assert.IsType<JudgeStep.BeginAnew>(Decide(View(3, _self)));
@@ -50,7 +50,7 @@ public sealed class ClusterJudgeTests
     }
 
     [Fact]
-    public void A_node_that_is_in_goes_on_when_the_one_that_let_it_in_is_gone()
+    public void An_admitted_node_continues_when_the_node_that_admitted_it_is_gone()
     {
         _judge.Entered(2);
         Assert.True(Assert.IsType<JudgeStep.Update>(Decide(View(3, _self, Node("b:1", 2)), _self, Node("c:1", 3))).Node.IsIn);
@@ -62,7 +62,7 @@ public sealed class ClusterJudgeTests
         _judge.Entered(5);
         Assert.IsType<JudgeStep.Wait>(Decide(View(4)));
         Assert.IsType<JudgeStep.BeginAnew>(Decide(View(5)));
-        Assert.IsType<JudgeStep.Leave>(Decide(View(5), _self));                                   // others may count on what it does
+        Assert.IsType<JudgeStep.Leave>(Decide(View(5), _self));                                   // other nodes may rely on its actions
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public sealed class ClusterJudgeTests
     [Theory]
     [InlineData("shop", "1.5.75", "kv.akka.system")]
     [InlineData("kv", "1.6.1", "1.6.1")]
-    public void A_node_that_does_not_fit_the_others_stays_out_and_says_why(string system, string akka, string named) =>
+    public void An_incompatible_node_stays_out_and_says_why(string system, string akka, string named) =>
         Assert.Contains(named, Assert.IsType<JudgeStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true, System = system, Akka = akka }))).Obstacle, StringComparison.Ordinal);
 
     [Fact]
@@ -96,7 +96,7 @@ public sealed class ClusterJudgeTests
         Assert.Contains("1.5.80", Assert.IsType<JudgeStep.Enter>(Decide(View(1, Node("b:1", 2) with { IsIn = true, Akka = "1.5.80" }))).Note, StringComparison.Ordinal);
 
     [Fact]
-    public void Of_two_that_cannot_reach_each_other_the_later_one_is_asked_to_leave()
+    public void Of_two_nodes_that_cannot_reach_each_other_the_later_one_is_evicted()
     {
         _judge.Entered(1);
         ClusterNode[] nodes = [_self with { IsIn = true }, Node("b:1", 2) with { IsIn = true }, Node("c:1", 3) with { IsIn = true }];
@@ -112,7 +112,7 @@ public sealed class ClusterJudgeTests
     }
 
     [Fact]
-    public void A_node_that_nobody_reaches_is_asked_to_leave_even_if_it_came_first()
+    public void A_node_that_no_other_reaches_is_evicted_even_if_it_came_first()
     {
         _judge.Entered(1);
         ClusterNode[] nodes = [Node("b:1", 2) with { IsIn = true, Misses = ["a:1", "c:1"] }, _self with { IsIn = true, Misses = ["b:1"] }, Node("c:1", 3) with { IsIn = true, Misses = ["b:1"] }];
@@ -122,7 +122,7 @@ public sealed class ClusterJudgeTests
     }
 
     [Fact]
-    public void A_node_is_read_as_it_was_written()
+    public void A_node_record_round_trips()
     {
         var node = _self with { IsIn = true, Attempt = 3, IsAskedOut = true, Misses = ["b:1"], Created = 7, Modified = 9 };
         var read = ClusterNode.Parse(System.Text.Encoding.UTF8.GetBytes(node.Key), node.ToJson(), 7, 9)!;
@@ -136,7 +136,7 @@ public sealed class ClusterJudgeTests
     [InlineData("[]")]
     [InlineData("{}")]
     [InlineData("{\"uid\":\"1\",\"system\":\"kv\",\"akka\":\"1\",\"in\":true}")]
-    public void Anything_else_under_the_prefix_is_named_as_an_obstacle(string value)
+    public void Any_other_key_under_the_prefix_is_reported_as_an_obstacle(string value)
     {
         var key = ClusterNode.Prefix + "x";
         Assert.Null(ClusterNode.Parse(System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(value), 1, 1));

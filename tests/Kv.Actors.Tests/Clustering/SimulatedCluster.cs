@@ -3,10 +3,13 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Tests.Clustering;
 
-/// <summary>An Akka cluster with its judges under virtual time: a store that expires leases, gossip, and a singleton on the oldest node that each one knows of. The seed decides everything.</summary>
+/// <summary>
+/// Simulates an Akka cluster and its membership policies in virtual time: a store that expires leases, gossip, and a singleton on the oldest node in
+/// each node's view. The seed determines everything.
+/// </summary>
 /// <remarks>
-/// Gossip is modelled as Akka has it: nodes that hear each other share who has joined and who was removed. Nothing else is known of the cluster: whoever sees itself as the oldest runs the singleton.
-/// A node that is let in hears of it a moment later, if it still waits for that.
+/// Gossip is modelled on Akka's: connected nodes share which nodes have joined and which were removed. Nodes know nothing else, so any node that sees
+/// itself as the oldest runs the singleton. An admitted node learns of its admission a moment later, if it is still waiting.
 /// </remarks>
 internal sealed class SimulatedCluster
 {
@@ -34,13 +37,13 @@ internal sealed class SimulatedCluster
         _nodes = [.. Enumerable.Range(0, nodes).Select(i => new Node(this, i))];
     }
 
-    /// <summary>Number of changes of the singleton's place.</summary>
+    /// <summary>Number of times that the singleton moved.</summary>
     public int Moves { get; private set; }
 
     /// <summary>Number of runs that ended by themselves.</summary>
     public int Departures { get; private set; }
 
-    /// <summary>The last events, for a failure.</summary>
+    /// <summary>The latest events, for a failure message.</summary>
     public string Trace => string.Join('\n', _trace);
 
     /// <summary>The nodes that run the singleton now.</summary>
@@ -81,7 +84,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>Stops all nodes, and starts them again soon. The keys of some are left: there was no majority any more that could have deleted them.</summary>
+    /// <summary>Stops all nodes, and restarts them soon. Some keys remain, as no majority was left to delete them.</summary>
     public void RestartAll(int keysLeft)
     {
         foreach (var node in _nodes)
@@ -181,7 +184,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>One node: its judge, its lease and what it has heard by gossip.</summary>
+    /// <summary>One node: its membership policy, its lease and its gossip state.</summary>
     private sealed class Node(SimulatedCluster cluster, int index)
     {
         private readonly string _address = $"{index}:1";
@@ -199,14 +202,14 @@ internal sealed class SimulatedCluster
 
         public int Self { get; private set; }
 
-        /// <summary>The nodes that it takes for members.</summary>
+        /// <summary>The nodes that it considers members.</summary>
         public SortedSet<int> Known { get; } = [];
 
         public HashSet<int> Removed { get; } = [];
 
         public bool IsUp => Runs && Known.Contains(Self);
 
-        /// <summary>A paused process handles nothing. When it goes on, its fence comes before its messages.</summary>
+        /// <summary>A paused process handles nothing. When it resumes, its fence runs before its messages.</summary>
         public bool RunsSingleton => IsUp && _pausedUntil <= cluster._now && Known.MinBy(uid => cluster._order[uid]) == Self && _fence.IsOpen;
 
         private bool ReachesStore => !cluster._cut[index, cluster._nodes.Length];
@@ -227,7 +230,7 @@ internal sealed class SimulatedCluster
                 }
                 else
                 {
-                    cluster._expiries[lease.Id] = cluster._now + Ttl + cluster._random.Next(2_000);          // from when there is a leader again
+                    cluster._expiries[lease.Id] = cluster._now + Ttl + cluster._random.Next(2_000);          // counted from when there is a leader again
                 }
             }
 
@@ -359,7 +362,7 @@ internal sealed class SimulatedCluster
 
         private void Judge() => _judge = new ClusterJudge(new ClusterNode(_address, Self) { System = "kv", Akka = "1", Attempt = _attempt });
 
-        /// <summary>Whoever lets it in from now on is not heard.</summary>
+        /// <summary>Any admission from now on is ignored.</summary>
         private void BeginAnew(string reason)
         {
             cluster.Note($"{index} begins anew: {reason}");
@@ -397,7 +400,7 @@ internal sealed class SimulatedCluster
             uid,
             cluster._nodes.Any(node => node.Self == uid && node.Runs && node._pausedUntil <= cluster._now && !cluster._cut[index, node.Index])))];
 
-        /// <summary>The node's own count of its lease, which it renews six times in its life.</summary>
+        /// <summary>The node's own view of its lease, which it renews six times per TTL.</summary>
         private sealed class Lease : IClusterLease
         {
             private readonly Node _node;

@@ -7,7 +7,7 @@ namespace Kv.Actors.Tests.Clustering;
 public sealed class SingletonSimulationTests
 {
     [Fact]
-    public void There_are_never_two_singletons_and_there_is_one_again_when_all_is_well()
+    public void There_are_never_two_singletons_and_there_is_one_again_after_the_faults()
     {
         var moves = 0;
         for (var seed = 1; seed <= TestLength.Of(25, 2000); seed++)
@@ -31,9 +31,9 @@ public sealed class SingletonSimulationTests
         Assert.True(moves > 100, $"the singleton moved {moves} times only: the faults do nothing");
     }
 
-    /// <summary>An application's process ends with its node, so nobody may end for what the last run has left behind.</summary>
+    /// <summary>An application's process ends with its node, so leftovers of the previous run must not end any node.</summary>
     [Fact]
-    public void When_all_were_stopped_or_killed_the_next_start_ends_no_node()
+    public void After_all_nodes_were_stopped_or_killed_the_next_start_ends_no_node()
     {
         for (var seed = 1; seed <= TestLength.Of(100, 5000); seed++)
         {

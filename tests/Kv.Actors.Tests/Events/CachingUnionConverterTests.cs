@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Events;
 
-/// <summary>Tests that Akka's JSON serializer writes and reads the same with the converter that remembers types.</summary>
+/// <summary>Tests that Akka's JSON serializer writes and reads the same with the converter that caches types.</summary>
 public sealed class CachingUnionConverterTests
 {
     [Fact]
@@ -20,7 +20,7 @@ public sealed class CachingUnionConverterTests
         object[] events = [new Bought("tea", 3, 1.5m, FSharpOption<string>.Some("green"), system.DeadLetters), FSharpOption<int>.Some(7), FSharpResult<int, string>.NewError("sold out"), "text", 5];
         foreach (var one in events)
         {
-            for (var time = 0; time < 2; time++)               // the second one is remembered
+            for (var time = 0; time < 2; time++)               // the second call uses the cache
             {
                 var bytes = remembering.ToBinary(one);
                 Assert.Equal(original.ToBinary(one), bytes);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Events;
 
-/// <summary>Holds the stored form of events, which every later release has to read.</summary>
+/// <summary>Pins the stored format of events, which every later release must read.</summary>
 public sealed class EventFormatTests
 {
     private static readonly EventRecord _event = new("0f8fad5b-d9cb-469f-a165-70867728950e", 0x0102030405060708, 1, "Added, Shop", "v2", ["green", "red"], "{}"u8.ToArray()) { Section = 300 };
@@ -35,7 +35,7 @@ public sealed class EventFormatTests
     [InlineData("hello", "The key k has an event of version 104, and this program reads version 1: it was written by a later release, or is not an event.")]
     [InlineData("", "The key k does not hold a valid event: Unable to read beyond the end of the stream.")]
     [InlineData("\u0001\u0001", "The key k does not hold a valid event: Unable to read beyond the end of the stream.")]
-    public void What_is_no_event_is_named(string value, string message) =>
+    public void Malformed_event_bytes_are_reported(string value, string message) =>
         Assert.Equal(message, Assert.Throws<InvalidDataException>(() => EventRecord.Decode(Encoding.UTF8.GetBytes(value), "k"u8)).Message);
 
     [Theory]
@@ -57,11 +57,11 @@ public sealed class EventFormatTests
     }
 
     [Fact]
-    public void Ids_of_an_application_with_a_name_are_not_those_of_the_one_without() => Assert.Null(new EventKeys("").IdOf(new EventKeys("shop").Id("cart")));
+    public void Ids_of_a_named_application_differ_from_those_of_the_unnamed_one() => Assert.Null(new EventKeys("").IdOf(new EventKeys("shop").Id("cart")));
 
     [Theory]
     [InlineData("", "A persistence id, a tag or an application's name must not be empty. (Parameter 'name')")]
     [InlineData(null, "has more than 4096 bytes. (Parameter 'name')")]
-    public void A_name_that_is_no_part_of_a_key_is_refused(string? name, string message) =>
+    public void A_name_that_cannot_be_part_of_a_key_is_refused(string? name, string message) =>
         Assert.EndsWith(message, Assert.Throws<ArgumentException>(() => new EventKeys("").EventsOf(name ?? new string('x', 5000))).Message, StringComparison.Ordinal);
 }

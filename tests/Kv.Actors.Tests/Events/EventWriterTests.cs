@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Events;
 
-/// <summary>Persistent actors of several processes, which die, are cut off and are taken for dead, on a store that loses answers.</summary>
+/// <summary>Tests persistent actors in several processes that die, are cut off or are presumed dead, on a store that loses responses.</summary>
 public sealed class EventWriterTests
 {
     private const int Ids = 4;
@@ -13,7 +13,7 @@ public sealed class EventWriterTests
     private const int Incarnations = 40;
 
     [Fact]
-    public void No_event_is_lost_or_doubled_and_no_id_has_two_writers()
+    public void No_event_is_lost_or_duplicated_and_no_id_has_two_writers()
     {
         for (var seed = 1; seed <= TestLength.Of(60, 3000); seed++)
         {
@@ -21,7 +21,7 @@ public sealed class EventWriterTests
         }
     }
 
-    /// <summary>The checks above must notice what they are for.</summary>
+    /// <summary>Proves that the checks above detect the errors that they target.</summary>
     [Fact]
     public void A_store_without_conditions_is_noticed() => Assert.Contains(Enumerable.Range(1, 10), static seed =>
     {
@@ -96,7 +96,7 @@ public sealed class EventWriterTests
                 Must(number <= all.Count && Text(all[(int)number - 1].Record) == text, $"{id} has lost event {number}, {text}");
             }
 
-            // An actor that has recovered knows all events before its own. Nobody else writes between these.
+            // A recovered actor knows all events before its own, and no other actor writes between its events.
             var writers = all.Select(static one => one.Record.WriterGuid).ToList();
             Must(writers.Distinct().Count() == writers.Where((writer, i) => i == 0 || writers[i - 1] != writer).Count(), $"{id} was written by two at a time: {string.Join(' ', writers)}");
             var order = found.Where(one => one.StartsWith($"{id} ", StringComparison.Ordinal)).ToList();
@@ -104,7 +104,7 @@ public sealed class EventWriterTests
             return all.Count;
         }
 
-        /// <summary>An actor: it recovers, writes some events and dies, whatever others do meanwhile.</summary>
+        /// <summary>Simulates an actor that recovers, writes some events and dies, regardless of the other actors.</summary>
         private async Task LiveAsync(string id, string name, EventWriter writer)
         {
             try
@@ -149,7 +149,10 @@ public sealed class EventWriterTests
             return all;
         }
 
-        /// <summary>Reads by tag, or the events of one id if there are no tags, and continues after some events from the last offset, as a projection does that starts again.</summary>
+        /// <summary>
+        /// Reads by tag, or the events of one id if there are no tags. After some events it resumes from the last offset, like a restarted
+        /// projection.
+        /// </summary>
         private async Task<List<string>> QueryAsync(bool isLive, CancellationToken cancel)
         {
             var (all, offset, isDone) = (isLive ? _seenLive : [], 0L, false);

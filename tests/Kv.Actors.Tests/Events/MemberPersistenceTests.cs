@@ -23,7 +23,7 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
     }
 
     [Fact]
-    public async Task When_their_quota_is_used_up_events_are_rejected_and_other_writes_go_on()
+    public async Task When_the_event_quota_is_used_up_events_are_rejected_and_other_writes_continue()
     {
         _cluster = await TestCluster.FoundAsync(hocon: "kv.events.quota-bytes = 64 KiB", names: ["a"]);
         var (node, answer) = (_cluster["a"], "");
@@ -40,9 +40,9 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
         Assert.StartsWith("6: xxx", await ContentOf(Start(node.System, "cart")), StringComparison.Ordinal);       // and actors still recover
     }
 
-    /// <summary>The first release kept them in the log of each member, where actors on several members had histories of their own under one id.</summary>
+    /// <summary>The first release kept events in each member's own log, so actors with one id had a separate history on each member.</summary>
     [Fact]
-    public async Task Actors_with_events_in_the_members_own_log_go_on_there()
+    public async Task Actors_with_events_in_the_local_log_of_a_member_keep_using_it()
     {
         _cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         foreach (var name in new[] { "a", "b" })

@@ -7,7 +7,10 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Events;
 
-/// <summary>The promises of the journal, the snapshot store and the queries, for persistent actors on two nodes. Each side runs them: members and clients.</summary>
+/// <summary>
+/// The guarantees of the journal, the snapshot store and the queries, for persistent actors on two nodes. These tests run for both members and
+/// clients.
+/// </summary>
 public abstract class PersistenceSpec
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -27,7 +30,7 @@ public abstract class PersistenceSpec
         Assert.Equal("0: ", await ContentOf(Start(other, "cart")));
     }
 
-    /// <summary>As after a network split: the old actor still lives, and knows of no other.</summary>
+    /// <summary>As after a network partition: the old actor is still alive and unaware of the new one.</summary>
     [Fact]
     public async Task The_actor_that_recovered_last_is_the_only_one_that_writes()
     {
@@ -81,7 +84,7 @@ public abstract class PersistenceSpec
     }
 
     [Fact]
-    public async Task What_cannot_be_stored_is_rejected_and_the_actor_goes_on()
+    public async Task An_event_that_cannot_be_stored_is_rejected_and_the_actor_continues()
     {
         var (one, other) = await StartAsync();
         var cart = Start(one, "cart");
@@ -92,7 +95,7 @@ public abstract class PersistenceSpec
         Assert.Equal("5003: apple", await ContentOf(Start(other, "cart")));
     }
 
-    /// <summary>JSON can write what C# makes of a collection expression, but not read it.</summary>
+    /// <summary>JSON can write the type that C# generates for a collection expression, but cannot read it.</summary>
     [Fact]
     public async Task An_event_that_could_not_be_read_again_is_rejected()
     {
@@ -106,7 +109,7 @@ public abstract class PersistenceSpec
     private sealed record Listed(IReadOnlyList<string> Items);
 
     [Fact]
-    public async Task A_snapshot_of_any_size_saves_the_events_before_it()
+    public async Task A_snapshot_of_any_size_replaces_the_events_before_it()
     {
         var (one, other) = await StartAsync();
         foreach (var size in new[] { 10, 1_700_000 })
@@ -125,7 +128,7 @@ public abstract class PersistenceSpec
     }
 
     [Fact]
-    public async Task Queries_find_what_is_there_and_what_comes()
+    public async Task Queries_find_existing_and_future_events()
     {
         var (one, other) = await StartAsync();
         var queries = PersistenceQuery.Get(other).ReadJournalFor<IReadJournal>("akka.persistence.query.journal.kv");
@@ -147,7 +150,7 @@ public abstract class PersistenceSpec
         Assert.All(found, static one => Assert.Equal(["fruit"], one.Tags));
         Assert.Equal(["a", "b/1"], [await ids.Reader.ReadAsync().AsTask().WaitAsync(Patience), await ids.Reader.ReadAsync().AsTask().WaitAsync(Patience)]);
 
-        // From the offset of an event come those after it, also those of the same transaction.
+        // A query from an event's offset returns all later events, including those of the same transaction.
         var again = await ((ICurrentEventsByTagQuery)queries).CurrentEventsByTag("fruit", found[0].Offset).RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience);
         Assert.Equal(all[1..], again.Select(Text));
         var byId = await ((ICurrentEventsByPersistenceIdQuery)queries).CurrentEventsByPersistenceId("a", 2, long.MaxValue).RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience);

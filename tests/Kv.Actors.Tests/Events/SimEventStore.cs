@@ -5,7 +5,10 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Kv.Actors.Tests.Events;
 
-/// <summary>A store in memory for several processes on one thread. It answers in an order drawn from a seed; it loses answers, and makes some writes long after their callers gave up.</summary>
+/// <summary>
+/// An in-memory store for several processes on one thread. It responds in a seeded random order, loses responses, and applies some writes long after
+/// their callers gave up.
+/// </summary>
 internal sealed class SimEventStore(int seed, double faults) : IEventStore
 {
     private readonly SortedDictionary<byte[], (ReadOnlyMemory<byte> Value, long Mod, long Create)> _keys = new(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
@@ -19,7 +22,7 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     /// <summary>The seed's numbers.</summary>
     public Prng Random { get; } = new((ulong)seed);
 
-    /// <summary>Whether conditions count; a store without them must make the test fail.</summary>
+    /// <summary>Whether conditions are checked. A store that ignores them must make the test fail.</summary>
     public bool HonoursConditions { get; init; } = true;
 
     /// <summary>Whether faults go on.</summary>
@@ -29,7 +32,7 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 
     public EventStoreLimits Limits { get; } = new(1 << 20, 128);
 
-    /// <summary>Lets one of the calls under way go on; false when there is none.</summary>
+    /// <summary>Advances one pending call; returns false if there is none.</summary>
     public bool Step()
     {
         if (_waiting.Count == 0)

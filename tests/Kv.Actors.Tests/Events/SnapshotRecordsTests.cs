@@ -12,7 +12,7 @@ public sealed class SnapshotRecordsTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Of_one_process_the_last_save_counts(int seed)
+    public void Within_one_process_the_last_save_wins(int seed)
     {
         var store = new SimEventStore(seed, faults: 0);
         var records = new SnapshotRecords(store, _keys);
@@ -20,10 +20,10 @@ public sealed class SnapshotRecordsTests
         Assert.Equal(3, Load(store));
     }
 
-    /// <summary>Each deleted the other's parts, and a load went on for ever.</summary>
+    /// <summary>Regression: each save deleted the other's parts, and a load never ended.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Of_two_processes_one_save_stays_whole(int seed)
+    public void With_two_processes_one_save_stays_complete(int seed)
     {
         var store = new SimEventStore(seed, faults: 0);
         Run(store, () => Task.WhenAll(Save(new SnapshotRecords(store, _keys), 1), Save(new SnapshotRecords(store, _keys), 2)));

@@ -41,7 +41,7 @@ public class ChangeReaderTests
     private static string Text(KvChanges changes) => string.Join(' ', changes.Items.Select(static change => (change.IsDelete ? "-" : "") + change.Key));
 
     [Fact]
-    public void Changes_come_by_revision_with_what_was_before()
+    public void Changes_arrive_by_revision_with_previous_values()
     {
         Write("a", "b1", "b2");
         Write("a");
@@ -60,7 +60,7 @@ public class ChangeReaderTests
     }
 
     [Fact]
-    public void What_is_compacted_is_told_with_the_state_to_go_on_from()
+    public void A_compaction_is_reported_with_the_state_to_resume_from()
     {
         for (var i = 0; i < 8; i++)
         {
@@ -80,9 +80,9 @@ public class ChangeReaderTests
         Assert.Equal(6, Assert.IsType<KvChanges>(ChangeReader.Read(root, _range, 6).Found).Revision);
     }
 
-    /// <summary>Otherwise a compaction right behind a write would take it from an audit trail that never lagged.</summary>
+    /// <summary>Otherwise a compaction directly after a write would hide that write from an audit trail that never lagged.</summary>
     [Fact]
-    public void Who_keeps_up_gets_what_was_made_and_compacted_in_one_batch()
+    public void A_reader_that_keeps_up_gets_changes_made_and_compacted_in_one_batch()
     {
         Write("a");
         Write("b1");
@@ -97,7 +97,7 @@ public class ChangeReaderTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void A_reader_misses_nothing_that_it_is_not_told_of(int seed)
+    public void A_reader_is_told_of_every_gap(int seed)
     {
         var random = new Prng((ulong)seed);
         var next = 2L;

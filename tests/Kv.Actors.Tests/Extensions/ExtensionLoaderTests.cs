@@ -10,20 +10,20 @@ public class ExtensionLoaderTests
     private const string Here = "Kv.Actors.Tests.Extensions";
 
     [Fact]
-    public void Classes_are_found_by_name_and_say_where_they_run()
+    public void Classes_are_found_by_name_and_declare_where_they_run()
     {
         var found = ExtensionLoader.Load([$"{Here}.Copier, Kv.Actors.Tests", $"{Here}.Holder,Kv.Actors.Tests", $"{Here}.Blocker, Kv.Actors.Tests"], "none");
         Assert.Equal([("Copier", true, false), ("Holder", true, true), ("Blocker", false, false)], found.Select(static type => (type.Name, type.TakesContext, type.RunsOnLeader)));
     }
 
-    /// <summary>An operator reads one line, and knows what to do.</summary>
+    /// <summary>One line must tell the operator what to do.</summary>
     [Theory]
     [InlineData("Copier", "it must be \"Namespace.Class, Assembly\"")]
     [InlineData("A.B, Not.There", "there is no Not.There.dll. Put it and its dependencies (dotnet publish) into /srv/extensions")]
     [InlineData($"{Here}.Copyer, Kv.Actors.Tests", $"{Here}.Copier")]
     [InlineData($"{Here}.NoActor, Kv.Actors.Tests", "derive it from ReceiveActor")]
     [InlineData($"{Here}.Demanding, Kv.Actors.Tests", "a public constructor whose only parameter is a KvContext")]
-    public void A_wrong_name_is_refused_with_what_to_do(string name, string what)
+    public void A_wrong_name_is_refused_with_a_remedy(string name, string what)
     {
         var refused = Assert.Throws<InvalidDataException>(() => ExtensionLoader.Load([name], "/srv/extensions"));
         Assert.StartsWith($"A setting cannot be used: kv.extensions has \"{name}\": ", refused.Message, StringComparison.Ordinal);
@@ -49,7 +49,7 @@ public class ExtensionLoaderTests
     [Theory]
     [InlineData("Copier", "it is listed twice")]
     [InlineData("ExtensionLoaderTests+Copier", "another extension is called Copier too")]
-    public void Two_of_one_name_are_refused(string second, string why) => Assert.Contains(
+    public void Two_extensions_with_one_name_are_refused(string second, string why) => Assert.Contains(
         why,
         Assert.Throws<InvalidDataException>(() => ExtensionLoader.Load([$"{Here}.Copier, Kv.Actors.Tests", $"{Here}.{second}, Kv.Actors.Tests"], "none")).Message,
         StringComparison.Ordinal);

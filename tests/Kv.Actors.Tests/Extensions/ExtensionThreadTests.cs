@@ -9,7 +9,7 @@ public class ExtensionThreadTests
     private static MonotonicTime At(int seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
     [Fact]
-    public void A_thread_that_does_not_answer_is_worth_a_warning_at_ever_longer_intervals()
+    public void An_unresponsive_thread_causes_warnings_at_growing_intervals()
     {
         var thread = new ExtensionThread();
         var warned = new List<int>();

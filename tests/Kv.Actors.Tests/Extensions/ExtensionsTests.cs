@@ -46,7 +46,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_extension_whose_stream_throws_is_counted_and_starts_again_and_the_node_goes_on()
+    public async Task An_extension_whose_stream_throws_is_counted_and_restarted_and_the_node_continues()
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Thrower", "Copier"));
         await UntilAsync(static () => Thrower.Starts.Count == 1);
@@ -60,9 +60,9 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_extensions_first_stream_waits_for_no_top_level_actor()
+    public async Task The_first_stream_of_an_extension_waits_for_no_top_level_actor()
     {
-        // Akka waits for a top-level supervisor of streams to start, and that one needed the very thread that waited.
+        // Akka waits for a top-level stream supervisor to start. Regression: that supervisor needed the waiting thread.
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("LateStreamer") + BusyGuardian.Hocon);
         await UntilAsync(() => Metric(node, "kvactors_extension_running", "LateStreamer") == "1");
         using var busy = await BusyGuardian.HoldAsync(node.System);
@@ -72,7 +72,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_extension_that_blocks_holds_up_nobody_else_and_is_named()
+    public async Task A_blocking_extension_delays_nothing_else_and_is_named()
     {
         Blocker.Release.Reset();
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Blocker", "Copier"));
@@ -90,7 +90,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_stops_though_an_extension_does_not_and_starts_again_on_its_data()
+    public async Task A_node_stops_even_if_an_extension_does_not_and_restarts_on_its_data()
     {
         Blocker.Release.Reset();
         try
@@ -114,7 +114,7 @@ public sealed class ExtensionsTests : IDisposable
     {
         await using var node = await KvNodeTests.StartAsync(_dir, "kv.max-extension-writes = 10, " + Hocon("Flooder") + LogLines.Hocon);
         var log = new LogLines(node.System);
-        // It begins with the changes after its start, so the first may be before that.
+        // It sees only changes after its start, so it may miss the first write.
         while (Metric(node, "kvactors_extension_writes_total", "Flooder") == "0")
         {
             await KvNodeTests.PutAsync(node, "flood", "1");
@@ -125,7 +125,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_extension_that_reads_too_slowly_holds_up_nobody_learns_what_it_misses_and_is_named()
+    public async Task A_slow_extension_delays_nothing_learns_of_its_gaps_and_is_named()
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("SlowReader") + LogLines.Hocon);
         var log = new LogLines(node.System);
@@ -144,7 +144,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_extension_of_another_version_is_named_with_what_to_do()
+    public async Task An_extension_of_another_version_is_named_with_a_remedy()
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Outdated") + LogLines.Hocon);
         var log = new LogLines(node.System);
@@ -153,7 +153,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_exception_that_nobody_caught_restarts_the_extension_it_comes_from()
+    public async Task An_unhandled_exception_restarts_the_extension_that_threw_it()
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Copier"));
         await UntilAsync(() => Metric(node, "kvactors_extension_running", "Copier") == "1");
@@ -164,7 +164,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_s_extension_moves_with_leadership_and_gives_back_its_lease()
+    public async Task A_leader_only_extension_moves_with_leadership_and_releases_its_lease()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: Hocon("Holder"), names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -199,7 +199,7 @@ public sealed class ExtensionsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_lease_that_nobody_can_renew_is_lost_for_its_holder()
+    public async Task A_lease_that_cannot_be_renewed_is_lost_for_its_holder()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();

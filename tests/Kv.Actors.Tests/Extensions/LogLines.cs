@@ -5,10 +5,10 @@ using Kv.Testing;
 
 namespace Kv.Actors.Tests.Extensions;
 
-/// <summary>The warnings and errors that an actor system logs from now on, for as long as the test likes.</summary>
+/// <summary>Collects the warnings and errors that an actor system logs from now on.</summary>
 internal sealed class LogLines
 {
-    /// <summary>Has the system publish them, and print none.</summary>
+    /// <summary>Makes the system publish them without printing them.</summary>
     public const string Hocon = "\nakka { loglevel = WARNING, loggers = [], stdout-loglevel = OFF }";
 
     private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();
@@ -21,7 +21,7 @@ internal sealed class LogLines
         system.EventStream.Subscribe(collector, typeof(Error));
     }
 
-    /// <summary>Waits for a line that begins so.</summary>
+    /// <summary>Waits for a line with a prefix.</summary>
     public async Task HasAsync(string start)
     {
         using var patience = new CancellationTokenSource(PatientTestKit.Patience);

@@ -11,7 +11,7 @@ public class MemoryGuardTests
     public MemoryGuardTests() => _guard = new MemoryGuard(800, new MemoryGuard.Heap(() => _used, () => (_done, _live), () => _asked++));
 
     [Fact]
-    public void Who_allocated_most_is_stopped_when_a_collection_has_shown_that_memory_is_short()
+    public void The_extension_that_allocated_most_is_stopped_when_a_collection_shows_that_memory_is_short()
     {
         (string, long)[] running = [("small", 10), ("greedy", 500), ("busy", 400)];
         _used = 799;
@@ -23,12 +23,12 @@ public class MemoryGuardTests
         Assert.Null(_guard.Check(running));                    // the collection is under way
         (_done, _live) = (1, 800);
         Assert.Equal("greedy", _guard.Check(running));
-        Assert.Null(_guard.Check(running));                    // the next one shows what that has freed
+        Assert.Null(_guard.Check(running));                    // the next collection shows how much that freed
         Assert.Equal(2, _asked);
     }
 
     [Fact]
-    public void Garbage_is_nobody_s_fault_and_a_heap_in_order_is_left_alone_until_it_has_grown()
+    public void Garbage_is_blamed_on_no_extension_and_a_healthy_heap_is_left_alone_until_it_grows()
     {
         (string, long)[] running = [("busy", 10_000)];
         _used = 900;

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Extensions;
 
-/// <summary>Tests messages of an extension's own between two members, over the members' own transport.</summary>
+/// <summary>Tests an extension's own messages between two members, over the peer transport.</summary>
 public sealed class MessageTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed class MessageTests
         var (asker, counter) = (new Recorder(here), new Recorder(there, "counter"));
         var count = new Count("stock/", [1, 2], TimeSpan.FromSeconds(5), "k", asker.Ref);
         var remote = here.ActorSelection($"{cluster.Url("b").Replace("http://", "akka.http://kv@", StringComparison.Ordinal)}/user/counter");
-        remote.Tell(new Unmarked("lost"));                       // is refused where it is sent, and harms nothing
+        remote.Tell(new Unmarked("lost"));                       // is refused at the sender, without side effects
         remote.Tell(count);
 
         var asked = await counter.NextAsync<Count>();
@@ -28,7 +28,7 @@ public sealed class MessageTests
         Assert.Empty(await counter.TakeAsync());
     }
 
-    /// <summary>The bytes come from whoever reaches the port: they make marked types only, and never an exception.</summary>
+    /// <summary>Anyone who reaches the port can send bytes, so they must decode only to marked types and never throw.</summary>
     [Theory]
     [InlineData("Kv.Actors.Tests.Extensions.MessageTests+Unmarked, Kv.Actors.Tests", "{}")]
     [InlineData("Kv.Actors.Extensions.IKvMessage, Kv.Actors", "{}")]
@@ -37,7 +37,7 @@ public sealed class MessageTests
     [InlineData("Kv.Actors.Tests.Extensions.MessageTests+Counted, Kv.Actors.Tests", "{\"Keys\":")]
     [InlineData("Kv.Actors.Tests.Extensions.MessageTests+Counted, Kv.Actors.Tests", "{\"Keys\":-1}")]
     [InlineData("", "")]
-    public void Other_bytes_become_a_message_that_nobody_takes(string manifest, string json)
+    public void Other_bytes_become_a_message_that_no_handler_accepts(string manifest, string json)
     {
         using var system = ActorSystem.Create("reader", "akka { loglevel = OFF, stdout-loglevel = OFF }");
         Assert.Equal("Unreadable", new MessageSerializer((ExtendedActorSystem)system).FromBinary(System.Text.Encoding.UTF8.GetBytes(json), manifest).GetType().Name);

@@ -6,7 +6,7 @@ namespace Kv.Actors.Tests.Extensions;
 public class RequestLimiterTests
 {
     [Fact]
-    public void More_than_the_limit_are_refused_until_one_ends()
+    public void Requests_beyond_the_limit_are_refused_until_one_ends()
     {
         var limiter = new RequestLimiter(2);
         Assert.True(limiter.TryBegin());
@@ -18,7 +18,7 @@ public class RequestLimiterTests
     }
 
     [Fact]
-    public void Refusals_are_worth_a_warning_whenever_they_have_doubled()
+    public void A_warning_is_logged_whenever_refusals_have_doubled()
     {
         var limiter = new RequestLimiter(0);
         Assert.Null(limiter.TakeWarning());

@@ -29,7 +29,7 @@ public sealed class Copier : ReceiveActor
     public static void Fail(string why) => throw new InvalidOperationException(why);
 }
 
-/// <summary>Throws at each change of <c>bad</c>, in a stream that nobody awaits, and says in <c>starts</c> how often it began.</summary>
+/// <summary>Throws at each change of <c>bad</c>, in a stream that is never awaited, and counts its starts in <c>starts</c>.</summary>
 public sealed class Thrower : ReceiveActor
 {
     public static readonly ConcurrentQueue<string> Starts = new();
@@ -79,7 +79,7 @@ public sealed class Flooder : ReceiveActor
     }
 }
 
-/// <summary>Stands still at the first change of <c>slow/</c> until <see cref="Release"/> is set, and tells what it is told of afterwards.</summary>
+/// <summary>Blocks at the first change of <c>slow/</c> until <see cref="Release"/> is set, and reports the notifications that follow.</summary>
 public sealed class SlowReader : ReceiveActor
 {
     public static readonly TaskCompletionSource Release = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -92,7 +92,7 @@ public sealed class SlowReader : ReceiveActor
     }
 }
 
-/// <summary>Fails as the runtime has it when a method is missing in another version of the service.</summary>
+/// <summary>Throws what the runtime throws when a method is missing in another version of the service.</summary>
 public sealed class Outdated : ReceiveActor
 {
     public Outdated() => throw new MissingMethodException("Method not found: 'Kv.Actors.Extensions.KvContext.Vanished'.");
@@ -112,7 +112,7 @@ public sealed class Holder : ReceiveActor
 /// <summary>Is no actor.</summary>
 public sealed class NoActor;
 
-/// <summary>Has a constructor that nobody can call.</summary>
+/// <summary>Has no usable constructor.</summary>
 public sealed class Demanding : ReceiveActor
 {
     public Demanding(string wish) => Receive<string>(_ => Sender.Tell(wish));

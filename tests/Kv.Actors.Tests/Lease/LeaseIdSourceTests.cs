@@ -19,7 +19,7 @@ public class LeaseIdSourceTests
     }
 
     [Fact]
-    public void A_restart_a_millisecond_later_does_not_meet_the_ids_of_the_run_before()
+    public void A_restart_a_millisecond_later_does_not_reuse_ids_of_the_previous_run()
     {
         var before = new LeaseIdSource(new NodeId(7), 1_700_000_000_000);
         var after = new LeaseIdSource(new NodeId(7), 1_700_000_000_001);

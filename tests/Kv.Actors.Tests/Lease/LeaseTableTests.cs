@@ -44,7 +44,7 @@ public sealed class LeaseTableTests
     }
 
     [Fact]
-    public void A_revoke_answers_the_keys_in_ascending_order_and_only_once()
+    public void A_revoke_returns_the_keys_in_ascending_order_and_only_once()
     {
         var table = new LeaseTable();
         table.Grant(new LeaseId(1), 10, out _);
@@ -66,7 +66,7 @@ public sealed class LeaseTableTests
     }
 
     [Fact]
-    public void Keys_once_taken_stay_as_they_were()
+    public void A_view_of_the_keys_does_not_change_later()
     {
         var table = new LeaseTable();
         var lease = new LeaseId(1);
@@ -84,9 +84,9 @@ public sealed class LeaseTableTests
         Assert.Equal(expected, taken.Select(static keys => string.Concat(keys.Select(Encoding.UTF8.GetString))));
     }
 
-    /// <summary>A keep-alive asks this each time: with a hundred thousand keys on a lease, going through all of them held up the whole member.</summary>
+    /// <summary>Every keep-alive makes this check. Regression: scanning a lease with a hundred thousand keys stalled the whole member.</summary>
     [Fact]
-    public void Whether_a_user_may_write_a_lease_s_keys_is_found_without_going_through_them()
+    public void Write_permission_for_the_keys_of_a_lease_is_checked_without_scanning_them()
     {
         var table = new LeaseTable();
         var lease = new LeaseId(1);

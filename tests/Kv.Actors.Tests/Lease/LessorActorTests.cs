@@ -41,7 +41,7 @@ public sealed class LessorActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_keep_alive_straight_to_the_clock_puts_the_deadline_off()
+    public async Task A_keep_alive_sent_directly_to_the_clock_extends_the_deadline()
     {
         var (lessor, clock) = Start();
         await Sync(lessor, Granted(1, 10));
@@ -59,7 +59,7 @@ public sealed class LessorActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_keep_alive_of_a_lease_that_runs_out_is_answered_when_its_revocation_is_applied()
+    public async Task A_keep_alive_of_an_expiring_lease_is_answered_when_its_revocation_is_applied()
     {
         var (lessor, _) = Start();
         await Sync(lessor, Granted(1, 10), Granted(2, 10), Granted(3, 60));
@@ -68,7 +68,7 @@ public sealed class LessorActorTests : PatientTestKit
         Task<KeepAliveReply>[] one = [KeepAlive(lessor, 1), KeepAlive(lessor, 1)];
         var two = KeepAlive(lessor, 2);
         Assert.Equal(new KeepAliveReply(KvError.None, 60), await KeepAlive(lessor, 3));
-        asked.Done.SetResult(KvError.None);                // proposed and carried out somewhere: it is the change here that counts
+        asked.Done.SetResult(KvError.None);                // the proposal succeeded elsewhere; only the local change counts
         await Sync(lessor);
         Assert.All((Task[])[.. one, two], static kept => Assert.False(kept.IsCompleted));
         // A new lease of the same id in the same batch is another lease.
@@ -81,7 +81,7 @@ public sealed class LessorActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_keep_alive_that_waits_for_a_revocation_is_told_when_another_member_leads_or_the_lessor_ends()
+    public async Task A_keep_alive_that_waits_for_a_revocation_is_answered_when_another_member_leads_or_the_lessor_stops()
     {
         var (lessor, _) = Start();
         await Sync(lessor, Granted(1, 10));
@@ -103,7 +103,7 @@ public sealed class LessorActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_keep_alive_by_mail_stands_behind_the_grant_it_may_have_overtaken()
+    public async Task A_keep_alive_sent_as_a_message_is_ordered_after_the_grant_that_it_may_have_overtaken()
     {
         var (lessor, clock) = Start();
         await Sync(lessor);
@@ -127,7 +127,7 @@ public sealed class LessorActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task No_more_revocations_are_outstanding_than_the_bound_and_answers_release_more()
+    public async Task Outstanding_revocations_are_bounded_and_each_answer_allows_more()
     {
         var (lessor, _) = Start(new LessorLimits { RevokeBatch = 4, MaxOutstandingRevokes = 10, RevokesPerSecond = 100_000 });
         await Sync(lessor, [.. Enumerable.Range(1, 25).Select(i => Granted(i, 5))]);
@@ -225,7 +225,7 @@ public sealed class LessorActorTests : PatientTestKit
         return reply.Task.WaitAsync(Patience);
     }
 
-    /// <summary>Returns once the lessor has carried these changes out, and everything told before.</summary>
+    /// <summary>Returns once the lessor has applied these changes and handled all earlier messages.</summary>
     private static async Task Sync(IActorRef lessor, params LeaseChange[] changes)
     {
         lessor.Tell(new LessorCommand.Applied(changes));

@@ -37,7 +37,7 @@ public sealed class LessorTests
     }
 
     [Fact]
-    public void A_promotion_gives_full_ttl_or_checkpoint_and_an_election_timeout_on_top()
+    public void A_promotion_gives_the_full_or_checkpointed_ttl_plus_an_election_timeout()
     {
         var lessor = Primary(new LeaseInfo(Id(1), 60, 0), new LeaseInfo(Id(2), 60, 10));
         Assert.Equal(At(11), lessor.NextDeadline);
@@ -77,7 +77,7 @@ public sealed class LessorTests
     }
 
     [Fact]
-    public void A_lease_handed_over_and_still_here_after_three_seconds_is_handed_over_again()
+    public void An_expired_lease_that_remains_after_three_seconds_is_handed_over_again()
     {
         var lessor = Primary();
         lessor.Grant(Id(1), 10, At(0));
@@ -135,7 +135,7 @@ public sealed class LessorTests
     }
 
     [Fact]
-    public void A_pile_up_at_promotion_is_spread_to_750_a_second_and_nothing_is_moved_earlier()
+    public void Expiries_that_pile_up_at_promotion_are_spread_to_750_a_second_and_none_moves_earlier()
     {
         var leases = Enumerable.Range(1, 5000).Select(i => new LeaseInfo(Id(i), i <= 4000 ? 10 : 12, 0)).ToArray();
         var lessor = Primary(leases);
@@ -228,7 +228,7 @@ public sealed class LessorTests
     }
 
     [Fact]
-    public void The_pacer_bounds_what_is_outstanding_and_what_a_second_brings()
+    public void The_throttle_bounds_outstanding_revocations_and_their_rate()
     {
         var limits = new LessorLimits { RevokeBatch = 64, MaxOutstandingRevokes = 100, RevokesPerSecond = 1000 }.Validate();
         var pacer = new RevokeRateLimiter(limits, At(0));

@@ -21,7 +21,7 @@ public sealed class SynchronizedLessorTests
     private static LeaseChange Granted(long id, long ttl) => new(LeaseChangeKind.Granted, Id(id), ttl);
 
     [Fact]
-    public void The_list_is_ordered_by_what_is_left()
+    public void The_list_is_ordered_by_remaining_ttl()
     {
         _lessor.Apply([Granted(3, 30), Granted(9, 10), Granted(1, 30)]);
         Assert.Equal([Id(9), Id(1), Id(3)], _lessor.InOrderOfExpiry());

@@ -16,7 +16,7 @@ public sealed class DowngradeRulesTests
     [InlineData("3", "3.6.0", null, KvError.WrongDowngradeVersionFormat)]
     [InlineData("v3.5", "3.6.0", null, KvError.WrongDowngradeVersionFormat)]
     [InlineData("3.5.x", "3.6.0", null, KvError.WrongDowngradeVersionFormat)]
-    public void Only_the_minor_version_before_may_be_gone_back_to(string version, string? cluster, string? running, KvError expected)
+    public void A_downgrade_may_only_target_the_previous_minor_version(string version, string? cluster, string? running, KvError expected)
     {
         Assert.Equal(expected, DowngradeRules.Check(version, cluster, running, out var target));
         Assert.True(expected != KvError.None || target == "3.5.0");

@@ -14,7 +14,7 @@ public sealed class IncarnationRecordTests
     private static readonly IncarnationRecord _first = IncarnationRecord.Next(null, new Incarnation(1000), 70, isFirst: true);
 
     [Fact]
-    public void The_file_holds_what_it_is_drawn_with()
+    public void The_file_has_its_documented_layout()
     {
         var peers = ImmutableSortedDictionary<ulong, ImmutableArray<ulong>>.Empty.Add(0xab, [900]).Add(9, [700, 800]);
         var record = IncarnationRecord.Next(_first, new Incarnation(2000), 70, isFirst: false) with { Doubt = "why", Peers = peers };
@@ -55,7 +55,7 @@ public sealed class IncarnationRecordTests
     public void Anything_else_is_refused(string json) => Assert.ThrowsAny<JsonException>(() => IncarnationRecordJson.FromJson(Encoding.UTF8.GetBytes(json)));
 
     [Fact]
-    public void Runs_count_up_also_when_the_clock_was_set_back()
+    public void Run_numbers_increase_even_when_the_clock_was_set_back()
     {
         Assert.Equal((ulong[])[1000, 2000], IncarnationRecord.Next(_first, new Incarnation(2000), 70, isFirst: false).Incarnations);
         var behind = IncarnationRecord.Next(_first, new Incarnation(10), 70, isFirst: false);
@@ -63,9 +63,9 @@ public sealed class IncarnationRecordTests
         Assert.True(IncarnationRecord.Next(behind, behind.Current, 70, isFirst: false).Current.Value > behind.Current.Value);
     }
 
-    /// <summary>With the same number twice nobody noticed that the disk had gone back.</summary>
+    /// <summary>Regression: a repeated number hid that the disk had been rolled back.</summary>
     [Fact]
-    public void A_run_after_an_old_image_was_put_back_is_another_than_the_one_forgotten_though_the_clock_was_set_back()
+    public void A_run_on_a_restored_image_differs_from_the_forgotten_run_even_with_the_clock_set_back()
     {
         var forgotten = IncarnationRecord.Next(_first, new Incarnation(10), 70, isFirst: false);
         Assert.NotEqual(forgotten.Current, IncarnationRecord.Next(_first, new Incarnation(11), 70, isFirst: false).Current);
@@ -91,7 +91,7 @@ public sealed class IncarnationRecordTests
     }
 
     [Fact]
-    public void Without_a_record_only_a_member_that_never_was_one_is_sure()
+    public void Without_a_record_only_a_brand_new_member_is_free_of_doubt()
     {
         Assert.Null(_first.Doubt);
         Assert.Contains("missing", IncarnationRecord.Next(null, new Incarnation(1000), 70, isFirst: false).Doubt, StringComparison.Ordinal);

@@ -9,7 +9,7 @@ public sealed class InitialClusterTests
     private static readonly string[] _pairs = ["a=http://h:1", "b=http://h:2", "a=http://h:3"];
 
     [Fact]
-    public void A_name_that_comes_again_has_several_urls()
+    public void A_repeated_name_has_several_urls()
     {
         var members = InitialCluster.Parse(_pairs);
         Assert.Equal(["a", "b"], members.Select(static member => member.Name));
@@ -20,7 +20,7 @@ public sealed class InitialClusterTests
     [InlineData("a")]
     [InlineData("=http://h:1")]
     [InlineData("a=")]
-    public void What_is_no_pair_is_refused(string pair) => Assert.Throws<FormatException>(() => InitialCluster.Parse([pair]));
+    public void A_malformed_pair_is_refused(string pair) => Assert.Throws<FormatException>(() => InitialCluster.Parse([pair]));
 
     [Fact]
     public void A_url_of_two_members_is_refused_in_etcds_words() => Assert.Equal(
@@ -34,11 +34,11 @@ public sealed class InitialClusterTests
     [InlineData("a", "http://h:1", "--initial-cluster has a=http://h:3 but missing from --initial-advertise-peer-urls=http://h:1")]   // two of one name
     [InlineData("b", "http://h:2", null)]
     [InlineData("a", "http://h:3 http://h:1", null)]
-    public void A_cluster_is_not_founded_by_flags_that_disagree(string name, string advertised, string? expected) =>
+    public void A_cluster_is_not_bootstrapped_from_conflicting_flags(string name, string advertised, string? expected) =>
         Assert.Equal(expected, InitialCluster.CheckFounding(InitialCluster.Parse(_pairs), name, advertised.Split(' ')));
 
     [Fact]
-    public void Founders_have_etcds_ids_and_come_in_one_order_whatever_the_list_s()
+    public void Initial_members_have_the_ids_of_etcd_and_a_fixed_order()
     {
         var one = InitialCluster.CreateMembers(InitialCluster.Parse(["x=http://127.0.0.1:23800"]), "etcd-cluster");
         Assert.Equal("2e1259d415f2a040", Assert.Single(one).Id.ToString());
@@ -50,7 +50,7 @@ public sealed class InitialClusterTests
     }
 
     [Fact]
-    public void A_member_that_joins_finds_itself_by_the_urls_of_all()
+    public void A_joining_member_finds_itself_by_the_urls_of_all_members()
     {
         var listed = InitialCluster.Parse(_pairs);
         ClusterMember[] existing =
@@ -65,7 +65,7 @@ public sealed class InitialClusterTests
         Assert.StartsWith("PeerURLs: no match found for existing member", InitialCluster.FindSelf(listed, existing, "a", out _), StringComparison.Ordinal);
     }
 
-    /// <summary>A member may answer that has not heard yet that the one at this URL was removed and another added in its place.</summary>
+    /// <summary>The answering member may not know yet that the member at this URL was replaced.</summary>
     [Fact]
     public void A_member_that_joins_without_data_never_takes_an_id_that_has_served()
     {
@@ -83,7 +83,7 @@ public sealed class InitialClusterTests
     }
 
     [Fact]
-    public void An_identity_comes_back_from_its_file()
+    public void An_identity_round_trips_through_its_file()
     {
         var founders = InitialCluster.CreateMembers(InitialCluster.Parse(_pairs), "t");
         var identity = new MemberIdentity(founders[0].Id, new ClusterId(ulong.MaxValue), founders, [], Removed: true);

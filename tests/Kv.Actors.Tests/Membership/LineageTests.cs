@@ -51,7 +51,7 @@ public sealed class LineageTests
     }
 
     [Fact]
-    public void Members_match_by_id_and_before_that_by_what_they_began_with()
+    public void Members_match_by_id_and_before_that_by_their_starting_data()
     {
         Assert.True(_restoring.Matches(_restoring.Tag));
         Assert.True(_restoring.Matches(new LineageTag(0x9e, 0x4b)));               // the others have agreed already

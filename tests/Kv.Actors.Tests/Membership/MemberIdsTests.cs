@@ -8,7 +8,7 @@ public class MemberIdsTests
 {
     // As a real etcd 3.4.23 computes them.
     [Fact]
-    public void A_founder_and_its_cluster_get_etcd_s_ids()
+    public void An_initial_member_and_its_cluster_get_the_ids_of_etcd()
     {
         var member = MemberIds.Founding(["http://127.0.0.1:23800"], "etcd-cluster");
         Assert.Equal("2e1259d415f2a040", member.ToString());
@@ -16,7 +16,7 @@ public class MemberIdsTests
     }
 
     [Fact]
-    public void The_order_of_urls_and_of_founders_does_not_matter()
+    public void The_order_of_urls_and_of_initial_members_does_not_matter()
     {
         Assert.Equal(
             MemberIds.Founding(["http://b:1", "http://a:1"], "t"),

@@ -17,7 +17,7 @@ public sealed class MemberJsonTests
         "{\"maxLearners\":1.5}", "{\"maxLearners\":2147483648}", "{/**/}");
 
     [Fact]
-    public void A_member_is_written_in_etcds_field_names_without_what_says_nothing()
+    public void A_member_is_written_with_the_field_names_of_etcd_and_without_default_values()
     {
         Assert.Equal(
             """{"id":18446744073709551615,"peerURLs":["http://a:2380","http://b:2380"],"name":"a\u0022\u00E9\u0026","clientURLs":["http://a:2379"]}""", Text(_member.ToJson()));
@@ -27,7 +27,7 @@ public sealed class MemberJsonTests
     }
 
     [Fact]
-    public void Changes_are_written_as_etcd_writes_them_with_our_limit_beside_a_learner()
+    public void Changes_are_written_as_by_etcd_with_an_added_limit_for_a_learner()
     {
         Assert.Equal("""{"id":1,"peerURLs":["http://a:2380"],"isLearner":true,"maxLearners":3}""",
             Text(new MemberChange.Add(new ClusterMember(new NodeId(1), "", ["http://a:2380"], [], IsLearner: true), 3).ToContext()));
@@ -36,7 +36,7 @@ public sealed class MemberJsonTests
     }
 
     [Fact]
-    public void What_is_unknown_missing_or_null_is_passed_over_and_of_two_the_last_counts()
+    public void Unknown_missing_and_null_fields_are_skipped_and_the_last_duplicate_wins()
     {
         var read = ClusterMember.FromJson("""{"id":1,"id":2,"new":{"id":9},"peerURLs":null,"isLearner":null,"name":null} """u8);
         AssertSame(new ClusterMember(new NodeId(2), "", [], [], IsLearner: false), read);
@@ -45,7 +45,7 @@ public sealed class MemberJsonTests
 
     [Theory]
     [MemberData(nameof(BadRecords))]
-    public void A_bad_record_is_refused_and_as_a_change_unreadable(string json)
+    public void A_bad_record_is_refused_and_makes_a_change_unreadable(string json)
     {
         var bytes = Encoding.UTF8.GetBytes(json);
         if (!json.Contains("isPromote", StringComparison.Ordinal) && !json.Contains("maxLearners", StringComparison.Ordinal))

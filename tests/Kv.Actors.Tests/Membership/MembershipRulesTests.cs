@@ -12,7 +12,7 @@ public class MembershipRulesTests
     private static readonly MemberSet _three = MemberSet.Empty.With(Voter(1)).With(Voter(2)).With(Voter(3));
 
     [Fact]
-    public void A_member_joins_at_urls_that_nobody_has()
+    public void A_member_joins_only_at_unused_urls()
     {
         Assert.Equal("1 2 3 4", Accepted(_three, new MemberChange.Add(Voter(4))));
         Assert.Equal(KvError.PeerURLExist, Refused(_three, new MemberChange.Add(Voter(4) with { PeerUrls = ["http://new", "http://m2"] })));
@@ -31,7 +31,7 @@ public class MembershipRulesTests
         Assert.Equal("1 3 4", Accepted(two, new MemberChange.Add(Voter(4) with { PeerUrls = ["http://m2"] })));
     }
 
-    /// <summary>Otherwise a cluster that takes members in by itself would undo what its operator does.</summary>
+    /// <summary>Otherwise a cluster that admits members automatically would undo its operator's removal.</summary>
     [Fact]
     public void An_operator_s_removal_is_remembered_until_a_member_is_added_there()
     {
@@ -44,7 +44,7 @@ public class MembershipRulesTests
     }
 
     [Fact]
-    public void Learners_are_counted_against_the_limit_that_the_entry_brings()
+    public void Learners_are_counted_against_the_limit_in_the_entry()
     {
         var one = MembershipRules.Apply(_three, new MemberChange.Add(Learner(4))).Members;
         Assert.Equal(KvError.TooManyLearners, Refused(one, new MemberChange.Add(Learner(5))));
@@ -63,7 +63,7 @@ public class MembershipRulesTests
     }
 
     [Fact]
-    public void The_last_voter_stays_whatever_learners_there_are()
+    public void The_last_voter_stays_even_if_there_are_learners()
     {
         var set = MemberSet.Empty.With(Voter(1)).With(Learner(2));
         Assert.Equal(KvError.MemberNotEnoughStarted, Refused(set, new MemberChange.Remove(new NodeId(1))));
@@ -81,7 +81,7 @@ public class MembershipRulesTests
     }
 
     [Fact]
-    public void An_entry_says_what_was_proposed()
+    public void An_entry_holds_the_proposed_change()
     {
         MemberChange[] changes =
         [
@@ -106,7 +106,7 @@ public class MembershipRulesTests
     [InlineData(ConfChangeType.AddLearner, "")]
     [InlineData(ConfChangeType.UpdateNode, "{}")]
     [InlineData(ConfChangeType.UpdateNode, "")]
-    public void An_entry_that_cannot_be_read_is_refused_by_all_alike(ConfChangeType type, string context)
+    public void An_unreadable_entry_is_refused_by_every_member(ConfChangeType type, string context)
     {
         var result = ConfChangeMapper.Apply(_three, new ConfChange(type, 4, System.Text.Encoding.UTF8.GetBytes(context)).AsV2());
         Assert.Equal(KvError.MemberBadURLs, result.Error);
@@ -123,9 +123,11 @@ public class MembershipRulesTests
         Assert.True(ConfChangeMapper.Apply(_three, ConfChangeV2.Leave).Accepted);
     }
 
-    /// <summary>Raft's configuration and the member set follow the same verdicts, so they never part, and Raft never meets a change it cannot apply.</summary>
+    /// <summary>
+    /// Raft's configuration and the member set follow the same verdicts. They never diverge, and Raft never gets a change that it cannot apply.
+    /// </summary>
     [Fact]
-    public void Any_run_of_changes_keeps_members_and_raft_s_configuration_in_step()
+    public void Any_sequence_of_changes_keeps_members_and_raft_configuration_consistent()
     {
         for (var seed = 1UL; seed <= 500; seed++)
         {

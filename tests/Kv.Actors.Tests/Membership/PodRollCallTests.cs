@@ -3,13 +3,13 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Membership;
 
-/// <summary>Tests which pods the first one waits for before it founds a cluster.</summary>
+/// <summary>Tests which pods the first pod waits for before it bootstraps a cluster.</summary>
 public sealed class PodRollCallTests
 {
     private readonly PodRollCall _roll = new("kv-0", ["kv-0", "kv-1", "kv-2"]);
 
     [Fact]
-    public void Every_wanted_pod_is_waited_for_founder_or_not()
+    public void Every_wanted_pod_is_waited_for_whether_an_initial_member_or_not()
     {
         _roll.Note("kv-1", rejoins: false);
         _roll.Note("kv-4", rejoins: true);
@@ -18,7 +18,7 @@ public sealed class PodRollCallTests
     }
 
     [Fact]
-    public void A_founder_that_asks_to_be_taken_in_again_or_gives_no_name_has_had_data()
+    public void An_initial_member_that_asks_for_readmission_or_gives_no_name_has_had_data()
     {
         _roll.Note("kv-1", rejoins: true);
         _roll.Note("", rejoins: false);

@@ -6,10 +6,10 @@ namespace Kv.Actors.Tests.Membership;
 
 public class SurplusMembersTests
 {
-    // A member is a name; a star makes it a learner. Behind it stands for how many seconds it has been silent, if it has.
+    // Notation: a member is a name, and a star marks a learner. An optional number gives the seconds for which it has been silent.
     [Theory]
     [InlineData("kv-1 kv-2 kv-3", 3, "")]
-    [InlineData("kv-1 kv-2 kv-3", 0, "")]                      // 0 is no number of members
+    [InlineData("kv-1 kv-2 kv-3", 0, "")]                      // 0 is not a valid size
     [InlineData("kv-1 kv-2 kv-3", 1, "kv-3 kv-2")]
     [InlineData("kv-9 kv-10 kv-8", 2, "kv-10")]
     [InlineData("kv-1 kv-2 kv-3 kv-0*", 3, "kv-0*")]
@@ -18,21 +18,21 @@ public class SurplusMembersTests
     [InlineData("kv-1:59 kv-2 kv-3 kv-4", 3, "")]              // only slow, perhaps
     [InlineData("kv-1:4 kv-2 kv-3 kv-4", 3, "kv-4")]
     [InlineData("a b c", 2, "c")]
-    public void The_ones_that_are_gone_leave_first_and_then_the_highest_names(string members, int wanted, string surplus) => Check(members, new WantedMembers(wanted), surplus);
+    public void Absent_members_leave_first_and_then_the_highest_names(string members, int wanted, string surplus) => Check(members, new WantedMembers(wanted), surplus);
 
     [Theory]
     [InlineData("kv-0 kv-1 kv-2", 3, 0, "")]
-    [InlineData("kv-0 kv-1 kv-2", 0, 0, "")]                   // scaled to nothing: they are stopped, and come back
+    [InlineData("kv-0 kv-1 kv-2", 0, 0, "")]                   // scaled to zero: the members stop and return later
     [InlineData("kv-0 kv-1 kv-2", 1, 0, "kv-2 kv-1")]
     [InlineData("kv-0 kv-1:7 kv-2", 1, 0, "kv-1 kv-2")]
     [InlineData("kv-0:60 kv-1 kv-2", 2, 0, "kv-2")]
     [InlineData("kv-0 kv-10 kv-9 other", 9, 0, "kv-10 kv-9")]
     [InlineData("kv-4 kv-5 kv-6", 2, 5, "kv-4")]
-    public void Of_a_StatefulSet_leave_those_that_it_has_no_more(string members, int replicas, int first, string surplus) =>
+    public void Members_that_a_StatefulSet_no_longer_has_are_removed(string members, int replicas, int first, string surplus) =>
         Check(members, new WantedMembers(replicas) { Prefix = "kv-", First = first }, surplus);
 
     [Fact]
-    public void A_member_that_has_not_started_is_called_after_its_host()
+    public void A_member_that_has_not_started_is_named_after_its_host()
     {
         var learner = new ClusterMember(new NodeId(1), "", ["http://kv-3.kv.default.svc:2380"], [], IsLearner: true);
         Assert.Equal("kv-3", WantedMembers.NameOf(learner));

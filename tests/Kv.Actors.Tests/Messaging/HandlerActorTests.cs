@@ -46,7 +46,7 @@ public sealed class HandlerActorTests : PatientTestKit
     }
 
     [Fact]
-    public void The_next_message_waits_for_a_handler_that_takes_time()
+    public void The_next_message_waits_for_an_asynchronous_handler()
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var actor = Start(self =>
@@ -73,7 +73,7 @@ public sealed class HandlerActorTests : PatientTestKit
     }
 
     [Fact]
-    public void Props_name_the_actors_class_by_which_akka_chooses_its_mailbox()
+    public void Props_name_the_actor_class_so_that_Akka_chooses_its_mailbox()
     {
         var props = ActorProps.Of(static () => new Answerer(static _ => { })).WithDispatcher("some");
         Assert.Equal((typeof(Answerer), "some"), (props.Type, props.Dispatcher));

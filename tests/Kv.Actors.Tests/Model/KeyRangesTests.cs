@@ -7,7 +7,7 @@ namespace Kv.Actors.Tests.Model;
 
 public sealed class KeyRangesTests
 {
-    /// <summary>Unions of a few ranges between keys of up to three letters: whether a range lies in one is asked key by key, with keys between those too.</summary>
+    /// <summary>Builds unions of a few ranges over keys of up to three letters. Containment is checked key by key, including keys between those.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -50,12 +50,12 @@ public sealed class KeyRangesTests
     [InlineData("e", "", false)]
     [InlineData("x", "", true)]
     [InlineData("x", "x\0", true)]
-    [InlineData("x", "y", false)]           // a permission for one key is none for the next
+    [InlineData("x", "y", false)]           // a permission for one key does not cover the next
     [InlineData("z", "\0", true)]
     [InlineData("y", "\0", false)]
     [InlineData("d", "a", true)]            // selects nothing: its first key decides
     [InlineData("f", "a", false)]
-    public void Ranges_that_touch_are_one(string key, string end, bool inside)
+    public void Adjacent_ranges_are_merged(string key, string end, bool inside)
     {
         var union = KeyRanges.Union([Range("c", "e"), Range("a", "c"), Range("x", ""), Range("z", "\0"), Range("q", "g")]);
         Assert.Equal(inside, union.Contain(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(end)));

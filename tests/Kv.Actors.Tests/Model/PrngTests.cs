@@ -36,7 +36,7 @@ public sealed class PrngTests
     }
 
     [Fact]
-    public void A_fork_goes_its_own_way()
+    public void A_fork_has_its_own_sequence()
     {
         var (one, two) = (new Prng(1), new Prng(1));
         var fork = one.Fork();
@@ -50,7 +50,7 @@ public sealed class PrngTests
     [InlineData(7)]
     [InlineData(8)]
     [InlineData(29)]
-    public void Bytes_are_filled_to_the_last(int length)
+    public void A_buffer_is_filled_to_its_last_byte(int length)
     {
         var (a, b) = (new byte[length], new byte[length]);
         new Prng(5).NextBytes(a);

@@ -30,7 +30,7 @@ public sealed class RequestMemoryTests
     }
 
     [Fact]
-    public void Parts_of_one_array_are_found_at_their_place()
+    public void Parts_of_one_array_are_found_at_their_offsets()
     {
         _memory.Reserve(100);
         var part = _memory.Reserve(1000);

@@ -5,16 +5,16 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Mvcc;
 
-/// <summary>Tests what the collector makes of the tree. Runs alone, as all tests of the process share one heap.</summary>
+/// <summary>Tests how the garbage collector lays out the tree. Runs alone, as all tests of the process share one heap.</summary>
 [CollectionDefinition(nameof(HeapShapeTests), DisableParallelization = true)]
 [Collection(nameof(HeapShapeTests))]
 public sealed class HeapShapeTests
 {
     private const int Keys = 300_000, RequestBytes = 4000;
 
-    /// <summary>Each put into a large tree replaces a leaf that has become old for the collector, which never moves what lies around such holes.</summary>
+    /// <summary>Each put into a large tree replaces a leaf in the old generation. The collector never moves the objects around such holes.</summary>
     [Fact]
-    public void Leaves_that_lie_side_by_side_leave_fewer_holes_in_memory()
+    public void Adjacent_leaves_leave_fewer_holes_in_memory()
     {
         var (together, alone) = (HolesAfterPuts(BlankLeaves.MaxAtOnce), HolesAfterPuts(1));
         Assert.True(together * 3 < alone * 2, $"{together >> 10} KiB of holes, and {alone >> 10} KiB when each leaf is allocated with its put");

@@ -12,7 +12,7 @@ namespace Kv.Actors.Tests.Mvcc;
 
 public sealed class KeySliceTests
 {
-    /// <summary>One of two members has removed what compactions made superfluous, the other has only begun, and some of its values are in a file.</summary>
+    /// <summary>One of two members has removed the compacted versions. The other has only begun, and has some of its values in a file.</summary>
     [Fact]
     public void Members_have_equal_hashes_until_a_live_value_differs()
     {
@@ -71,7 +71,7 @@ public sealed class KeySliceTests
     }
 
     [Fact]
-    public void Revisions_out_of_reach_are_refused()
+    public void Unavailable_revisions_are_refused()
     {
         var applier = Member();
         applier.Apply(new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") });
@@ -80,9 +80,9 @@ public sealed class KeySliceTests
         Assert.Equal((KvError.Compacted, KvError.None, KvError.FutureRev), (root.Slice(KeyRange.All, 1).Error, root.Slice(KeyRange.All, 2).Error, root.Slice(KeyRange.All, 3).Error));
     }
 
-    /// <summary>The leader's way through all keys, at revisions that the others have by then.</summary>
+    /// <summary>The leader walks through all keys, at revisions that the others have by then.</summary>
     [Fact]
-    public void A_walk_meets_each_key_once_and_begins_anew()
+    public void A_walk_visits_each_key_once_and_starts_over()
     {
         var machine = new StateMachine(new NodeId(1), 0);
         for (var i = 0; i < 10; i++)

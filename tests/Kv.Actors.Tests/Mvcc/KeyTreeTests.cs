@@ -7,12 +7,12 @@ namespace Kv.Actors.Tests.Mvcc;
 
 public sealed class KeyTreeTests
 {
-    /// <summary>Thousands of keys, so that nodes split, merge and share beginnings, with roots kept from along the way.</summary>
+    /// <summary>Uses thousands of keys, so that nodes split, merge and share prefixes, and keeps intermediate roots.</summary>
     [Theory]
-    [InlineData(1, 40)]         // short keys: equal marks, keys that begin other keys
+    [InlineData(1, 40)]         // short keys: equal marks, and keys that are prefixes of others
     [InlineData(2, 4000)]
-    [InlineData(3, 100_000)]    // a first child that took in keys below its bound and was split there put separators out of order
-    public void Finds_counts_and_order_match_a_sorted_dictionary_and_old_roots_stay_as_they_were(int seed, int keySpace)
+    [InlineData(3, 100_000)]    // regression: splitting a first child with keys below its bound misordered the separators
+    public void Lookups_counts_and_order_match_a_sorted_dictionary_and_old_roots_do_not_change(int seed, int keySpace)
     {
         var random = new Random(seed);
         var tree = new KeyTree();
@@ -100,12 +100,12 @@ public sealed class KeyTreeTests
         Assert.Equal(20_000, tree.Root.Live);
     }
 
-    /// <summary>Whole branches shrink, lose their first children, take in keys below them, merge and split again.</summary>
+    /// <summary>Whole branches shrink, lose their first children, receive keys below them, merge and split again.</summary>
     [Theory]
     [InlineData(11)]
     [InlineData(12)]
     [InlineData(13)]
-    public void Spans_cut_out_and_filled_again_leave_a_sound_tree(int seed)
+    public void Deleting_and_refilling_spans_leaves_a_valid_tree(int seed)
     {
         var random = new Random(seed);
         var tree = new KeyTree();
@@ -141,9 +141,9 @@ public sealed class KeyTreeTests
         Assert.All(model, i => Assert.NotNull(KeyTree.Find(tree.Root, Bytes($"{i:d6}"))));
     }
 
-    /// <summary>A branch that lost its first child takes in a key below its own bound, then joins the branch before it.</summary>
+    /// <summary>A branch that lost its first child receives a key below its own bound, then merges into the previous branch.</summary>
     [Fact]
-    public void A_branch_that_joins_another_brings_the_bound_its_parent_knew()
+    public void A_merged_branch_keeps_the_bound_from_its_parent()
     {
         var tree = new KeyTree();
         for (var i = 0; i < 3 * 4096; i++)          // ascending: 64 keys a leaf, 64 leaves a branch
@@ -174,7 +174,7 @@ public sealed class KeyTreeTests
     }
 
     [Fact]
-    public void An_emptied_tree_is_one_empty_leaf_and_goes_on()
+    public void An_emptied_tree_is_one_empty_leaf_and_stays_usable()
     {
         var tree = new KeyTree();
         for (var round = 0; round < 3; round++)

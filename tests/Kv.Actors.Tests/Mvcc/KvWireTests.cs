@@ -85,8 +85,8 @@ public sealed class KvWireTests
     }
 
     /// <summary>
-    /// Compares with protobuf's own parser: both must accept and refuse the same, for this service's bytes, later versions' and
-    /// damaged ones.
+    /// Compares with protobuf's own parser. Both must accept and refuse the same input: this service's bytes, those of later versions, and damaged
+    /// bytes.
     /// </summary>
     [Fact]
     public void Records_read_as_the_generated_classes_read_them()
@@ -137,7 +137,7 @@ public sealed class KvWireTests
             }
             else if (belongs)
             {
-                Assert.Contains(bytes, static b => (b & 7) is 3 or 4);      // a group, which is all that is refused besides
+                Assert.Contains(bytes, static b => (b & 7) is 3 or 4);      // a group, the only additional refusal
             }
         }
 

@@ -17,7 +17,7 @@ public sealed class MvccStatsTests
     [InlineData(2, 4096, 10)]
     [InlineData(3, 4096, 11)]
     [InlineData(4, 4096, 16)]
-    public void A_store_takes_about_what_etcd_s_does(int puts, int valueBytes, int etcdPages)
+    public void A_store_has_about_the_size_that_it_has_in_etcd(int puts, int valueBytes, int etcdPages)
     {
         var store = new MvccStore();
         for (var i = 0; i < puts; i++)

@@ -38,9 +38,9 @@ public sealed class MvccStoreTests
         Assert.Same(after, _store.Publish());
     }
 
-    /// <summary>A hundred keys with ten thousand versions each lost them all in the first step, which took a third of a second.</summary>
+    /// <summary>Regression: a hundred keys with ten thousand versions each lost them all in the first step, which took a third of a second.</summary>
     [Fact]
-    public void A_step_of_a_compaction_ends_after_so_many_versions_also_where_few_keys_have_them()
+    public void A_compaction_step_is_bounded_in_versions_even_if_few_keys_have_them()
     {
         for (var i = 0; i < 1000; i++)
         {
@@ -71,7 +71,7 @@ public sealed class MvccStoreTests
         Assert.Equal("a+2 b+3 a+4 b-5 c+6", Records());
         Assert.Equal(KvError.None, _store.Compact(5));
         Assert.True(_store.IsCompacting);
-        Assert.Equal("a+4 b-5 c+6", Records());                 // what will go is hidden at once
+        Assert.Equal("a+4 b-5 c+6", Records());                 // versions to be removed are hidden at once
         Assert.Equal(5, _store.Stats.Records);
         while (_store.CompactStep())
         {
@@ -91,7 +91,7 @@ public sealed class MvccStoreTests
     [InlineData(0, KvError.None)]
     [InlineData(2, KvError.None)]
     [InlineData(3, KvError.FutureRev)]
-    public void A_first_compaction_takes_zero_up_to_the_current_revision(long revision, KvError expected)
+    public void A_first_compaction_accepts_any_revision_from_zero_to_the_current(long revision, KvError expected)
     {
         Put("a");
         Assert.Equal(expected, _store.Compact(revision));
@@ -103,9 +103,9 @@ public sealed class MvccStoreTests
         }
     }
 
-    /// <summary>The limit on a transaction's reads goes by this count, and members remove old versions at their own pace.</summary>
+    /// <summary>The read limit of a transaction uses this count, and members remove old versions at their own pace.</summary>
     [Fact]
-    public void How_many_keys_a_read_looks_at_does_not_depend_on_how_far_a_compaction_is()
+    public void The_number_of_keys_that_a_read_visits_does_not_depend_on_compaction_progress()
     {
         for (var i = 0; i < 100; i++)
         {
@@ -182,7 +182,7 @@ public sealed class MvccStoreTests
         }
     }
 
-    /// <summary>Every root a reader may hold is whole: the writer keeps the sum of all values equal to zero in each transaction.</summary>
+    /// <summary>Every root that a reader may hold is consistent: the writer keeps the sum of all values at zero in each transaction.</summary>
     [Fact]
     public async Task Readers_see_whole_transactions_while_the_writer_writes_and_compacts()
     {

@@ -29,7 +29,7 @@ public sealed class RangePagerTests
     [InlineData(1000, 10)]
     [InlineData(1000, 500)]
     [InlineData(1000, 1000)]
-    public void Chunks_put_together_are_the_range(int keys, int limit)
+    public void The_chunks_add_up_to_the_range(int keys, int limit)
     {
         var store = Filled(keys, valueBytes: 50);
         var query = new RangeQuery(KeyRange.All) { Limit = limit };
@@ -71,7 +71,7 @@ public sealed class RangePagerTests
     }
 
     [Fact]
-    public void What_a_stream_does_not_take_is_refused()
+    public void Options_that_a_stream_does_not_support_are_refused()
     {
         var root = new MvccStore().Root;
         Assert.Equal(KvError.RangeStreamSort, RangePager.Begin(root, new RangeQuery(KeyRange.All) { Order = RangeOrder.Descend }, 1).Error);

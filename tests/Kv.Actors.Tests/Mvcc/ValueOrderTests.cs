@@ -7,11 +7,11 @@ namespace Kv.Actors.Tests.Mvcc;
 
 public sealed class ValueOrderTests
 {
-    /// <summary>A client that sorted a store larger than memory by its values had all of them read into it.</summary>
+    /// <summary>Regression: sorting a store larger than memory by value read all values into memory.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void Values_are_in_order_however_little_of_them_is_kept(int seed)
+    public void Values_are_sorted_correctly_however_little_of_each_is_kept_in_memory(int seed)
     {
         var random = new Random(seed);
         var file = new TextFile();

@@ -6,7 +6,7 @@ namespace Kv.Actors.Tests.Peers;
 public sealed class ForwardDeduplicatorTests
 {
     [Fact]
-    public void A_forward_goes_through_once_and_never_after_a_later_one_or_a_later_run()
+    public void A_forward_passes_once_and_never_after_a_later_forward_or_run()
     {
         var filter = new ForwardDeduplicator();
         Assert.True(filter.IsNew(incarnation: 7, number: 1));

@@ -9,7 +9,7 @@ public sealed class IncomingSnapshotTests
     private readonly SnapshotTransferFixture _transfer = new();
 
     [Fact]
-    public async Task What_came_whole_is_stored_under_its_own_name_with_the_state_that_was_loaded_meanwhile()
+    public async Task A_complete_snapshot_is_stored_under_its_final_name_with_the_state_loaded_meanwhile()
     {
         using var snapshot = await _transfer.OpenAsync();
         await WriteAsync(snapshot, upTo: _transfer.BodyBytes);
@@ -22,7 +22,7 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
-    public async Task After_it_was_closed_nothing_of_it_is_in_memory_and_its_file_is_gone_on_with()
+    public async Task Closing_frees_the_memory_and_the_transfer_resumes_from_the_file()
     {
         var first = await _transfer.OpenAsync();
         await WriteAsync(first, upTo: 2 * SnapshotTransferFixture.PieceBytes);
@@ -40,7 +40,7 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
-    public async Task What_arrives_damaged_begins_anew_and_is_given_up_the_third_time()
+    public async Task A_damaged_transfer_restarts_and_is_abandoned_the_third_time()
     {
         using var snapshot = await _transfer.OpenAsync();
         for (var time = 1; time <= 3; time++)
@@ -55,7 +55,7 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
-    public async Task Another_snapshot_removes_what_came_of_the_one_before()
+    public async Task A_new_snapshot_removes_the_partial_previous_one()
     {
         var first = await _transfer.OpenAsync();
         await WriteAsync(first, upTo: SnapshotTransferFixture.PieceBytes);

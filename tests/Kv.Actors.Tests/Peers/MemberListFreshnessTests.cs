@@ -22,7 +22,7 @@ public sealed class MemberListFreshnessTests
     }
 
     [Fact]
-    public void After_a_pause_the_leader_that_it_remembers_proves_nothing()
+    public void After_a_pause_the_remembered_leader_proves_nothing()
     {
         _freshness.Check(hasLeader: true, At(1));
         Assert.True(_freshness.MayBeBehind(hasLeader: true, At(60)));

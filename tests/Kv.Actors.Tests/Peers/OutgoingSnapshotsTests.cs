@@ -17,7 +17,7 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     public void Dispose() => _snapshots.Dispose();
 
     [Fact]
-    public void Who_needs_a_snapshot_waits_for_a_file_that_then_serves_all_who_need_one()
+    public void Members_that_need_a_snapshot_wait_for_one_shared_file()
     {
         var two = _snapshots.Want(Wanted(2, index: 5), At(0));
         var three = _snapshots.Want(Wanted(3, index: 10), At(0));
@@ -41,9 +41,9 @@ public sealed class OutgoingSnapshotsTests : IDisposable
         Assert.NotEqual(first, _snapshots.TakeNextId(published: 10));
     }
 
-    /// <summary>Two files of the old state had one path, which was then removed twice, and the node ended.</summary>
+    /// <summary>Regression: two files of the old state had the same path. It was removed twice, and the node stopped.</summary>
     [Fact]
-    public void While_the_leader_is_loading_a_newer_state_itself_none_is_written_and_no_two_files_share_a_path()
+    public void While_the_leader_loads_a_newer_state_no_snapshot_is_written_and_no_two_files_share_a_path()
     {
         _snapshots.Want(Wanted(2, index: 1000), At(0));
         Assert.Null(_snapshots.TakeNextId(published: 50));
@@ -65,7 +65,7 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     }
 
     [Fact]
-    public void What_is_delivered_is_counted_and_its_file_stays_for_a_while()
+    public void A_delivered_snapshot_is_counted_and_its_file_stays_for_a_while()
     {
         var (two, source) = Begin();
         two.Offer(At(1));
@@ -82,7 +82,7 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     }
 
     [Fact]
-    public void A_silent_member_is_offered_it_again_and_given_up_when_nothing_arrives()
+    public void A_silent_member_gets_another_offer_and_is_abandoned_when_nothing_arrives()
     {
         var (two, _) = Begin();
         two.Offer(At(0));
@@ -94,7 +94,7 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     }
 
     [Fact]
-    public void Who_needs_a_newer_state_than_is_being_written_waits_for_its_end()
+    public void A_member_that_needs_a_newer_state_waits_for_the_current_write_to_end()
     {
         var (two, source) = Begin();
         var newer = _snapshots.Want(Wanted(2, index: 11), At(1));
@@ -105,7 +105,7 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_cannot_be_read_fails_all_that_are_sent_from_it()
+    public void An_unreadable_file_fails_all_of_its_transfers()
     {
         var (two, source) = Begin();
         Assert.Same(two, Assert.Single(_snapshots.GiveUp(source, "the disk is gone", At(1))));
@@ -118,7 +118,7 @@ public sealed class OutgoingSnapshotsTests : IDisposable
 
     private static PeerMessage.SnapshotAck Ack(SnapshotSource source, SnapshotState state) => new(source.Id, 0, state) { From = new NodeId(2) };
 
-    /// <summary>A snapshot for member 2 at index 10, whole and being sent.</summary>
+    /// <summary>Creates a complete snapshot at index 10 that is being sent to member 2.</summary>
     private (OutgoingSnapshot Snapshot, SnapshotSource Source) Begin()
     {
         var snapshot = _snapshots.Want(Wanted(2, index: 5), At(0));

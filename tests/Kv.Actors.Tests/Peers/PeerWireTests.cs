@@ -36,7 +36,7 @@ public sealed class PeerWireTests
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void Every_message_comes_back_as_it_went(PeerMessage message)
+    public void Every_message_round_trips(PeerMessage message)
     {
         var sent = message with { Cluster = new ClusterId(ulong.MaxValue), From = new NodeId(2), To = new NodeId(3) };
         var bytes = PeerWire.Encode(sent);
@@ -47,10 +47,10 @@ public sealed class PeerWireTests
         Assert.Equal(bytes, Proto.PeerEnvelope.Parser.ParseFrom(bytes).ToByteArray());     // what protoc reads and writes
     }
 
-    /// <summary>Messages that are not in bulk are read where they lie in a buffer, which the next ones overwrite.</summary>
+    /// <summary>Messages other than bulk messages are read in place, from a buffer that later messages overwrite.</summary>
     [Theory]
     [MemberData(nameof(Messages))]
-    public void A_prompt_message_keeps_nothing_of_the_bytes_that_it_was_read_from(PeerMessage message)
+    public void A_prompt_message_keeps_no_reference_to_its_input_buffer(PeerMessage message)
     {
         var bytes = PeerWire.Encode(message);
         var (buffer, isBulk) = (bytes.ToArray(), PeerMessagePriority.IsBulk(message));
@@ -73,7 +73,7 @@ public sealed class PeerWireTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_message_are_unreadable_and_never_thrown()
+    public void Malformed_bytes_are_reported_as_unreadable_and_never_throw()
     {
         Assert.IsType<PeerMessage.Unreadable>(PeerWire.Decode(Array.Empty<byte>()));
         Assert.IsType<PeerMessage.Unreadable>(PeerWire.Decode(new byte[] { 0x08 }));
@@ -93,7 +93,7 @@ public sealed class PeerWireTests
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void A_message_cut_anywhere_is_read_as_something_or_refused(PeerMessage message)
+    public void A_message_truncated_anywhere_is_parsed_or_refused(PeerMessage message)
     {
         var bytes = PeerWire.Encode(message with { Cluster = new ClusterId(1), From = new NodeId(2), To = new NodeId(3) });
         for (var length = 0; length < bytes.Length; length++)

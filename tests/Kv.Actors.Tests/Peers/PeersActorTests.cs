@@ -50,7 +50,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_member_s_message_reaches_raft_and_what_raft_tells_its_carrier_reaches_the_member_with_sender_and_cluster()
+    public async Task Messages_pass_between_a_member_and_raft_with_sender_and_cluster()
     {
         var refs = await RefsAsync();
         Receive(new PeerMessage.Consensus(Heartbeat(from: 2)), _two);
@@ -62,7 +62,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_is_of_another_cluster_for_another_member_or_unreadable_is_refused_and_counted()
+    public async Task Messages_of_another_cluster_for_another_member_or_unreadable_are_refused_and_counted()
     {
         Receive(new PeerMessage.Consensus(Heartbeat(from: 2)), _two, cluster: 8);
         Receive(new PeerMessage.Consensus(Heartbeat(from: 2)), _two, to: 5);
@@ -77,7 +77,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_forwarded_proposal_that_comes_twice_is_taken_in_once()
+    public async Task A_forwarded_proposal_that_arrives_twice_is_accepted_once()
     {
         var forward = new PeerMessage.Consensus(new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, new byte[1])]) { From = 2, To = 1 }, Incarnation: 5, Number: 1);
         Receive(forward, _two);
@@ -88,7 +88,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Who_was_removed_is_told_so_and_who_is_told_so_tells_its_node()
+    public async Task A_removed_member_is_notified_and_a_notified_member_tells_its_node()
     {
         _peers.Tell(Members(1, 2, 3).Without(_two), _raft.Ref);
         Receive(new PeerMessage.Consensus(Heartbeat(from: 2)), _two);
@@ -100,7 +100,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Somebody_this_member_s_log_does_not_know_yet_is_answered_where_it_says_it_is_to_a_bound()
+    public async Task A_bounded_number_of_unknown_members_are_answered_at_the_urls_that_they_give()
     {
         Receive(new PeerMessage.Ping(new MonotonicTime(5), ["http://m7:1"]), new NodeId(7));
         Assert.Equal(new MonotonicTime(5), (await Wire("http://m7:1").NextAsync<PeerMessage.Pong>()).SentAt);
@@ -111,9 +111,9 @@ public sealed class PeersActorTests : PatientTestKit
         Assert.Empty(await Wire("http://m8:1").TakeAsync());
     }
 
-    /// <summary>It was answered at its old URL, where nobody listens: it could not lead, so this member never learned the new one from the log.</summary>
+    /// <summary>Regression: the member was answered at its old, unused URL. It could not lead, so this member never learned the new URL from the log.</summary>
     [Fact]
-    public async Task A_member_that_has_moved_is_answered_where_it_says_it_is_until_the_log_says_so_too()
+    public async Task A_moved_member_is_answered_at_the_url_that_it_gives_until_the_log_has_that_url()
     {
         Receive(new PeerMessage.Ping(new MonotonicTime(5), ["http://m2:2"]), _two);
         Assert.Equal(new MonotonicTime(5), (await Wire("http://m2:2").NextAsync<PeerMessage.Pong>()).SentAt);
@@ -128,9 +128,9 @@ public sealed class PeersActorTests : PatientTestKit
         await Wire("http://m2:2").NextAsync<PeerMessage.Pong>(static pong => pong.SentAt.Nanoseconds == 6);
     }
 
-    /// <summary>A leader that was updated to https could not be answered until its restart, and writes stopped.</summary>
+    /// <summary>Regression: a leader that was updated to https could not be answered until its restart, and writes stopped.</summary>
     [Fact]
-    public async Task A_member_that_was_updated_is_sought_at_its_old_url_too_until_it_has_restarted()
+    public async Task An_updated_member_is_also_tried_at_its_old_url_until_it_has_restarted()
     {
         var (connected, known) = (new Recorder(Sys), Members(1, 2));
         var node = new Recorder(Sys, Props.Create(() => new PeersActor(_setup, member => Connect(connected, member))));
@@ -149,7 +149,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_member_that_has_moved_on_is_no_longer_sought_where_it_said_it_was()
+    public async Task A_member_that_moved_again_is_no_longer_tried_at_the_url_that_it_gave()
     {
         Receive(new PeerMessage.Ping(new MonotonicTime(5), ["http://m2:2"]), _two);
         await Wire("http://m2:2").NextAsync<PeerMessage.Pong>();
@@ -158,7 +158,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_member_that_joins_is_told_who_belongs_to_the_cluster()
+    public async Task A_joining_member_gets_the_member_list()
     {
         _peers.Tell(new PeerMessage.MemberListRequest(["http://m9:1"], 5));
         var answer = await Wire("http://m9:1").NextAsync<PeerMessage.MemberListResponse>();
@@ -166,9 +166,9 @@ public sealed class PeersActorTests : PatientTestKit
         Assert.Equal([1UL, 2, 3], answer.Members.Select(static member => member.Id.Value));
     }
 
-    /// <summary>Until then it knows members of long ago: one that was replaced since would be told the id of the member before it.</summary>
+    /// <summary>Until then its member list is outdated: a member that was replaced since would get the id of its predecessor.</summary>
     [Fact]
-    public async Task Who_belongs_to_the_cluster_is_told_once_the_log_has_been_applied_again()
+    public async Task The_member_list_is_served_once_the_log_has_been_replayed()
     {
         _status.PublishCommit(8);
         var node = new Recorder(Sys, Props.Create(() => new PeersActor(_setup, member => new RecordedConnection(Wire(member.PeerUrls[0]).Ref))));
@@ -184,7 +184,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_call_goes_to_the_leader_there_is_is_repeated_at_the_next_and_comes_back()
+    public async Task A_call_goes_to_the_current_leader_is_repeated_at_the_next_and_returns()
     {
         var reply = new TaskCompletionSource<PeerReply>();
         _peers.Tell(new PeerCommand.Call(default, PeerRpc.KeepAlive, new byte[] { 1 }, reply));
@@ -199,13 +199,13 @@ public sealed class PeersActorTests : PatientTestKit
         _status.Publish(new RaftView(3, 3, Role.Follower, false, false));
         Advance(TimeSpan.FromMilliseconds(100));
         ask = await Wire("http://m3:1").NextAsync<PeerMessage.Ask>();
-        Receive(new PeerMessage.Answer(ask.Id, KvError.NotPrimaryLessor, default), _two);          // late: the next was asked since
+        Receive(new PeerMessage.Answer(ask.Id, KvError.NotPrimaryLessor, default), _two);          // late: the next leader has been asked since
         Receive(new PeerMessage.Answer(ask.Id, KvError.None, new byte[] { 2 }), new NodeId(3));
         Assert.Equal([2], (await reply.Task.WaitAsync(TimeSpan.FromSeconds(20))).Body.ToArray());
     }
 
     [Fact]
-    public async Task A_late_answer_to_the_run_before_is_no_answer_to_a_call_of_this_one()
+    public async Task A_late_answer_to_the_previous_run_does_not_answer_a_call_of_this_run()
     {
         var setup = _setup with { Forwards = new ForwardSequence(new Incarnation(6)) };
         var before = new Recorder(Sys, Props.Create(() => new PeersActor(setup, member => new RecordedConnection(Wire(member.PeerUrls[0]).Ref))));
@@ -227,7 +227,7 @@ public sealed class PeersActorTests : PatientTestKit
         _peers.Tell(new PeerCommand.Call(default, PeerRpc.KeepAlive, new byte[] { 1 }, reply));
         for (var rounds = 0; rounds < 1000 && !reply.Task.IsCompleted; rounds++)
         {
-            Advance(TimeSpan.FromMilliseconds(100));               // its timer may start late, not its patience
+            Advance(TimeSpan.FromMilliseconds(100));               // its timer may start late, but its deadline does not
             await PingedAsync();
         }
 
@@ -235,7 +235,7 @@ public sealed class PeersActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Others_calls_are_answered_by_whoever_serves_them()
+    public async Task Calls_from_other_members_are_answered_by_their_handler()
     {
         _handlers.Serve(PeerRpc.Promote, static body => Task.FromResult(new PeerReply(KvError.LearnerNotReady, default)));
         Receive(new PeerMessage.Ask(4, PeerRpc.Promote, new byte[] { 8, 1 }), _two);
@@ -294,7 +294,7 @@ public sealed class PeersActorTests : PatientTestKit
 
     private async Task<PeerRefs> RefsAsync() => await _raft.NextAsync<PeerRefs>();
 
-    /// <summary>Waits until the endpoint has processed everything that was told before.</summary>
+    /// <summary>Waits until the endpoint has processed all earlier messages.</summary>
     private async Task PingedAsync()
     {
         Receive(new PeerMessage.Ping(new MonotonicTime(77), ["http://m3:1"]), new NodeId(3));

@@ -25,7 +25,7 @@ public sealed class RefusedProcessTests
 
     /// <summary>In an update the new process may start some seconds before the old one ends.</summary>
     [Fact]
-    public void A_process_that_is_heard_in_the_end_goes_on()
+    public void A_process_that_is_finally_accepted_continues()
     {
         var process = new RefusedProcess(9);
         Assert.True(process.Refused(new NodeId(1), _first, At(0)));
@@ -36,8 +36,8 @@ public sealed class RefusedProcessTests
         Assert.True(process.Refused(new NodeId(1), _first, At(21)));
     }
 
-    /// <summary>Has members refuse a process every second.</summary>
-    /// <returns>After how many seconds it ends, and who goes on in its place.</returns>
+    /// <summary>Makes members refuse a process every second.</summary>
+    /// <returns>The seconds after which it ends, and the process that replaces it.</returns>
     private static (int Second, RunningMember? Instead) Refuse(RefusedProcess process, RunningMember instead, params ulong[] by)
     {
         for (var second = 0; second < 60; second++)

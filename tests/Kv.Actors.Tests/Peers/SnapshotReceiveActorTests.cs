@@ -18,7 +18,7 @@ public sealed class SnapshotReceiveActorTests() : PatientTestKit("""akka { logle
 {
     /// <summary>Regression: when the leader disappeared half-way, the loaded part of the state stayed in memory until the process ended.</summary>
     [Fact]
-    public async Task When_the_sender_falls_silent_only_the_file_is_kept_and_is_gone_on_with()
+    public async Task When_the_sender_falls_silent_only_the_file_is_kept_and_the_transfer_resumes_from_it()
     {
         var transfer = new SnapshotTransferFixture();
         var (limits, metrics) = (new PeerLimits(), new NodeMetrics(new MetricsRegistry()));
@@ -44,7 +44,7 @@ public sealed class SnapshotReceiveActorTests() : PatientTestKit("""akka { logle
         scheduler.Advance(limits.SnapshotTimeout / 2);
         Assert.Equal(1, metrics.Peers.SnapshotReceives.With("2").Value);
         scheduler.Advance(limits.SnapshotTimeout / 2);
-        parent.Child.Tell(Piece(offset));                              // late, of one that is not received any more: passed over
+        parent.Child.Tell(Piece(offset));                              // a late chunk of an abandoned transfer is ignored
         Assert.Equal(offset, await TellAsync(transfer.Offer));
 
         while (offset < transfer.BodyBytes)

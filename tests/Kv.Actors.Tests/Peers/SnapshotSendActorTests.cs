@@ -45,9 +45,9 @@ public sealed class SnapshotSendActorTests : PatientTestKit
         Assert.Single(_disk.List("/snap"));
     }
 
-    /// <summary>A copy of the state was written whatever the room, and begun again at once when there was none.</summary>
+    /// <summary>Regression: a copy of the state was written regardless of free space, and retried at once when the disk was full.</summary>
     [Fact]
-    public async Task None_is_written_that_would_leave_too_little_to_the_log_and_raft_asks_again_after_a_pause()
+    public async Task No_snapshot_is_written_that_leaves_the_log_too_little_space_and_raft_retries_after_a_pause()
     {
         _disk.CapacityBytes = 20_000;
         await WantAsync(index: 50);
@@ -69,6 +69,6 @@ public sealed class SnapshotSendActorTests : PatientTestKit
         return SettledAsync();
     }
 
-    /// <summary>Waits until the actor has processed everything that was told before.</summary>
+    /// <summary>Waits until the actor has processed all earlier messages.</summary>
     private Task<ActorIdentity> SettledAsync() => _peers.Child.Ask<ActorIdentity>(new Identify(0), Patience);
 }

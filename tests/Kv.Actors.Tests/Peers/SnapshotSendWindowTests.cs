@@ -9,7 +9,7 @@ public sealed class SnapshotSendWindowTests
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
     [Fact]
-    public void Nothing_is_sent_before_the_receiver_says_what_it_has_and_then_as_much_as_the_window_holds()
+    public void Sending_starts_when_the_receiver_reports_its_offset_and_fills_the_window()
     {
         var transfer = Whole(10, chunkBytes: 2, windowBytes: 4);
         Assert.False(transfer.TryNext(out _, out _));
@@ -28,7 +28,7 @@ public sealed class SnapshotSendWindowTests
     }
 
     [Fact]
-    public void What_is_still_being_written_goes_in_whole_pieces_and_the_tail_comes_last()
+    public void A_file_still_being_written_is_sent_in_whole_chunks_with_the_tail_last()
     {
         var transfer = new SnapshotSendWindow(chunkBytes: 4, windowBytes: 100, At(0));
         transfer.Acknowledge(0, At(1));
@@ -43,7 +43,7 @@ public sealed class SnapshotSendWindowTests
     }
 
     [Fact]
-    public void A_body_of_no_bytes_is_a_tail()
+    public void An_empty_body_is_a_tail()
     {
         var transfer = Whole(0, chunkBytes: 4, windowBytes: 4);
         Assert.Empty(Drain(transfer));
@@ -64,7 +64,7 @@ public sealed class SnapshotSendWindowTests
     }
 
     [Fact]
-    public void An_answer_that_repeats_itself_means_that_something_was_lost_but_not_twice_at_once()
+    public void A_repeated_answer_signals_a_loss_but_not_twice_in_a_row()
     {
         var transfer = Whole(10, chunkBytes: 2, windowBytes: 6);
         transfer.Acknowledge(0, At(1));

@@ -42,7 +42,7 @@ internal sealed class SnapshotTransferFixture
 
     public long BodyBytes => Source.Body.Bytes;
 
-    /// <summary>A file of a state at an index, of which nothing is written.</summary>
+    /// <summary>Creates a still unwritten file for the state at an index.</summary>
     public (StoreRoot Root, SnapshotSource Source) NewSource(ulong index, byte id, params ulong[] members)
     {
         var machine = new StateMachine(new NodeId(2), 0);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Raft;
 
-/// <summary>A follower gets a message only to learn of a commit when somebody there waits for it.</summary>
+/// <summary>Tests that a follower gets a separate commit message only if a caller on that follower waits for it.</summary>
 public sealed class CommitMessageTests
 {
     private readonly RaftCore _leader = Node(1);
@@ -21,7 +21,7 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
-    public void Whoever_can_wait_learns_with_the_next_entry_or_heartbeat()
+    public void A_follower_that_can_wait_learns_the_commit_with_the_next_entry_or_heartbeat()
     {
         Propose(12);
         Assert.Equal([(3UL, 12UL)], Told(Turn()));
@@ -34,7 +34,7 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
-    public void The_commit_of_a_forwarded_write_is_told_at_once()
+    public void The_commit_of_a_forwarded_write_is_sent_at_once()
     {
         _leader.Step(new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, new byte[] { 1 })]) { From = 2, To = 1, Term = 2 });
         Turn();
@@ -45,7 +45,7 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
-    public void What_a_read_must_see_is_told_at_once_even_if_the_follower_acknowledges_it_later()
+    public void A_commit_that_a_read_needs_is_sent_at_once_even_if_the_follower_acknowledges_it_later()
     {
         _leader.Propose(new byte[] { 1 });
         Turn();
@@ -58,7 +58,7 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
-    public void Whoever_calls_for_commits_gets_those_that_were_spared()
+    public void A_follower_that_asks_for_commits_gets_those_that_were_withheld()
     {
         Propose(12);
         Turn();
@@ -67,7 +67,7 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
-    public void A_membership_change_is_told_to_everybody()
+    public void A_membership_change_is_sent_to_every_member()
     {
         _leader.ProposeConfChange(new ConfChange(ConfChangeType.AddLearner, 4));
         Turn();
@@ -76,7 +76,7 @@ public sealed class CommitMessageTests
     }
 
     [Fact]
-    public void A_follower_calls_once_and_only_if_it_said_that_it_could_wait()
+    public void A_follower_asks_once_and_only_if_it_said_that_it_could_wait()
     {
         var follower = Node(1);
         follower.Step(new RaftMessage.Append(10, 1, new LogSlice(new Entry(2, 11, EntryType.Normal, default)), 10) { From = 2, To = 1, Term = 2 });

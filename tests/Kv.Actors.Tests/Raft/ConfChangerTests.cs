@@ -38,7 +38,7 @@ public sealed class ConfChangerTests
     [InlineData(ConfChangeTransition.Auto, 2, true, true)]
     [InlineData(ConfChangeTransition.JointImplicit, 1, true, true)]
     [InlineData(ConfChangeTransition.JointExplicit, 2, true, false)]
-    public void The_transition_says_whether_it_is_joint_and_who_leaves(ConfChangeTransition transition, int count, bool joint, bool auto)
+    public void The_transition_determines_whether_it_is_joint_and_who_leaves(ConfChangeTransition transition, int count, bool joint, bool auto)
     {
         var change = new ConfChangeV2(transition, [.. new[] { Add(4), Add(5) }.Take(count)]);
         var after = ConfChanger.Apply(s_three, change);
@@ -46,7 +46,7 @@ public sealed class ConfChangerTests
     }
 
     [Fact]
-    public void What_is_not_allowed_is_refused()
+    public void Invalid_changes_are_refused()
     {
         var joint = ConfChanger.EnterJoint(s_three, false, [Add(4)]);
         Assert.Throws<RaftBugException>(() => ConfChanger.Simple(s_three, [Add(4), Add(5)]));
@@ -58,7 +58,7 @@ public sealed class ConfChangerTests
     }
 
     [Fact]
-    public void Random_changes_keep_the_rules_and_a_joint_way_ends_where_simple_steps_do()
+    public void Random_changes_keep_the_rules_and_joint_changes_end_like_simple_steps()
     {
         for (var seed = 1UL; seed <= 1000; seed++)
         {
@@ -81,7 +81,7 @@ public sealed class ConfChangerTests
             }
             catch (RaftBugException removedAll) when (removedAll.Message == "removed all voters")
             {
-                // On the way or at the end nobody would be left: refused, as it must be.
+                // Correctly refused: no voter would be left at some step or at the end.
             }
         }
     }

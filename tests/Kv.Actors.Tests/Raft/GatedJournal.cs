@@ -64,7 +64,7 @@ public sealed class GatedJournal : AsyncWriteJournal
         private TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private bool _holds;
 
-        /// <summary>Writes done, each with how many events it had.</summary>
+        /// <summary>The completed writes, each with its number of events.</summary>
         public List<int> Writes { get; } = [];
 
         public IReadOnlyList<IPersistentRepresentation> Stored
@@ -87,7 +87,7 @@ public sealed class GatedJournal : AsyncWriteJournal
             }
         }
 
-        /// <summary>Ends when a write waits.</summary>
+        /// <summary>Completes when a write is waiting.</summary>
         public Task Asked
         {
             get
@@ -99,7 +99,7 @@ public sealed class GatedJournal : AsyncWriteJournal
             }
         }
 
-        /// <summary>Lets the write that waits be done, and those after it.</summary>
+        /// <summary>Completes the waiting write and all later writes.</summary>
         public void Release(bool andHold = false)
         {
             lock (_lock)
@@ -112,7 +112,7 @@ public sealed class GatedJournal : AsyncWriteJournal
             }
         }
 
-        /// <summary>The write that waits fails.</summary>
+        /// <summary>Fails the waiting write.</summary>
         public void Fail()
         {
             lock (_lock)

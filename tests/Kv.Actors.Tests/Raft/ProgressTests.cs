@@ -62,7 +62,7 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void A_snapshot_is_probed_after_or_forgotten()
+    public void A_snapshot_is_followed_by_a_probe_or_forgotten()
     {
         var progress = New(next: 1);
         progress.BecomeSnapshot(20);
@@ -83,7 +83,7 @@ public sealed class ProgressTests
         Assert.False(progress.MayMissCommit(3));
         Assert.True(progress.MayMissCommit(4));
         progress.Sent(0, 0, commit: 4);
-        Assert.False(progress.MayMissCommit(9));       // it has been told all it could use
+        Assert.False(progress.MayMissCommit(9));       // it has every commit that it could use
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void Inflights_keep_their_order_while_the_ring_grows_and_turns()
+    public void Inflights_keep_their_order_while_the_ring_grows_and_wraps()
     {
         var window = new Inflights(100, 0);
         var freed = 0UL;

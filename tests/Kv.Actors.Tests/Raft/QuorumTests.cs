@@ -13,10 +13,10 @@ public sealed class QuorumTests
     [InlineData(new ulong[] { 0, 0, 9 }, 0)]
     [InlineData(new ulong[] { 1, 2, 3, 4 }, 2)]
     [InlineData(new ulong[] { 1, 9, 3, 9, 2 }, 3)]
-    public void Reached_is_what_a_majority_has(ulong[] values, ulong expected) => Assert.Equal(expected, Quorum.Reached(values));
+    public void The_reached_index_is_the_highest_that_a_majority_has(ulong[] values, ulong expected) => Assert.Equal(expected, Quorum.Reached(values));
 
     [Fact]
-    public void No_voters_have_reached_everything_and_agree_with_everything()
+    public void An_empty_voter_set_reaches_every_index_and_wins_every_vote()
     {
         Assert.Equal(ulong.MaxValue, Quorum.Reached([]));
         Assert.Equal(VoteResult.Won, Quorum.Count(0, 0, 0));

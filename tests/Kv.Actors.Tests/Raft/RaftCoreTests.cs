@@ -38,7 +38,10 @@ public sealed class RaftCoreTests
         Assert.Equal(new HardState(5, 3, 10), Assert.IsType<RaftEvent.Appended>(Assert.Single(ready.Events)).State);
     }
 
-    /// <summary>Two members whose disks forgot a vote elected a second leader of term 3. The first one's log was as long, so it won their votes later, and what the second had committed was gone.</summary>
+    /// <summary>
+    /// Regression: two members whose disks lost a vote elected a second leader of term 3. The first leader's log was equally long, so it won their
+    /// votes later, and the second leader's commits were lost.
+    /// </summary>
     [Theory]
     [InlineData(7, true)]
     [InlineData(8, false)]
@@ -52,9 +55,9 @@ public sealed class RaftCoreTests
         Assert.Equal(granted, Assert.Single(core.TakeReady().Late.OfType<RaftMessage.VoteReply>()).Granted);
     }
 
-    /// <summary>etcd's force-new-cluster: what was not committed is, everyone else goes, and the one that is left leads at once.</summary>
+    /// <summary>etcd's force-new-cluster: uncommitted entries are committed, all other members are removed, and the remaining member leads at once.</summary>
     [Fact]
-    public void A_node_that_goes_on_alone_commits_its_whole_log_and_removes_everyone_else()
+    public void A_node_forced_to_continue_alone_commits_its_whole_log_and_removes_all_others()
     {
         var core = new RaftCore(new RaftConfig { Id = 2 }, new Prng(1));
         core.Replay(new RaftEvent.Checkpoint(new SnapshotMeta(10, 3, s_three), new HardState(3, 1, 10), default));
@@ -79,7 +82,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void A_commit_by_itself_is_not_worth_a_write()
+    public void A_commit_alone_causes_no_write()
     {
         var core = Follower();
         core.Step(Append(2, from: 2, prev: (1, 10), (2, 11)));
@@ -90,7 +93,7 @@ public sealed class RaftCoreTests
         Assert.Equal("[11..11]", ready.Committed.ToString());
     }
 
-    /// <summary>Simulation, seed 1513: a removed member goes for good, and the others must not count it again after a power failure.</summary>
+    /// <summary>Simulation, seed 1513: a removal is permanent, and the others must not count the member again after a power failure.</summary>
     [Fact]
     public void A_follower_applies_a_membership_change_only_with_a_durable_commit()
     {
@@ -105,7 +108,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void A_leader_tells_of_a_committed_membership_change_once_its_own_commit_is_durable()
+    public void A_leader_announces_a_committed_membership_change_once_its_own_commit_is_durable()
     {
         var core = Follower(new RaftConfig { Id = 1, PreVote = false });
         core.Campaign();
@@ -124,7 +127,7 @@ public sealed class RaftCoreTests
         Assert.Equal("[11..13]", ready.Committed.ToString());
         Assert.NotEmpty(ready.Early);
         Assert.Equal(11UL, Told(ready.Early).Max());
-        Assert.Equal(new ulong[] { 2, 3 }, ready.Late.Select(static m => m.To).Order());     // the removed one too: nobody tells it later
+        Assert.Equal(new ulong[] { 2, 3 }, ready.Late.Select(static m => m.To).Order());     // the removed member too: it gets no later message
         Assert.All(Told(ready.Late), static commit => Assert.Equal(13UL, commit));
         core.Propose(new byte[] { 2 });
         core.Step(new RaftMessage.AppendAccepted(14) { From = 2, To = 1, Term = 2 });      // while the write is under way
@@ -137,7 +140,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void A_snapshot_and_entries_after_it_are_two_events_of_which_the_first_alone_is_sound()
+    public void A_snapshot_and_later_entries_are_two_events_and_the_first_alone_is_valid()
     {
         var core = Follower();
         core.Step(new RaftMessage.InstallSnapshot(new SnapshotMeta(20, 3, s_three)) { From = 2, To = 1, Term = 3 });
@@ -154,9 +157,9 @@ public sealed class RaftCoreTests
         Assert.Equal("[21..21]", core.TakeReady().Committed.ToString());
     }
 
-    /// <summary>Two hundred clients that put 1.4 MB each at once made one event, for which the journal had no room: the member ended.</summary>
+    /// <summary>Regression: two hundred concurrent puts of 1.4 MB each made one event that was too large for the journal, and the member stopped.</summary>
     [Fact]
-    public void Many_bytes_are_several_events_each_of_which_leaves_a_sound_log()
+    public void A_large_batch_is_split_into_events_that_each_leave_a_valid_log()
     {
         var core = Follower(new RaftConfig { Id = 1, MaxEventBytes = 2 * Entry.OverheadBytes });
         core.Step(Append(2, from: 2, prev: (1, 10), (2, 11), (2, 12), (2, 13), (2, 14), (2, 15)) with { Commit = 14 });
@@ -176,7 +179,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void A_snapshot_for_others_or_without_news_is_ignored()
+    public void A_snapshot_for_other_members_or_without_new_entries_is_ignored()
     {
         var core = Follower();
         core.Step(new RaftMessage.InstallSnapshot(new SnapshotMeta(20, 3, new ConfState([2, 3]))) { From = 2, To = 1, Term = 3 });
@@ -196,7 +199,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void Messages_for_others_from_nobody_or_without_a_term_are_refused()
+    public void Messages_for_others_without_a_sender_or_without_a_term_are_refused()
     {
         var core = Follower();
         core.Step(new RaftMessage.Heartbeat(10, 0) { From = 2, To = 3, Term = 9 });
@@ -208,7 +211,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void Only_one_batch_is_out_and_only_it_is_acknowledged()
+    public void Only_one_batch_is_outstanding_and_only_it_can_be_acknowledged()
     {
         var core = Follower();
         core.Step(Append(2, from: 2, prev: (1, 10), (2, 11)));
@@ -261,9 +264,9 @@ public sealed class RaftCoreTests
         Assert.Equal(s_three, again.ConfState);
     }
 
-    /// <summary>The member failed at every start: the commit index lay beyond the log.</summary>
+    /// <summary>Regression: the member failed at every start because the commit index was beyond the log.</summary>
     [Fact]
-    public void A_checkpoint_goes_no_further_than_the_journal_so_that_a_crash_between_the_next_events_leaves_a_sound_log()
+    public void A_checkpoint_never_runs_ahead_of_the_journal_so_that_a_crash_between_later_events_leaves_a_valid_log()
     {
         var core = Follower(new RaftConfig { Id = 1, MaxEventBytes = 2 * Entry.OverheadBytes });
         core.Step(Append(2, from: 2, prev: (1, 10), (2, 11)) with { Commit = 11 });
@@ -294,7 +297,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void A_restart_may_say_how_far_the_state_machine_is()
+    public void A_restart_may_be_given_the_applied_index()
     {
         var core = New();
         core.Replay(new RaftEvent.Checkpoint(new SnapshotMeta(10, 1, s_three), new HardState(1, 0, 12), Slice(11, 1, 1, 1)));
@@ -305,7 +308,7 @@ public sealed class RaftCoreTests
     }
 
     [Fact]
-    public void A_second_leader_in_one_term_is_not_believed_and_ends_nobody()
+    public void A_second_leader_in_one_term_is_ignored_and_stops_no_member()
     {
         var core = Follower();
         core.Campaign();
@@ -367,7 +370,7 @@ public sealed class RaftCoreTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(3, 3)]
-    public void When_the_leader_s_process_has_ended_its_followers_stand_soon_and_one_after_the_other(ulong self, int ticks)
+    public void When_the_leader_process_has_ended_its_followers_campaign_soon_and_in_turn(ulong self, int ticks)
     {
         var core = Follower(new RaftConfig { Id = self });
         core.Step(new RaftMessage.Heartbeat(0, 0) { From = 2, To = self, Term = 2 });

@@ -16,7 +16,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void An_append_keeps_what_matches_and_cuts_off_what_does_not()
+    public void An_append_keeps_matching_entries_and_truncates_conflicting_ones()
     {
         var log = Log(1, 1, 2, 2);
         Assert.True(log.TryAppend(1, 1, 0, Entries(2, 1, 2), 2, out var last));
@@ -27,7 +27,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void A_conflict_with_what_is_committed_is_fatal()
+    public void A_conflict_with_a_committed_entry_is_fatal()
     {
         var log = Log(1, 1, 1);
         log.CommitTo(2);
@@ -78,7 +78,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void Truncation_takes_back_what_was_handed_out_and_what_was_stable()
+    public void Truncation_lowers_the_handed_out_and_stable_indexes()
     {
         var log = Log(1, 1, 1);
         log.HandOut();
@@ -92,7 +92,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void Applying_stays_within_its_budget_and_always_moves()
+    public void Applying_stays_within_its_budget_and_always_makes_progress()
     {
         var log = Log(1, 1, 1);
         log.CommitTo(3);
@@ -122,7 +122,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void A_snapshot_replaces_the_log_and_reports_from_before_are_let_go()
+    public void A_snapshot_replaces_the_log_and_earlier_reports_are_ignored()
     {
         var log = Log(1, 1, 1);
         log.CommitTo(2);
@@ -137,7 +137,7 @@ public sealed class RaftLogTests
         Assert.Equal(meta, log.Snapshot);
     }
 
-    /// <summary>The state machine's report of the first one ended the node, as only the second had been expected.</summary>
+    /// <summary>Regression: the state machine's report of the first snapshot stopped the node, which expected only the second.</summary>
     [Fact]
     public void A_snapshot_is_applied_while_a_newer_one_is_pending()
     {

@@ -35,7 +35,7 @@ internal sealed class RaftScript
     }
 
     /// <summary>Runs a whole file.</summary>
-    /// <returns>The file as it should be.</returns>
+    /// <returns>The expected content of the file.</returns>
     public static string Run(string script)
     {
         var (runner, result) = (new RaftScript(), new StringBuilder());
@@ -81,8 +81,8 @@ internal sealed class RaftScript
             case "take": Take(Find(words[1])); break;           // take ID: begin a batch and leave it unwritten
             case "finish": Finish(Find(words[1])); break;       // finish ID: the batch is durable
             case "ready": On(words, Ready); break;              // ready ID: one whole batch
-            case "deliver": Deliver(words); break;              // deliver ID [TYPE]: what waits for a node
-            case "drop": Drop(words); break;                    // drop ID [TYPE]: lose what waits for a node
+            case "deliver": Deliver(words); break;              // deliver ID [TYPE]: deliver a node's pending messages
+            case "drop": Drop(words); break;                    // drop ID [TYPE]: drop a node's pending messages
             case "stabilize": Stabilize(words); break;          // stabilize [ID...]: only these nodes take part
             case "state": foreach (var n in Chosen(words)) { State(n); } break;
             case "status": On(words, n => Lines(n.Core.Status().Progress)); break;

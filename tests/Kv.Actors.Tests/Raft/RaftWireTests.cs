@@ -29,7 +29,7 @@ public sealed class RaftWireTests
     }
 
     [Fact]
-    public void Every_event_comes_back_and_is_what_protoc_reads()
+    public void Every_event_round_trips_and_matches_protoc()
     {
         var random = new Prng(1);
         RaftEvent[] events =
@@ -59,7 +59,7 @@ public sealed class RaftWireTests
     }
 
     [Fact]
-    public void Every_message_comes_back_and_is_what_protoc_reads()
+    public void Every_message_round_trips_and_matches_protoc()
     {
         foreach (var message in Messages())
         {
@@ -93,7 +93,7 @@ public sealed class RaftWireTests
     }
 
     [Fact]
-    public void Broken_bytes_are_refused_and_never_anything_else()
+    public void Malformed_bytes_are_refused_and_cause_no_other_error()
     {
         var random = new Prng(7);
         byte[][] samples = [.. Messages().Select(RaftWire.Encode), RaftWire.Encode(new RaftEvent.Checkpoint(s_meta, default, Entries(random, 3)))];
@@ -120,7 +120,7 @@ public sealed class RaftWireTests
     }
 
     [Fact]
-    public void Unknown_fields_are_passed_over()
+    public void Unknown_fields_are_skipped()
     {
         byte[] bytes = [.. RaftWire.Encode(new RaftEvent.HardStateChanged(new HardState(4, 2, 1))), 0x78, 0x05, 0x7A, 0x01, 0x00, 0x7D, 1, 2, 3, 4];
         Assert.Equal(new RaftEvent.HardStateChanged(new HardState(4, 2, 1)), RaftWire.DecodeEvent(bytes));

@@ -10,15 +10,15 @@ internal sealed class Recorder
     private readonly Channel<object> _told = Channel.CreateUnbounded<object>();
 
     /// <param name="system">Where it lives.</param>
-    /// <param name="child">What it starts as its child, if anything.</param>
+    /// <param name="child">The child to start, if any.</param>
     public Recorder(IActorRefFactory system, Props? child = null)
         : this(system, null, child)
     {
     }
 
     /// <param name="system">Where it lives.</param>
-    /// <param name="name">Its name there; null for any.</param>
-    /// <param name="child">What it starts as its child, if anything.</param>
+    /// <param name="name">The child's name; null for any name.</param>
+    /// <param name="child">The child to start, if any.</param>
     public Recorder(IActorRefFactory system, string? name, Props? child = null)
     {
         var started = new TaskCompletionSource<IActorRef>();
@@ -30,7 +30,7 @@ internal sealed class Recorder
 
     public IActorRef Child { get; }
 
-    /// <summary>The next message of a kind; what comes before it is passed over.</summary>
+    /// <summary>Returns the next message of a type, and skips earlier messages.</summary>
     public async Task<T> NextAsync<T>(Predicate<T>? wanted = null)
     {
         using var patience = new CancellationTokenSource(PatientTestKit.Patience);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Raft;
 
-/// <summary>Tests members whose disks may have been put back to an earlier state: when they vote again, and whose messages are dropped.</summary>
+/// <summary>Tests members whose disks may have been rolled back: when they vote again, and whose messages are dropped.</summary>
 public sealed class RollbackDetectorTests
 {
     private const int Grace = 20;
@@ -15,7 +15,7 @@ public sealed class RollbackDetectorTests
         new(id, last, commit, election, term, evidence ?? IncarnationRecord.First(new Incarnation(id * 100)), conf ?? _three);
 
     [Fact]
-    public void Two_members_talk_once_each_knows_the_others_run()
+    public void Two_members_talk_once_each_knows_the_run_of_the_other()
     {
         var (a, b) = (Member(1), Member(2));
         Assert.False(a.Peers.MaySendTo(2));
@@ -38,7 +38,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void What_an_earlier_run_said_does_not_count_any_more()
+    public void Messages_from_an_earlier_run_are_ignored()
     {
         var (a, b) = (Member(1), Member(2));
         ShakeHands(a, b);
@@ -49,9 +49,9 @@ public sealed class RollbackDetectorTests
         Assert.False(again.Peers.IsInDoubt);
     }
 
-    /// <summary>A leader counts on what the incarnation before had on disk: a heartbeat that was late made the member leave its leader out.</summary>
+    /// <summary>A leader relies on what the previous incarnation had on disk. Regression: a late heartbeat made the member exclude its leader.</summary>
     [Fact]
-    public void What_was_said_to_an_earlier_run_does_not_count_any_more()
+    public void Messages_to_an_earlier_run_are_ignored()
     {
         var (a, again) = (Member(1), Member(2, last: 12, commit: 12, evidence: Incarnations(200, 201)));
         ShakeHands(again, a);
@@ -61,7 +61,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void Members_with_other_committed_entries_under_the_same_numbers_leave_each_other_out_and_those_that_agree_go_on()
+    public void Members_with_conflicting_committed_entries_exclude_each_other_and_those_that_agree_continue()
     {
         var (a, b, c) = (Member(1, election: 9), Member(2), Member(3));
         ShakeHands(a, b);
@@ -96,10 +96,13 @@ public sealed class RollbackDetectorTests
         Assert.Contains(101UL, old.Peers.Record(old.Core).Incarnations);
         Assert.NotNull(old.Peers.Record(old.Core).Doubt);   // a restart now must not forget it
         ShakeHands(old, b);
-        Assert.False(old.Peers.IsInDoubt);                     // what is known already is no news
+        Assert.False(old.Peers.IsInDoubt);                     // a known fact is not reported again
     }
 
-    /// <summary>Sixteen incarnations were remembered once, and a service manager restarts a member more often than that: seed 764 of the accidents lost an entry.</summary>
+    /// <summary>
+    /// Regression: only sixteen incarnations were remembered, and a service manager restarts a member more often than that. Seed 764 of the disk
+    /// accidents lost an entry.
+    /// </summary>
     [Fact]
     public void An_old_copy_is_noticed_though_it_was_restarted_forty_times_before_it_met_the_others()
     {
@@ -112,15 +115,15 @@ public sealed class RollbackDetectorTests
         Assert.True(old.Peers.IsInDoubt);
     }
 
-    /// <summary>The second of two members that lost something one after the other may never start again, and the first has heard it already.</summary>
+    /// <summary>Two members lose data one after the other. The second may never start again, and the first has already heard from it.</summary>
     [Fact]
-    public void Who_was_answered_once_need_not_ask_again_after_a_restart_and_still_votes_only_for_logs_that_are_as_far()
+    public void A_member_that_was_answered_once_need_not_ask_again_after_a_restart_and_still_votes_only_for_logs_as_long()
     {
         var old = Member(1, last: 12, commit: 12, evidence: Doubtful(1));
         ShakeHands(old, Member(2));
         ShakeHands(old, Member(3));
         Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
-        Assert.NotNull(old.Peers.Record(old.Core).Doubt);      // whom it may have voted for is not ruled out on its disk yet
+        Assert.NotNull(old.Peers.Record(old.Core).Doubt);      // its disk does not rule out its possible earlier votes yet
         old.Core.Advance(old.Core.TakeReady());
         var record = old.Peers.Record(old.Core);
         Assert.Equal((null, (3UL, 20UL)), (record.Doubt, record.LeastLogForVote));
@@ -132,9 +135,11 @@ public sealed class RollbackDetectorTests
         Assert.True(Votes(again.Core, term: 9, lastIndex: 20));
     }
 
-    /// <summary>Otherwise it would doubt again at the next handshake, though it has caught up: with a third member gone for good, for ever.</summary>
+    /// <summary>
+    /// Otherwise it would doubt again at the next handshake although it has caught up. With a third member permanently gone, it would doubt forever.
+    /// </summary>
     [Fact]
-    public void Who_is_in_doubt_already_learns_of_the_runs_that_its_directory_does_not_know()
+    public void A_member_already_in_doubt_learns_of_the_runs_that_its_directory_does_not_know()
     {
         var b = Member(2);
         ShakeHands(Member(1, evidence: Incarnations(100, 101)), b);
@@ -144,9 +149,12 @@ public sealed class RollbackDetectorTests
         Assert.Contains(101UL, old.Peers.Record(old.Core).Incarnations);
     }
 
-    /// <summary>A virtual machine ran for weeks and is put back to last night's image: its incarnation is the same, and the leader that knows what it acknowledged may be away.</summary>
+    /// <summary>
+    /// A virtual machine ran for weeks and is rolled back to last night's image. Its incarnation is the same, and the leader that knows its
+    /// acknowledgements may be down.
+    /// </summary>
     [Fact]
-    public void An_old_image_of_the_same_run_does_not_know_the_last_mark_that_others_were_told()
+    public void An_old_image_of_the_same_run_lacks_the_last_rollback_marker_that_others_know()
     {
         var (a, b, c) = (Member(1), Member(2), Member(3));
         ShakeHands(a, b);
@@ -168,7 +176,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void A_copy_of_before_a_new_member_knew_who_votes_goes_by_those_it_was_told_of()
+    public void A_copy_from_before_a_new_member_knew_the_voters_uses_the_voters_that_it_was_given()
     {
         var old = Member(1, last: 10, commit: 10, evidence: Doubtful(1), conf: ConfState.Empty);
         Assert.False(old.Peers.TryEndDoubt(old.Core, out _));
@@ -182,7 +190,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void A_member_that_acknowledged_more_than_it_has_learns_it_from_the_leader_which_sends_it_again()
+    public void A_member_that_acknowledged_more_than_it_has_learns_that_from_the_leader_which_resends_it()
     {
         var (a, b) = (Member(1), Member(2));
         ShakeHands(a, b);
@@ -195,7 +203,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void A_member_in_doubt_votes_in_no_term_that_others_have_seen_and_only_for_logs_as_far_as_theirs()
+    public void A_member_in_doubt_votes_only_in_terms_that_others_have_not_seen_and_for_logs_as_long_as_theirs()
     {
         var old = Member(1, last: 12, commit: 12, evidence: Incarnations(100, 101) with { Doubt = "it was copied" });
         ShakeHands(old, Member(2, last: 15, commit: 12));
@@ -208,7 +216,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void A_majority_in_doubt_goes_on_after_a_grace_time_and_says_what_may_be_lost()
+    public void A_majority_in_doubt_continues_after_a_grace_period_and_reports_what_may_be_lost()
     {
         var (b, c) = (Member(2, last: 12, commit: 12, evidence: Doubtful(2)), Member(3, last: 12, commit: 12, evidence: Doubtful(3)));
         ShakeHands(b, c);
@@ -223,9 +231,9 @@ public sealed class RollbackDetectorTests
         Assert.True(Votes(b.Core, term: 9, lastIndex: 12));
     }
 
-    /// <summary>The second took the first for one that remembers everything, and waited for the third, which never came.</summary>
+    /// <summary>Regression: the second member assumed that the first had lost nothing, and waited for the third, which never came.</summary>
     [Fact]
-    public void Who_went_on_in_spite_of_a_loss_frees_no_other_from_doubt_before_a_leader_has_committed_something()
+    public void A_member_that_continued_despite_a_loss_clears_no_doubt_before_a_leader_has_committed_something()
     {
         var (b, c) = (Member(2, last: 12, commit: 12, evidence: Doubtful(2)), Member(3, last: 12, commit: 12, evidence: Doubtful(3)));
         ShakeHands(b, c);
@@ -243,7 +251,7 @@ public sealed class RollbackDetectorTests
         Assert.Equal(0UL, c.Peers.Record(c.Core).LossyTerm);
     }
 
-    /// <summary>The first handshake may be outdated: the other member may have noticed since that its disk was put back too.</summary>
+    /// <summary>The first handshake may be outdated: the other member may have noticed since that its disk was rolled back too.</summary>
     [Fact]
     public void A_member_in_doubt_asks_again_from_time_to_time()
     {
@@ -265,9 +273,9 @@ public sealed class RollbackDetectorTests
         Assert.True(c.Peers.TryEndDoubt(c.Core, out _));
     }
 
-    /// <summary>Machines are installed one after another: the second took the first for one that remembers everything, and waited for the third.</summary>
+    /// <summary>Machines are installed one after another. Regression: the second assumed that the first had lost nothing, and waited for the third.</summary>
     [Fact]
-    public void Founders_begin_without_the_one_that_is_missing_however_far_apart_they_start()
+    public void Initial_members_start_without_a_missing_one_however_far_apart_they_start()
     {
         var (a, b, c) = (Founder(1), Founder(2), Founder(3));
         Wait(a, 10 * Grace);
@@ -278,19 +286,22 @@ public sealed class RollbackDetectorTests
         Assert.False(b.Peers.TryEndDoubt(b.Core, out _));      // the third may answer yet
         Wait(b, Grace / 2);
         Assert.True(b.Peers.TryEndDoubt(b.Core, out var isLossyToo));
-        Assert.False(isLossy || isLossyToo);                   // founders have nothing to lose
+        Assert.False(isLossy || isLossyToo);                   // initial members have nothing to lose
 
         Lead(b, a);
         ShakeHands(c, a);
         Wait(c, 10 * Grace);
-        Assert.False(c.Peers.TryEndDoubt(c.Core, out _));      // what it may have acknowledged with b, before its disk was emptied, only b can know
+        Assert.False(c.Peers.TryEndDoubt(c.Core, out _));      // only b can know what it acknowledged before its disk was emptied
         ShakeHands(c, b);
         Assert.True(c.Peers.TryEndDoubt(c.Core, out _));
     }
 
-    /// <summary>A member in doubt goes on without the others when a majority seems to have forgotten, so it must hear soon of one that has caught up.</summary>
+    /// <summary>
+    /// A member in doubt continues without the others when a majority seems to have lost data. So it must learn quickly that another member has
+    /// caught up.
+    /// </summary>
     [Fact]
-    public void The_others_are_told_when_a_member_remembers_again()
+    public void The_others_are_told_when_a_member_has_recovered_its_data()
     {
         var (old, b) = (Member(1, evidence: Doubtful(1)), Member(2));
         ShakeHands(old, b);
@@ -318,9 +329,9 @@ public sealed class RollbackDetectorTests
         Assert.False(isLossy);
     }
 
-    /// <summary>The reminder in the log named nobody when the others had said something, though not to this incarnation, or were left out.</summary>
+    /// <summary>Regression: the log reminder named no member if the others had answered an earlier incarnation, or were excluded.</summary>
     [Fact]
-    public void Whoever_a_member_in_doubt_waits_for_is_named()
+    public void The_members_that_a_member_in_doubt_waits_for_are_named()
     {
         var old = Member(1, last: 12, commit: 12, evidence: Doubtful(1));
         old.Take(Assert.Single(Member(2).Due(1)));             // a handshake to nobody in particular
@@ -331,7 +342,7 @@ public sealed class RollbackDetectorTests
         Assert.Equal([2UL, 3UL], old.Peers.Missing(old.Core));
     }
 
-    /// <summary>The other lost power before it had written them: the member in doubt never voted again, and nobody could lead.</summary>
+    /// <summary>Regression: the other member lost power before writing them. The member in doubt never voted again, and no member could lead.</summary>
     [Fact]
     public void Entries_that_are_not_on_the_others_disk_yet_are_not_waited_for()
     {
@@ -357,7 +368,7 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void A_late_handshake_of_a_run_that_is_over_is_put_right_by_the_next()
+    public void A_late_handshake_of_a_finished_run_is_corrected_by_the_next()
     {
         var (a, b) = (Member(1, evidence: Incarnations(50, 100)), Member(2));
         var late = Assert.Single(Member(1, evidence: Incarnations(50)).Due(2));
@@ -370,7 +381,10 @@ public sealed class RollbackDetectorTests
         Assert.False(a.Peers.IsInDoubt);
     }
 
-    /// <summary>Somebody starts a copy of a member's directory elsewhere while one of the others does not hear the member: the real one found that its own disk had gone back in time.</summary>
+    /// <summary>
+    /// A copy of a member's directory starts elsewhere while another member cannot hear the original. Regression: the original concluded that its own
+    /// disk had been rolled back.
+    /// </summary>
     [Fact]
     public void A_copy_that_took_no_part_leaves_no_trace_and_the_member_is_heard_again()
     {
@@ -403,13 +417,13 @@ public sealed class RollbackDetectorTests
     }
 
     [Fact]
-    public void A_copy_of_before_others_joined_asks_as_many_as_a_majority_of_today()
+    public void A_copy_from_before_others_joined_asks_a_majority_of_the_current_members()
     {
         var five = new ConfState([1, 2, 3, 4, 5]);
         var old = Member(3, last: 12, commit: 12, evidence: Doubtful(3));
         ShakeHands(old, Member(1, conf: five));
         ShakeHands(old, Member(2, conf: five));
-        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));  // it may have acknowledged entries that only 4 and 5 have besides
+        Assert.False(old.Peers.TryEndDoubt(old.Core, out _));  // it may have acknowledged entries that otherwise only 4 and 5 have
         Assert.Equal([4UL, 5UL], old.Peers.Missing(old.Core));
         ShakeHands(old, Member(4, last: 25, commit: 20, conf: five));
         Assert.True(old.Peers.TryEndDoubt(old.Core, out _));
@@ -424,9 +438,9 @@ public sealed class RollbackDetectorTests
         Assert.False(isLossy || alone.Core.IsCatchingUpForVote);
     }
 
-    /// <summary>Two of three volumes are lost, and the third member answers late: the two must not found an empty cluster.</summary>
+    /// <summary>Two of three volumes are lost, and the third member answers late. The two must not bootstrap an empty cluster.</summary>
     [Fact]
-    public void Founders_that_need_all_others_wait_for_the_last_however_long_it_takes()
+    public void Initial_members_that_need_all_others_wait_for_the_last_however_long_it_takes()
     {
         var (a, b) = (Founder(1, needsAll: true), Founder(2, needsAll: true));
         ShakeHands(a, b);
@@ -446,7 +460,7 @@ public sealed class RollbackDetectorTests
 
     private static IncarnationRecord Doubtful(ulong id) => IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = "it was copied" };
 
-    /// <summary>Delivers handshakes until nobody has anything to say.</summary>
+    /// <summary>Delivers handshakes until none is left.</summary>
     /// <returns>How many there were.</returns>
     private static int ShakeHands(Node a, Node b)
     {

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Raft;
 
-/// <summary>Runs the scenarios in Scripts/ and compares their traces. KV_RAFT_REWRITE=1 writes the traces anew, to be reviewed as a diff.</summary>
+/// <summary>Runs the scenarios in Scripts/ and compares their traces. KV_RAFT_REWRITE=1 rewrites the traces, to be reviewed as a diff.</summary>
 public sealed class ScriptTests
 {
     /// <summary>The scenarios, by name.</summary>
@@ -12,7 +12,7 @@ public sealed class ScriptTests
 
     [Theory]
     [MemberData(nameof(Scenarios))]
-    public void A_scenario_leaves_the_trace_it_is_stored_with(string scenario)
+    public void A_scenario_produces_its_stored_trace(string scenario)
     {
         var file = Path.Combine(Folder(), scenario + ".txt");
         var stored = File.ReadAllText(file);

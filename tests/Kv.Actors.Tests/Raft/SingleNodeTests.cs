@@ -51,7 +51,7 @@ public sealed class SingleNodeTests
     }
 
     [Fact]
-    public void What_comes_while_a_batch_is_out_leaves_with_the_next()
+    public void Proposals_that_arrive_while_a_batch_is_outstanding_join_the_next()
     {
         var core = Leader();
         core.Propose(new byte[] { 1 });
@@ -109,7 +109,7 @@ public sealed class SingleNodeTests
     }
 
     [Fact]
-    public void What_is_committed_is_handed_out_while_the_journal_is_replayed_and_not_again_after_the_start()
+    public void Committed_entries_are_handed_out_during_replay_and_not_again_after_the_start()
     {
         var journal = new List<RaftEvent>();
         var core = Leader(journal);
@@ -138,7 +138,7 @@ public sealed class SingleNodeTests
             again.Applied(applied);
         }
 
-        Assert.InRange(applied, 8UL, 11UL);                    // the commit of the last write is known with the one after it
+        Assert.InRange(applied, 8UL, 11UL);                    // the commit of the last write is recorded by the next write
         again.Start();
         again.Campaign();
         while (again.HasReady)

@@ -18,7 +18,7 @@ public sealed class TermHistoryTests
     public void Each_entry_stems_from_the_last_election_before_it(ulong index, ulong election) => Assert.Equal(election, _history.ElectionAt(index));
 
     [Fact]
-    public void Logs_agree_up_to_where_the_same_term_was_won_by_another_election()
+    public void Logs_agree_until_the_same_term_was_won_in_different_elections()
     {
         var other = new TermHistory([new(1, 1, 0), new(2, 4, 0xA7), new(5, 8, 0x99)]);
         Assert.True(_history.AgreesWith(other, 7));
@@ -29,7 +29,7 @@ public sealed class TermHistoryTests
     }
 
     [Fact]
-    public void A_new_term_takes_the_place_of_what_it_overwrites()
+    public void A_new_term_replaces_the_terms_that_it_overwrites()
     {
         var longer = _history.With(new(6, 6, 0x11));
         Assert.Equal(new TermHistory([new(1, 1, 0), new(2, 4, 0xA7), new(6, 6, 0x11)]), longer);
@@ -37,7 +37,7 @@ public sealed class TermHistoryTests
     }
 
     [Fact]
-    public void What_is_forgotten_speaks_for_the_other()
+    public void Forgotten_history_is_assumed_to_match_the_other_log()
     {
         var many = Enumerable.Range(1, TermHistory.MaxTerms + 10).Aggregate(TermHistory.Empty, static (sum, term) => sum.With(new((ulong)term, (ulong)term * 10, (ulong)term)));
         Assert.Equal(TermHistory.MaxTerms, many.Starts.Length);
@@ -46,9 +46,9 @@ public sealed class TermHistoryTests
         Assert.False(many.AgreesWith(_history, 5000));
     }
 
-    /// <summary>The end of a log that was never committed may hold several terms, which one takes the place of.</summary>
+    /// <summary>The uncommitted end of a log may hold several terms, which a single term replaces.</summary>
     [Fact]
-    public void What_was_forgotten_stays_so_when_later_terms_are_cut_off()
+    public void Forgotten_history_stays_forgotten_when_later_terms_are_truncated()
     {
         var many = Enumerable.Range(1, TermHistory.MaxTerms + 10).Aggregate(TermHistory.Empty, static (sum, term) => sum.With(new((ulong)term, (ulong)term * 10, (ulong)term)));
         Assert.True(many.Before(many.Starts[^3].FirstIndex).AgreesWith(_history, 5));

@@ -5,14 +5,14 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Remoting;
 
-/// <summary>Tests which of two processes is heard that say they are the same member.</summary>
+/// <summary>Tests which process is accepted when two claim to be the same member.</summary>
 public sealed class HeardProcessesTests
 {
     private static readonly NodeId _member = new(0x8211);
     private readonly HeardProcesses _heard = new(TimeSpan.FromSeconds(5));
 
     [Fact]
-    public void Whoever_is_heard_stays_until_it_ends()
+    public void The_accepted_process_stays_until_it_ends()
     {
         Assert.Null(_heard.Instead(_member, 7, At(0)));
         _heard.Spoke(_member, 7, "http://b:2380", At(4));
@@ -35,9 +35,9 @@ public sealed class HeardProcessesTests
         Assert.Null(_heard.Instead(_member, 7, At(10)));
     }
 
-    /// <summary>The third member had lost its volume: the copy stayed in doubt for ever, and kept the real member out.</summary>
+    /// <summary>Regression: the third member had lost its volume, so the copy stayed in doubt forever and locked out the real member.</summary>
     [Fact]
-    public void A_copy_that_is_still_in_doubt_gives_way_to_the_process_that_was_cut_off()
+    public void A_copy_that_is_still_in_doubt_yields_to_the_process_that_was_cut_off()
     {
         _heard.Instead(_member, 7, At(0));
         _heard.Instead(_member, 9, At(5));

@@ -10,13 +10,13 @@ public sealed class PeerFrameReaderTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Messages_of_any_size_come_whole_and_in_order_however_the_stream_is_cut(int seed)
+    public async Task Messages_of_any_size_arrive_complete_and_in_order_however_the_stream_is_split(int seed)
     {
         var random = new Prng((ulong)seed);
         var (sent, bytes) = (new List<byte[]>(), new MemoryStream());
         for (var i = 0; i < 300; i++)
         {
-            var message = new byte[random.NextInt(i % 10 == 0 ? 5000 : 50)];       // now and then larger than the buffer; empty ones are signs of life
+            var message = new byte[random.NextInt(i % 10 == 0 ? 5000 : 50)];       // sometimes larger than the buffer; empty messages are keep-alives
             Array.Fill(message, (byte)i);
             Write(bytes, message);
             if (message.Length > 0)
@@ -40,7 +40,7 @@ public sealed class PeerFrameReaderTests
     [InlineData(new byte[] { 0xff, 0xff, 0xff, 0xff })]
     [InlineData(new byte[] { 0x47, 0x45, 0x54, 0x20 })]
     [InlineData(new byte[] { 0x89, 0x13, 0x00, 0x00 })]
-    public async Task A_length_that_no_message_has_is_refused_before_anything_is_set_aside_for_it(byte[] head)
+    public async Task An_impossible_length_is_refused_before_memory_is_allocated(byte[] head)
     {
         var reader = new PeerFrameReader(new MemoryStream(head), bufferBytes: 256, maxBytes: 5000, shares: true);
         await Assert.ThrowsAsync<InvalidDataException>(async () => await reader.ReadAsync(CancellationToken.None));

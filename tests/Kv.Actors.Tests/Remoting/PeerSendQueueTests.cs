@@ -9,7 +9,7 @@ namespace Kv.Actors.Tests.Remoting;
 public sealed class PeerSendQueueTests
 {
     [Fact]
-    public async Task What_waits_is_taken_in_few_blocks_of_whole_messages_in_order()
+    public async Task Queued_messages_are_taken_in_order_in_few_blocks_of_whole_messages()
     {
         var queue = new PeerSendQueue(maxBytes: 1 << 20, blockBytes: 4096);
         for (var i = 1; i <= 500; i++)
@@ -40,7 +40,7 @@ public sealed class PeerSendQueueTests
     }
 
     [Fact]
-    public void Past_its_bound_everything_is_dropped_for_the_sender_to_begin_anew_and_one_large_message_may_wait_alone()
+    public void Past_the_bound_everything_is_dropped_for_a_resend_and_one_large_message_may_wait_alone()
     {
         var queue = new PeerSendQueue(maxBytes: 1000, blockBytes: 64);
         Assert.True(queue.TryAdd(new PeerMessage.Ask(1, PeerRpc.Status, new byte[5000])));

@@ -12,7 +12,7 @@ public sealed class PeerStreamTests : IPeerStreamObserver
     private readonly Channel<string> _seen = Channel.CreateUnbounded<string>();
 
     [Fact]
-    public async Task A_stream_whose_other_side_gives_no_sign_of_life_is_left_for_another_one()
+    public async Task A_stream_whose_peer_stays_silent_is_replaced()
     {
         var stream = new PeerStream(static _ => Task.FromResult<Stream>(new SilentStream()), this, 1 << 20, 4096, TimeProvider.System);
         Assert.True(stream.TrySend(new PeerMessage.Pong(new MonotonicTime(1))));
@@ -31,7 +31,7 @@ public sealed class PeerStreamTests : IPeerStreamObserver
     }
 
     [Fact]
-    public async Task While_nobody_is_reached_messages_are_dropped_and_something_heard_of_the_member_is_worth_another_attempt()
+    public async Task Messages_to_an_unreachable_member_are_dropped_and_hearing_from_it_triggers_a_new_attempt()
     {
         var reachable = false;
         var stream = new PeerStream(
@@ -54,7 +54,7 @@ public sealed class PeerStreamTests : IPeerStreamObserver
     }
 
     [Fact]
-    public async Task After_a_failure_that_nobody_foresaw_it_is_tried_again()
+    public async Task An_unexpected_failure_is_retried()
     {
         var attempts = 0;
         var stream = new PeerStream(

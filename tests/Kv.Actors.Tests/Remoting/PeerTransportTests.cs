@@ -23,7 +23,7 @@ public sealed class PeerTransportTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Messages_arrive_in_order_of_their_kind_however_many_there_are()
+    public async Task Messages_of_each_kind_arrive_in_order_however_many_there_are()
     {
         await using var two = await StartAsync(_two, _twoUrl);
         await using var one = await StartAsync(_one, _oneUrl);
@@ -54,7 +54,7 @@ public sealed class PeerTransportTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_member_whose_process_ended_is_gone_at_once_behind_all_that_it_had_sent()
+    public async Task A_member_whose_process_ended_is_reported_gone_directly_after_its_last_message()
     {
         await using var one = await StartAsync(_one, _oneUrl);
         var inbox = Inbox(one);
@@ -81,7 +81,7 @@ public sealed class PeerTransportTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_may_be_lost_with_a_connection_is_reported_for_raft_to_send_again()
+    public async Task Messages_that_may_be_lost_with_a_connection_are_reported_for_raft_to_resend()
     {
         await using var one = await StartAsync(_one, _oneUrl);
         var (inbox, toTwo) = (Inbox(one), one.Connect(Member(_two, _twoUrl)));
@@ -103,7 +103,7 @@ public sealed class PeerTransportTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_connection_that_hangs_is_left_for_another_one()
+    public async Task A_connection_that_hangs_is_replaced()
     {
         await using var one = await StartAsync(_one, _oneUrl);
         await using var two = await StartAsync(_two, _twoUrl);
@@ -114,7 +114,7 @@ public sealed class PeerTransportTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Streams_of_another_cluster_or_for_another_member_are_not_taken()
+    public async Task Streams_of_another_cluster_or_for_another_member_are_refused()
     {
         await using var one = await StartAsync(_one, _oneUrl);
         Assert.Equal("cluster ID mismatch", one.WhyNot(new PeerStreamHead(PeerStreamKind.Prompt, new ClusterId(8), _two, _one)));
@@ -126,7 +126,10 @@ public sealed class PeerTransportTests : PatientTestKit
         Assert.NotNull(one.WhyNot(new PeerStreamHead(PeerStreamKind.Akka, _cluster, _two, _one)));
     }
 
-    /// <summary>Somebody has started a copy of a member's data directory: the two took turns, and the real one found that its disk had gone back in time.</summary>
+    /// <summary>
+    /// A copy of a member's data directory is started. Regression: the two processes took turns, and the original concluded that its disk had been
+    /// rolled back.
+    /// </summary>
     [Fact]
     public async Task A_second_process_of_a_member_is_refused_until_the_first_has_ended()
     {
@@ -168,7 +171,7 @@ public sealed class PeerTransportTests : PatientTestKit
         return inbox;
     }
 
-    /// <summary>Sends until something arrives: what is sent while nobody is reached is dropped.</summary>
+    /// <summary>Sends until a message arrives, as messages are dropped while the member is unreachable.</summary>
     private static async Task UntilSentAsync(IPeerConnection connection, Recorder inbox)
     {
         var arrived = inbox.NextAsync<PeerMessage.Ping>();

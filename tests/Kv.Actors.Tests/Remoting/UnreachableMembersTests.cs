@@ -17,7 +17,7 @@ public class UnreachableMembersTests
     }
 
     [Fact]
-    public void Each_member_counts_by_itself_and_one_that_was_reached_begins_anew()
+    public void Each_member_has_its_own_timer_which_restarts_when_it_is_reached()
     {
         Assert.False(_members.Failed(_b, At(0)));
         Assert.False(_members.Failed(_c, At(4)));

@@ -17,7 +17,7 @@ public sealed class AppliedOperationMetricsTests
     [InlineData("registry/pods/a", true, 1)]
     [InlineData(PersistenceKeys.Events + "cart/1", false, 0)]
     [InlineData(PersistenceKeys.Events + "cart/1", true, 0)]   // the writes of several actors in one transaction
-    public void Busy_actors_do_not_give_way_for_their_own_events(string key, bool isNested, int served)
+    public void Busy_actors_are_not_throttled_for_their_own_events(string key, bool isNested, int served)
     {
         var txn = new TxnRequest { Success = { new RequestOp { RequestPut = Put(key, "1").Put } } };
         var request = new InternalRaftRequest { Txn = isNested ? new TxnRequest { Success = { new RequestOp { RequestTxn = txn } } } : txn };

@@ -43,7 +43,7 @@ public sealed class CompactionRunTests
     }
 
     [Fact]
-    public void Who_waits_for_its_end_is_handed_over_once()
+    public void Its_waiters_are_handed_over_once()
     {
         var run = new CompactionRun(stepRecords: 10, _clock, _metrics);
         var proposal = new Proposal<CompactionResponse>(new InternalRaftRequest(), default);

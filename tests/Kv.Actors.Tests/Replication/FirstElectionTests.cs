@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Replication;
 
-/// <summary>A start waits an election timeout for a leader, less once others are heard and none of them leads.</summary>
+/// <summary>Tests that a starting member waits an election timeout for a leader, or less once it hears from others and none of them leads.</summary>
 public sealed class FirstElectionTests
 {
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(100);

@@ -15,7 +15,7 @@ public sealed class ForwardWindowTests
     public ForwardWindowTests() => _window = new ForwardWindow(maxBytes: 1000, _unanswered.Contains);
 
     [Fact]
-    public void What_has_no_room_waits_until_earlier_ones_are_answered()
+    public void A_forward_that_does_not_fit_waits_until_earlier_ones_are_answered()
     {
         var all = Enumerable.Range(1, 5).Select(i => Add((ulong)i, bytes: 450)).ToArray();
         Assert.Equal(all[..2], _window.Take());
@@ -28,7 +28,7 @@ public sealed class ForwardWindowTests
     }
 
     [Fact]
-    public void One_that_is_larger_than_all_the_room_goes_alone()
+    public void A_forward_larger_than_the_window_is_sent_alone()
     {
         var (small, large) = (Add(1, bytes: 100), Add(2, bytes: 5000));
         Assert.Equal([small], _window.Take());
@@ -38,7 +38,7 @@ public sealed class ForwardWindowTests
     }
 
     [Fact]
-    public void What_waits_too_long_is_taken_out()
+    public void A_forward_that_waits_too_long_is_removed()
     {
         var late = Add(1, bytes: 100, since: 5);
         Assert.False(_window.TryTakeOverdue(new MonotonicTime(5), out _));

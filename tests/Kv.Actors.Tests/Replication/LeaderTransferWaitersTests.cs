@@ -17,7 +17,7 @@ public sealed class LeaderTransferWaitersTests
     }
 
     [Fact]
-    public async Task Those_who_wait_for_the_new_leader_are_answered_and_others_wait_on()
+    public async Task Callers_waiting_for_the_new_leader_are_answered_and_others_keep_waiting()
     {
         var (second, third, again) = (Wait(2), Wait(3), Wait(2));
         _transfers.Found(2);

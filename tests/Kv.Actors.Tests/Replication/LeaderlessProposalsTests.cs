@@ -9,7 +9,7 @@ namespace Kv.Actors.Tests.Replication;
 public sealed class LeaderlessProposalsTests
 {
     [Fact]
-    public void They_wait_in_order_and_too_many_are_refused()
+    public void Proposals_wait_in_order_and_excess_ones_are_refused()
     {
         var held = new LeaderlessProposals(2);
         Assert.True(held.TryAdd(Of(1)));
@@ -27,7 +27,7 @@ public sealed class LeaderlessProposalsTests
     }
 
     [Fact]
-    public void Only_those_whose_time_is_up_are_taken_out()
+    public void Only_expired_proposals_are_removed()
     {
         var held = new LeaderlessProposals(9);
         held.TryAdd(Of(1, at: 1));
@@ -41,7 +41,7 @@ public sealed class LeaderlessProposalsTests
     }
 
     [Fact]
-    public void Messages_are_filled_up_to_their_size_and_what_is_larger_goes_alone()
+    public void Messages_are_filled_to_their_size_limit_and_a_larger_proposal_is_sent_alone()
     {
         Proposal[] all = [Of(1), Of(2), Of(3), Of(4, payload: 500), Of(5)];
         var size = all[0].Bytes.Length;

@@ -14,7 +14,7 @@ public sealed class LogRetentionTests
     [InlineData(1, 22, 12)]
     [InlineData(13, 33, 0)]
     [InlineData(13, 100, 90)]
-    public void Entries_go_in_runs_and_the_latest_stay(ulong first, ulong applied, ulong last) => Assert.Equal(last, _retention.LastObsolete(first, applied, isAlone: false));
+    public void Entries_are_dropped_in_batches_and_the_latest_stay(ulong first, ulong applied, ulong last) => Assert.Equal(last, _retention.LastObsolete(first, applied, isAlone: false));
 
     [Fact]
     public void At_most_a_thousand_stay_beyond_those_wanted()
@@ -33,7 +33,7 @@ public sealed class LogRetentionTests
     }
 
     [Fact]
-    public void What_follows_a_snapshot_stays_while_it_is_on_its_way_up_to_a_size()
+    public void Entries_after_a_snapshot_in_transit_are_kept_up_to_a_size()
     {
         _retention.Hold(40);
         Assert.Equal(40UL, _retention.LastObsolete(1, 100, isAlone: false));
@@ -45,7 +45,7 @@ public sealed class LogRetentionTests
     }
 
     [Fact]
-    public void A_snapshot_that_has_arrived_holds_nothing()
+    public void A_delivered_snapshot_retains_no_entries()
     {
         _retention.Hold(40);
         _retention.Hold(0);

@@ -12,7 +12,7 @@ public sealed class PeerConnectivityTests
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
     [Fact]
-    public void A_member_is_connected_from_the_first_word_after_a_silence()
+    public void A_member_is_connected_from_its_first_message_after_a_silence()
     {
         var table = new PeerConnectivity();
         table.Follow([_two, _three]);
@@ -31,7 +31,7 @@ public sealed class PeerConnectivityTests
     }
 
     [Fact]
-    public void Who_stays_a_member_stays_connected_and_strangers_are_not_written_down()
+    public void Remaining_members_stay_connected_and_unknown_senders_are_not_recorded()
     {
         var table = new PeerConnectivity();
         table.Follow([_two]);
@@ -62,7 +62,7 @@ public sealed class PeerConnectivityTests
     }
 
     [Fact]
-    public void The_last_minute_has_the_longest_round_trip_and_how_often_one_was_late()
+    public void The_last_minute_has_the_longest_round_trip_and_the_number_of_late_ones()
     {
         var table = new PeerConnectivity();
         table.Follow([_two]);

@@ -22,7 +22,7 @@ public class ProposalTableTests
     }
 
     [Fact]
-    public void A_full_table_refuses_and_a_place_that_is_given_back_can_be_taken_again()
+    public void A_full_table_refuses_and_a_released_slot_can_be_reused()
     {
         var table = new ProposalTable(new NodeId(1), 0, 2);
         var first = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "1"));
@@ -35,7 +35,7 @@ public class ProposalTableTests
     }
 
     [Fact]
-    public async Task A_sweep_fails_those_who_have_waited_since_before_the_deadline_and_counts_them()
+    public async Task A_sweep_fails_and_counts_callers_that_have_waited_since_before_the_deadline()
     {
         var table = new ProposalTable(new NodeId(1), 0, 10);
         var old = TestRequests.Waiting<PutResponse>(table, TestRequests.Put("a", "1"), new MonotonicTime(10));

@@ -15,7 +15,7 @@ public sealed class ProposalTimeoutReasonTests
         new(Self: 1, leader, At(electedAt), TimeSpan.FromSeconds(1), [1, 2, 3], _peers);
 
     [Fact]
-    public void A_request_made_while_the_leader_before_was_being_lost_blames_it()
+    public void A_request_made_while_the_previous_leader_was_being_lost_blames_the_leader_loss()
     {
         _peers.Follow([new NodeId(2), new NodeId(3)]);
         _peers.Heard(new NodeId(2), At(0));
@@ -43,5 +43,5 @@ public sealed class ProposalTimeoutReasonTests
     }
 
     [Fact]
-    public void Without_a_leader_there_is_nobody_to_blame() => Assert.Equal(KvError.Timeout, Cause(leader: 0, electedAt: 1).ErrorFor(At(19)));
+    public void Without_a_leader_no_cause_is_given() => Assert.Equal(KvError.Timeout, Cause(leader: 0, electedAt: 1).ErrorFor(At(19)));
 }

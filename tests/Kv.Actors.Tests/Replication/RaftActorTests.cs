@@ -62,7 +62,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_comes_while_a_write_is_under_way_goes_out_as_one()
+    public async Task Proposals_that_arrive_during_a_write_are_written_together()
     {
         await StartAsync(voters: 1);
         await LeadAloneAsync();
@@ -83,7 +83,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_write_that_fails_ends_the_actor_and_nobody_is_told_that_it_was_done()
+    public async Task A_failed_write_stops_the_actor_and_no_caller_is_told_of_success()
     {
         await StartAsync(voters: 1);
         await LeadAloneAsync();
@@ -98,7 +98,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Without_a_leader_writes_are_held_back_to_a_bound_and_go_to_the_leader_once_there_is_one_in_one_message()
+    public async Task Without_a_leader_a_bounded_number_of_writes_wait_and_go_to_the_next_leader_in_one_message()
     {
         await StartAsync(voters: 3, maxWaiting: 10);
         var puts = Enumerable.Range(0, 11).Select(i => Propose(Put($"k{i}", "1"))).ToList();
@@ -110,7 +110,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_write_that_waited_for_a_leader_all_its_time_sees_its_deadline_pass()
+    public async Task A_write_that_waits_for_a_leader_until_its_deadline_times_out()
     {
         await StartAsync(voters: 3);
         var put = Propose(Put("a", "1"));
@@ -136,7 +136,7 @@ public sealed class RaftActorTests : PatientTestKit
         Assert.Empty((await _two.TakeAsync()).OfType<RaftMessage.Propose>());
     }
 
-    /// <summary>A put sent to a follower in the moment after its leader's death waited for its time-out, though nobody could take it in any more.</summary>
+    /// <summary>Regression: a put sent to a follower just after its leader died waited for its time-out, although no leader could accept it any more.</summary>
     [Fact]
     public async Task A_forwarded_write_that_was_lost_with_its_leader_goes_to_the_next_once_a_later_term_has_begun_without_it()
     {
@@ -172,7 +172,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Reads_go_in_one_round_at_a_time_are_asked_again_and_end_when_their_leader_is_lost()
+    public async Task Reads_use_one_round_at_a_time_are_retried_and_fail_when_their_leader_is_lost()
     {
         await StartAsync(voters: 3);
         await FollowTwoAsync();
@@ -193,7 +193,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Votes_and_acknowledgements_leave_once_they_are_durable_heartbeats_are_answered_before()
+    public async Task Votes_and_acknowledgements_are_sent_once_durable_and_heartbeats_are_answered_earlier()
     {
         await StartAsync(voters: 3);
         await FollowTwoAsync();
@@ -219,7 +219,7 @@ public sealed class RaftActorTests : PatientTestKit
         _journal.Hold();
         var put = Propose(Put("a", "1"));
         await _journal.Asked.WaitAsync(Patience);
-        // Both followers answer all the while: only the leader's own disk is stuck.
+        // Both followers keep answering; only the leader's own disk is stuck.
         var beats = 0;
         for (var i = 0; i < 9; i++)
         {
@@ -240,7 +240,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_a_leader_proposes_of_its_own_accord_is_refused_in_another_term_and_never_forwarded()
+    public async Task An_internal_proposal_of_a_leader_is_refused_in_another_term_and_never_forwarded()
     {
         await StartAsync(voters: 3);
         await FollowTwoAsync();
@@ -252,9 +252,12 @@ public sealed class RaftActorTests : PatientTestKit
         Assert.Empty((await _two.TakeAsync()).OfType<RaftMessage.Propose>());
     }
 
-    /// <summary>A revocation waited through a hand-over that came to nothing, and ended a lease in the next term that had been renewed meanwhile (simulation, seed 843).</summary>
+    /// <summary>
+    /// Regression (simulation, seed 843): a revocation waited through a failed leadership transfer. In the next term it ended a lease that had been
+    /// renewed meanwhile.
+    /// </summary>
     [Fact]
-    public async Task What_a_leader_proposed_while_it_handed_leadership_over_is_refused_in_the_next_term()
+    public async Task A_proposal_made_during_a_leadership_transfer_is_refused_in_the_next_term()
     {
         await StartAsync(voters: 3);
         await LeadAsync();
@@ -269,7 +272,7 @@ public sealed class RaftActorTests : PatientTestKit
         Assert.Empty((await _two.TakeAsync()).OfType<RaftMessage.Propose>());
     }
 
-    /// <summary>The first one's end let go of what had come for the second, and the actor died of it.</summary>
+    /// <summary>Regression: the end of the first snapshot released the data of the second, and the actor crashed.</summary>
     [Fact]
     public async Task A_snapshot_that_comes_while_the_one_before_is_being_written_is_installed_after_it()
     {
@@ -299,7 +302,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task What_a_member_says_that_cannot_be_true_ends_nobody_and_the_others_are_still_heard()
+    public async Task An_impossible_message_from_a_member_stops_nothing_and_other_members_are_still_heard()
     {
         await StartAsync(voters: 3);
         await LeadAsync();
@@ -318,7 +321,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_member_in_doubt_gives_no_vote_before_the_others_have_said_how_far_it_was()
+    public async Task A_member_in_doubt_does_not_vote_before_the_others_have_reported_its_progress()
     {
         await StartAsync(voters: 3, doubt: "it was copied");
         Receive(new RaftMessage.VoteRequest(false, 3, 1, Transfer: true, 0, 0) { From = 2, To = Self, Term = 5 });
@@ -340,7 +343,7 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_start_has_the_store_apply_while_the_log_is_read_and_report_at_its_end()
+    public async Task At_a_start_the_store_applies_during_log_replay_and_reports_at_its_end()
     {
         await StartAsync(voters: 1);
         await LeadAloneAsync();
@@ -375,7 +378,7 @@ public sealed class RaftActorTests : PatientTestKit
         Assert.InRange(early.Entries.LastIndex, 10UL, 41UL);
     }
 
-    /// <summary>The leader waited for ever for the end of a snapshot that it had not sent.</summary>
+    /// <summary>Regression: the leader waited forever for the end of a snapshot that it had not sent.</summary>
     [Fact]
     public async Task A_member_that_restarts_without_its_log_gets_a_snapshot_once_it_has_answered_the_handshake()
     {
@@ -408,7 +411,7 @@ public sealed class RaftActorTests : PatientTestKit
             Receive(new RaftMessage.Handshake(answers, 0, 0, 0, InDoubt: false, [], 0, TermHistory.Empty) { From = 3, To = Self, Term = 1, Incarnation = 9 });
     }
 
-    /// <summary>Two is elected again, and its first entry committed.</summary>
+    /// <summary>Elects member two again, and commits its first entry.</summary>
     private void BeginTermThree((ulong Term, ulong Index)? after = null)
     {
         var (term, index) = after ?? (1, 3);
@@ -422,7 +425,7 @@ public sealed class RaftActorTests : PatientTestKit
     private void ReceiveHandshake(ulong from, ulong term) =>
         Receive(new RaftMessage.Handshake(7, 3, 1, 3, InDoubt: false, [], 0, TermHistory.Empty) { From = from, To = Self, Term = term });
 
-    /// <returns>What the store was told to apply first.</returns>
+    /// <returns>Returns the first batch that the store was told to apply.</returns>
     private async Task<StoreCommand.Apply> StartAsync(int voters, int maxWaiting = 100, string? doubt = null)
     {
         var members = Enumerable.Range(1, voters).Select(static id =>
@@ -460,7 +463,7 @@ public sealed class RaftActorTests : PatientTestKit
         return first;
     }
 
-    /// <summary>A snapshot of two's is on the snapshots.</summary>
+    /// <summary>Stores a snapshot from member two.</summary>
     private IncrementalSnapshotLoader Arrive(ulong index)
     {
         var stage = new IncrementalSnapshotLoader();
@@ -548,7 +551,7 @@ public sealed class RaftActorTests : PatientTestKit
 
     private void Receive(RaftMessage message) => _raft.Tell(new RaftCommand.Receive(message));
 
-    /// <summary>Time passes, tick by tick.</summary>
+    /// <summary>Advances time tick by tick.</summary>
     private void Advance(TimeSpan span, ulong heartbeatsFrom = 0, ulong term = 0)
     {
         for (var left = span; left > TimeSpan.Zero; left -= _tick)

@@ -20,7 +20,7 @@ public sealed class ReadIndexBatcherTests
     }
 
     [Fact]
-    public async Task Who_comes_while_a_round_is_out_goes_with_the_next()
+    public async Task A_read_that_arrives_during_a_round_joins_the_next()
     {
         var first = Read();
         Assert.True(_reads.TryBegin(At(0), out var one));
@@ -36,9 +36,9 @@ public sealed class ReadIndexBatcherTests
         Assert.Equal(0, _reads.Count);
     }
 
-    /// <summary>A late answer has an index from before the restart: with it a read would miss what was acknowledged since.</summary>
+    /// <summary>A late answer has an index from before the restart. A read that used it would miss writes acknowledged since.</summary>
     [Fact]
-    public async Task An_answer_to_the_run_before_answers_nobody()
+    public async Task An_answer_to_the_previous_run_completes_no_read()
     {
         var before = new ReadIndexBatcher(new Incarnation(7), Complete);
         before.Add(new TaskCompletionSource<ReadIndexAnswer>());
@@ -52,7 +52,7 @@ public sealed class ReadIndexBatcherTests
     }
 
     [Fact]
-    public void A_round_is_asked_again_after_a_while_and_not_before()
+    public void A_round_is_retried_after_a_delay_and_not_before()
     {
         Read();
         Assert.True(_reads.TryBegin(At(1), out _));
@@ -62,7 +62,7 @@ public sealed class ReadIndexBatcherTests
     }
 
     [Fact]
-    public async Task When_the_leader_is_lost_only_those_that_asked_it_are_told()
+    public async Task When_the_leader_is_lost_only_the_reads_sent_to_it_fail()
     {
         var asked = Read();
         _reads.TryBegin(At(0), out _);

@@ -12,7 +12,7 @@ public sealed class RequestEncoderTests
     private readonly RequestMemory _memory = new();
 
     [Fact]
-    public void The_bytes_are_those_of_protobuf_whatever_the_request()
+    public void Every_request_has_the_same_bytes_as_with_protobuf()
     {
         var random = new Random(11);
         for (var i = 0; i < 300; i++)
@@ -36,7 +36,7 @@ public sealed class RequestEncoderTests
     }
 
     [Fact]
-    public void The_store_keeps_large_values_where_their_request_lies()
+    public void The_store_keeps_large_values_in_the_buffer_of_their_request()
     {
         var value = new byte[1000];
         value.AsSpan().Fill(3);
@@ -56,7 +56,7 @@ public sealed class RequestEncoderTests
     }
 
     [Fact]
-    public void Small_values_are_copied_so_that_their_requests_can_go()
+    public void Small_values_are_copied_so_that_their_requests_can_be_freed()
     {
         var request = new InternalRaftRequest { Header = new RequestHeader { Id = 1 }, Put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") } };
         Assert.False(RequestMemory.TryFind(RequestEncoder.Encode(request, _memory), out _));

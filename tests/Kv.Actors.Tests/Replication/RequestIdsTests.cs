@@ -35,7 +35,7 @@ public class RequestIdsTests
     }
 
     [Fact]
-    public void Fields_of_every_wire_type_are_stepped_over()
+    public void Fields_of_every_wire_type_are_skipped()
     {
         var header = new InternalRaftRequest { Header = new RequestHeader { Id = 5 } }.ToByteArray();
         byte[] unknown = [0xa1, 0x06, 1, 2, 3, 4, 5, 6, 7, 8, 0xad, 0x06, 1, 2, 3, 4, 0xb0, 0x06, 0x96, 0x01];   // fields 100..102 shapes: fixed64, fixed32, varint

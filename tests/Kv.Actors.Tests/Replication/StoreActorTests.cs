@@ -15,7 +15,7 @@ namespace Kv.Actors.Tests.Replication;
 
 public sealed class StoreActorTests : PatientTestKit
 {
-    /// <summary>A candidate is no leader, then leads the very term it campaigned in; a demotion of that term would void the promotion.</summary>
+    /// <summary>A candidate is not a leader, but then leads the term in which it campaigned. A demotion for that term would cancel the promotion.</summary>
     [Fact]
     public void A_member_that_wins_its_first_election_is_promoted_and_never_demoted()
     {

@@ -10,9 +10,9 @@ public class KvSettingsTests
 {
     private static KvSettings Read(string hocon) => KvSettings.Read(ConfigurationFactory.ParseString(hocon).WithFallback(ReferenceConfig.Load()));
 
-    /// <summary>Raft's log is what it enters: one that is refused there ends the member, and then the next leader.</summary>
+    /// <summary>The request goes into Raft's log. A refusal there would stop the member, and then the next leader.</summary>
     [Fact]
-    public void The_log_takes_the_largest_request_that_may_be_allowed() => Assert.True(
+    public void The_log_accepts_the_largest_request_that_can_be_allowed() => Assert.True(
         Read("kv.limits.max-request-bytes = 1073741824").MaxRequestBytes + Limits.GrpcOverheadBytes < new WalOptions().MaxRecordBytes);
 
     [Theory]
@@ -55,7 +55,7 @@ public class KvSettingsTests
     [InlineData("kv.raft.pre-vote = perhaps", "kv.raft.pre-vote is perhaps: it must be on or off")]
     [InlineData("kv.peer.ping-interval = soon", "kv.peer.ping-interval is soon: it must be a time, such as 10s")]
     [InlineData("kv.watch.queue-bytes = much", "kv.watch.queue-bytes is much: it must be a size in bytes, such as 4MiB")]
-    public void A_value_of_another_kind_is_refused_with_what_it_must_be(string hocon, string text) =>
+    public void A_value_of_the_wrong_type_is_refused_with_the_expected_type(string hocon, string text) =>
         Assert.Equal($"A setting cannot be used: {text}", Assert.Throws<InvalidDataException>(() => Read(hocon)).Message);
 
     [Fact]
@@ -68,18 +68,18 @@ public class KvSettingsTests
     [Theory]
     [InlineData("", 1_000_000)]
     [InlineData("kv.raft.snapshot-count = 0", 1_000_000)]
-    [InlineData("kv.raft.snapshot-count = 10000", 1_000_000)]     // etcd's default asks for nothing
+    [InlineData("kv.raft.snapshot-count = 10000", 1_000_000)]     // etcd's default has no effect
     [InlineData("kv.raft.snapshot-count = 500", 500)]
     [InlineData("kv.raft.snapshot-count = 18446744073709551615", 1_000_000)]
     [InlineData("kv.raft { snapshot-count = 500, checkpoint-max-entries = 100 }", 100)]
-    public void Snapshot_count_counts_only_when_it_was_set_to_something_of_its_own(string hocon, long entries) =>
+    public void Snapshot_count_applies_only_if_it_differs_from_the_default(string hocon, long entries) =>
         Assert.Equal(entries, Read(hocon).Checkpoints.MaxEvents);
 
     [Theory]
     [InlineData("0", Limits.DefaultQuotaBytes)]
     [InlineData("-1", -1)]
     [InlineData("12345", 12345)]
-    public void A_quota_of_zero_is_the_default_and_a_negative_one_none(string text, long quota) =>
+    public void A_quota_of_zero_is_the_default_and_a_negative_quota_is_unlimited(string text, long quota) =>
         Assert.Equal(quota, Read($"kv.store.quota-bytes = {text}").QuotaBytes);
 
     [Fact]
@@ -93,7 +93,7 @@ public class KvSettingsTests
 
     /// <summary>Regression: every batch was logged as slow.</summary>
     [Fact]
-    public void A_slow_apply_limit_of_zero_is_never() =>
+    public void A_slow_apply_limit_of_zero_disables_the_warning() =>
         Assert.Equal(TimeSpan.MaxValue, Read("kv.log.warning-apply-duration = 0s").SlowApply);
 
     [Fact]

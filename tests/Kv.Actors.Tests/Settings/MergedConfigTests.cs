@@ -9,7 +9,7 @@ public sealed class MergedConfigTests
     private static readonly Config s_chained = Parse("a { b = 1 }").WithFallback(Parse("a { b = 2, c = 3 }")).WithFallback(Parse("a { c = 4, d = [5, 6] }\nf = 7"));
 
     [Fact]
-    public void A_section_has_what_all_texts_say_and_the_strongest_wins()
+    public void A_section_merges_all_sources_and_the_highest_priority_wins()
     {
         var section = new MergedConfig(s_chained).GetConfig("a");
 
@@ -17,9 +17,9 @@ public sealed class MergedConfigTests
         Assert.Equal([5, 6], section.GetIntList("d"));
     }
 
-    /// <summary>Akka puts its own defaults, and those of its extensions, behind what it is given.</summary>
+    /// <summary>Akka adds its own defaults, and those of its extensions, as fallbacks of the given configuration.</summary>
     [Fact]
-    public void What_is_put_behind_it_is_merged_in_too()
+    public void Later_fallbacks_are_merged_too()
     {
         var config = new MergedConfig(s_chained).WithFallback(Parse("a { b = 8, e = 9 }\ng = 10"));
 

@@ -11,7 +11,7 @@ namespace Kv.Actors.Tests.State;
 
 public sealed class BoltBucketsTests
 {
-    /// <summary>A checkpoint's whole way: root to bbolt file and back, with enough keys for pages of several levels.</summary>
+    /// <summary>A checkpoint's round trip from root to bbolt file and back, with enough keys for several levels of pages.</summary>
     [Fact]
     public void A_state_written_as_a_bbolt_file_reads_back_with_the_same_hash()
     {
@@ -55,7 +55,7 @@ public sealed class BoltBucketsTests
             Assert.True(before == after, $"seed {seed}: {after} instead of {before}");
         }
 
-        // The size that quotas go by is near the file's.
+        // The size used for quotas is close to the file's size.
         Assert.InRange((double)restored.Stats.SizeBytes / file.Length, 0.8, 1.25);
     }
 }

@@ -16,7 +16,7 @@ public sealed class CorruptionCheckerTests
     }
 
     [Fact]
-    public void A_leader_finds_who_differs_or_is_ahead_of_it_and_itself_if_it_makes_two_hashes_of_one_state()
+    public void A_leader_detects_members_that_differ_or_are_ahead_and_its_own_conflicting_hashes()
     {
         var before = Member(1, 7);
         var after = Member(1, 8, revision: 12);
@@ -35,7 +35,7 @@ public sealed class CorruptionCheckerTests
     [InlineData("7 9 -", "0", true)]
     [InlineData("1 2 3", "0", true)]
     [InlineData("7 7 7 8 9", "4,5", true)]
-    public void The_majority_of_a_compaction_s_hashes_is_right(string hashes, string deviating, bool isComplete)
+    public void The_majority_hash_of_a_compaction_is_correct(string hashes, string deviating, bool isComplete)
     {
         var members = hashes.Split(' ');
         var answered = members.Select(static (hash, i) => (Hash: hash, Id: i + 1)).Where(static member => member.Hash != "-").Select(static member => Member(member.Id, uint.Parse(member.Hash))).ToList();

@@ -17,7 +17,7 @@ public sealed class EtcdSchemaTests
         ["alarm", "auth", "authRoles", "authUsers", "cluster", "key", "lease", "members", "members_removed", "meta"];
 
     [Fact]
-    public void What_is_written_reads_back_the_same_at_every_revision()
+    public void A_written_state_reads_back_the_same_at_every_revision()
     {
         for (var seed = 1; seed <= 60; seed++)
         {
@@ -51,7 +51,7 @@ public sealed class EtcdSchemaTests
             AssertSame(root, store.Root, seed);
             Assert.Equal(root.CompactRevision, store.Root.FinishedCompactRevision);
 
-            // A restored store goes on like any other.
+            // A restored store works like any other.
             var restored = new KvApplier(store, leases);
             var put = new PutRequest { Key = ByteString.CopyFromUtf8("b"), PrevKv = true };
             Assert.Equal(applier.Apply(put), restored.Apply(put));
@@ -72,7 +72,7 @@ public sealed class EtcdSchemaTests
     [InlineData("0000000000002714 5F 0000000000000000", true)]
     [InlineData("0000000000002714 5F 0000000000000003", true)]
     [InlineData("0000000000002714 5F 0000000000000000 74", true)]
-    public void A_record_without_a_value_lifts_the_revision_and_is_no_key(string record, bool isCompacted)
+    public void A_record_without_a_value_raises_the_revision_and_is_not_a_key(string record, bool isCompacted)
     {
         var store = new MvccStore();
         var txn = store.BeginTxn();
@@ -166,7 +166,7 @@ public sealed class EtcdSchemaTests
     [InlineData("00000000000000025F0000000000000000", "FF")]
     [InlineData("00000000000000025F0000000000000000", "0A016B18032001")]
     [InlineData("00000000000000025F000000000000000075", "0A016B")]
-    public void A_record_that_is_none_is_refused(string key, string value)
+    public void A_malformed_record_is_refused(string key, string value)
     {
         var memory = new MemoryBuckets();
         memory.BeginBucket("key"u8);
@@ -175,7 +175,9 @@ public sealed class EtcdSchemaTests
         Assert.Throws<InvalidDataException>(() => EtcdSchema.Read(memory, new MvccStore()));
     }
 
-    /// <summary>Two names of etcd's that are no text would have become one here: the start ended with a stack trace, and one user might have become the other.</summary>
+    /// <summary>
+    /// Regression: two binary names from etcd decoded to the same text. The start ended with a stack trace, and the users might have been confused.
+    /// </summary>
     [Theory]
     [InlineData("authUsers")]
     [InlineData("authRoles")]

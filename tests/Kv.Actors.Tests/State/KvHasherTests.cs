@@ -13,7 +13,7 @@ namespace Kv.Actors.Tests.State;
 public sealed class KvHasherTests
 {
     [Fact]
-    public void The_hash_equals_the_definitions_at_every_revision_however_far_compaction_has_got()
+    public void The_hash_matches_its_definition_at_every_revision_and_compaction_stage()
     {
         for (var seed = 1; seed <= 150; seed++)
         {
@@ -59,7 +59,7 @@ public sealed class KvHasherTests
     }
 
     [Fact]
-    public void Revisions_out_of_reach_are_refused()
+    public void Unavailable_revisions_are_refused()
     {
         var store = new MvccStore();
         Assert.Equal(KvError.FutureRev, KvHasher.HashKv(store.Root, 2, out _));
@@ -73,7 +73,7 @@ public sealed class KvHasherTests
     }
 
     [Fact]
-    public void A_compactions_hash_is_taken_under_the_compact_revision_before_it()
+    public void The_hash_of_a_compaction_uses_the_previous_compact_revision()
     {
         var (store, model) = (new MvccStore(), new NaiveStore());
         var applier = new KvApplier(store, new LeaseTable());

@@ -12,7 +12,7 @@ public class PublishedStateTests
     private StoreRoot At(ulong index) => _empty with { AppliedIndex = index };
 
     [Fact]
-    public async Task Who_waits_for_an_index_gets_the_first_root_that_has_it()
+    public async Task A_waiter_for_an_index_gets_the_first_root_that_has_it()
     {
         var roots = new PublishedState(At(1));
         Assert.Equal(1UL, (await roots.WaitForAsync(1)).AppliedIndex);

@@ -17,7 +17,7 @@ public sealed class RevisionTimesTests
     }
 
     [Fact]
-    public void Nothing_is_said_of_what_came_while_the_member_did_not_run() =>
+    public void Revisions_from_while_the_member_was_down_have_no_time() =>
         Assert.Null(Of((100, 1000), (200, 1000 + Gap + 1)).TimeOf(150));
 
     /// <summary>For an hour the clock was ahead, for a moment a day behind, and then right again.</summary>
@@ -35,7 +35,7 @@ public sealed class RevisionTimesTests
     }
 
     [Fact]
-    public void A_history_that_was_given_up_is_forgotten_and_so_are_the_oldest_notes()
+    public void An_abandoned_history_and_the_oldest_notes_are_forgotten()
     {
         var times = Of((100, 1000), (108, 1010), (104, 1020));
         Assert.Equal([100, 104], times.Notes.Select(static note => note.Revision));
@@ -47,11 +47,11 @@ public sealed class RevisionTimesTests
         Assert.Equal((1000, 1200), (times.Notes.Length, times.First!.Value.Revision));
     }
 
-    /// <summary>Whatever the clock did, what is kept is in order, ends with the newest, and is as long as a slow search finds.</summary>
+    /// <summary>Whatever the clock did, the kept notes are in order, end with the newest, and are as many as a naive search finds.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(20261224)]
-    public void The_notes_that_count_are_the_most_that_agree(ulong seed)
+    public void The_largest_consistent_set_of_notes_is_kept(ulong seed)
     {
         var random = new Prng(seed);
         for (var round = 0; round < 200; round++)

@@ -6,7 +6,7 @@ namespace Kv.Actors.Tests.State;
 
 public sealed class TakeoverStateTests
 {
-    /// <summary>Generated code writes what the first release wrote by reflection, as checkpoints of members are compared.</summary>
+    /// <summary>Generated code must write the same bytes as the first release wrote by reflection, because members compare their checkpoints.</summary>
     [Theory]
     [InlineData(TakeoverPhase.Following, null)]
     [InlineData(TakeoverPhase.Done, "it's \"gone\" <ü>")]

@@ -75,7 +75,7 @@ internal sealed class FakeHistory(KeyVersion[] changes, long current, long compa
 
     public int Count => changes.Length;
 
-    /// <summary>How often a change was looked at.</summary>
+    /// <summary>Number of times that a change was read.</summary>
     public int Looks { get; private set; }
 
     public KeyVersion this[int index]
@@ -134,7 +134,7 @@ internal sealed class Harness
     /// <summary>Most matches that the hub pushed at once.</summary>
     public int MostPushed { get; private set; }
 
-    /// <summary>How often the hub left the stream out.</summary>
+    /// <summary>Number of times that the hub skipped the stream.</summary>
     public int TimesLeft { get; private set; }
 
     public static WatchSpec Spec(string key, string? end = null, long start = 0) =>
@@ -237,7 +237,7 @@ internal sealed class Harness
         return this;
     }
 
-    /// <summary>The client reads once: history if it is behind, then at most <paramref name="maxBytes"/> of what waits.</summary>
+    /// <summary>Lets the client read once: history if it is behind, then at most <paramref name="maxBytes"/> of the queued responses.</summary>
     public WatchResponse[] Read(long maxBytes = long.MaxValue)
     {
         if (Core.QueuedResponses == 0)

@@ -3,13 +3,16 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Watch;
 
-/// <summary>Tests how much of the history a stream looks at for watchers that start in the past.</summary>
+/// <summary>Tests how much history a stream reads for watchers that start in the past.</summary>
 public sealed class UnsyncedWatchersTests
 {
     private const int Watchers = 1000, Changes = 4000, Scan = 50;
     private readonly FakeStore _store = new();
 
-    /// <summary>After a member's restart a client created a thousand idle watchers again, and each read all changes since: a billion looks, on the thread of all streams.</summary>
+    /// <summary>
+    /// Regression: after a member's restart a client recreated a thousand idle watchers, and each read all changes since. That was a billion reads,
+    /// on the thread shared by all streams.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]                     // as etcd's client for Go does: it waits for each answer, and the stream reads history meanwhile
@@ -44,7 +47,7 @@ public sealed class UnsyncedWatchersTests
     }
 
     [Fact]
-    public void A_watcher_that_lacks_little_does_not_wait_for_many_that_lack_much()
+    public void A_watcher_that_is_slightly_behind_does_not_wait_for_many_that_are_far_behind()
     {
         for (var i = 0; i < Changes; i++)
         {

@@ -77,7 +77,7 @@ public sealed class WatchActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task A_client_that_asks_and_never_reads_is_made_to_wait()
+    public async Task A_client_that_sends_requests_and_never_reads_is_made_to_wait()
     {
         var hub = Hub(new WatchLimits { QueueResponses = 4 });
         var client = await Open(hub, isBlocked: true);
@@ -143,9 +143,9 @@ public sealed class WatchActorTests : PatientTestKit
         Assert.Equal(Enumerable.Range(2, 399).Select(i => (long)i), client.Revisions);
     }
 
-    /// <summary>Akka handles thirty messages of an actor in a row: all other streams waited for as many turns.</summary>
+    /// <summary>Akka handles thirty messages of an actor in a row. Regression: all other streams waited for that many turns.</summary>
     [Fact]
-    public async Task A_stream_that_reads_history_lets_others_go_on_after_each_turn()
+    public async Task A_stream_that_reads_history_yields_after_each_turn()
     {
         const int Scan = 20;
         for (var i = 0; i < 100 * Scan; i++)
@@ -172,7 +172,7 @@ public sealed class WatchActorTests : PatientTestKit
     [Fact]
     public async Task A_watch_that_opens_before_the_supervisor_of_flows_has_started_is_served_on_the_watches_thread()
     {
-        // Akka waits for that supervisor, which must therefore not need the thread that waits.
+        // Akka waits for that supervisor, so the supervisor must not need the waiting thread.
         var dispatcher = Sys.Dispatchers.Lookup("one-thread");
         var found = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
         var writer = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -253,7 +253,7 @@ public sealed class WatchActorTests : PatientTestKit
         return client;
     }
 
-    /// <summary>Is told how much of a history was looked at, and remembers the most that was looked at before it could read that.</summary>
+    /// <summary>Receives the count of history reads, and records the most further reads before this actor got a turn.</summary>
     private sealed class Bystander : ReceiveActor
     {
         private int _most;

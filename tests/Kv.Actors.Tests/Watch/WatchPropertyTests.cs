@@ -20,7 +20,7 @@ public sealed class WatchPropertyTests
             new Run(seed, kinds).Play(600, ref fellBehind, ref leftOut, ref merged);
         }
 
-        Assert.DoesNotContain(0, kinds);                   // the histories did contain what they are about
+        Assert.DoesNotContain(0, kinds);                   // the histories did cover the cases under test
         Assert.True(fellBehind > 3 * seeds && leftOut > seeds / 3 && merged > seeds, $"{fellBehind}, {leftOut}, {merged}");
     }
 
@@ -142,7 +142,7 @@ public sealed class WatchPropertyTests
 
         private void Compact()
         {
-            // As the store does: what a compaction may remove was handed to the hub before.
+            // As in the store: the hub has already received everything that a compaction may remove.
             var current = _store.Root.CurrentRevision;
             if (current > _store.Root.CompactRevision + 1)
             {

@@ -19,7 +19,7 @@ public sealed class WatchResponseQueueTests
     }
 
     [Fact]
-    public void What_is_taken_fits_into_the_budget_but_for_the_first_and_leaves_the_rest_in_order()
+    public void Responses_after_the_first_are_taken_within_the_budget_and_the_rest_stay_in_order()
     {
         Assert.Null(_queue.Take(1, watchers: 1));
         Add(1, bytes: 5000);

@@ -12,7 +12,7 @@ public sealed class WatchRulesTests
     private static WatchSpec Spec(string key, string? end = null, long start = 0) => Harness.Spec(key, end, start);
 
     [Fact]
-    public void A_watcher_without_a_start_gets_what_comes_after_its_creation()
+    public void A_watcher_without_a_start_revision_gets_the_events_after_its_creation()
     {
         var stream = new Harness(_store).Write("a=1").Create(Spec("a")).Write("a=2").Write("b=9").Write("a");
         Assert.Equal(["0 created @2", "0 @3 3:a=2", "0 @5 5:a"], stream.ReadAll().Text());
@@ -33,7 +33,7 @@ public sealed class WatchRulesTests
         Assert.Equal(["0 created @1", "0 @4 4:a=4", "0 @5 5:a=5"], stream.ReadAll().Text());
     }
 
-    /// <summary>Sixteen thousand watches of a quiet key from an old revision on held up the events of all clients for minutes.</summary>
+    /// <summary>Regression: sixteen thousand watches of a quiet key from an old revision delayed the events of all clients for minutes.</summary>
     [Fact]
     public void However_many_watchers_read_history_a_turn_of_their_stream_is_bounded()
     {
@@ -82,9 +82,9 @@ public sealed class WatchRulesTests
         Assert.Equal(["2 @2 2:a=1", "1 @3 3:b=1"], stream.Write("a=1").Write("b=1").ReadAll().Text());
     }
 
-    /// <summary>A request may have a key and a range end of 2 MB, and the client keeps the watcher for as long as it likes.</summary>
+    /// <summary>A request may have a key and a range end of 2 MB, and the client may keep the watcher indefinitely.</summary>
     [Fact]
-    public void Long_keys_are_watched_until_those_of_all_streams_reach_a_bound_and_others_always()
+    public void Long_keys_are_watched_up_to_a_bound_for_all_streams_and_short_keys_always()
     {
         var keys = new WatchKeyMemory(5000);
         var (one, other) = (new WatchStreamCore(new WatchLimits(), keys), new WatchStreamCore(new WatchLimits(), keys));
@@ -116,9 +116,9 @@ public sealed class WatchRulesTests
         Assert.False(core.HasUnsynced);
     }
 
-    /// <summary>For each of 100,000 watchers all that waited was copied, which stopped the watches of a member for minutes.</summary>
+    /// <summary>Regression: the whole queue was copied for each of 100,000 watchers, which stalled a member's watches for minutes.</summary>
     [Fact]
-    public void However_many_watchers_end_for_lack_of_permission_what_waits_is_copied_once()
+    public void The_queue_is_copied_once_however_many_watchers_lose_permission()
     {
         const int Watchers = 2000;
         var core = new WatchStreamCore(new WatchLimits());
@@ -137,7 +137,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void What_cannot_be_watched_is_refused_with_the_exact_reason()
+    public void An_invalid_watch_is_refused_with_the_exact_reason()
     {
         var stream = new Harness(_store).Create(Spec("a", start: -1)).Create(Spec("b", "a")).Create(Spec("b", "b"));
         stream.Core.Refuse("rpc error: code = PermissionDenied desc = etcdserver: permission denied", 1);
@@ -183,7 +183,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void Filters_drop_puts_or_deletes_and_what_is_empty_then_is_not_sent()
+    public void Filters_drop_puts_or_deletes_and_empty_responses_are_not_sent()
     {
         var stream = new Harness(_store)
             .Create(Spec("a") with { Filters = WatchFilters.NoPut })
@@ -194,7 +194,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void One_transaction_is_one_response_with_only_what_the_watcher_watches()
+    public void One_transaction_is_one_response_with_only_the_watched_keys()
     {
         var stream = new Harness(_store).Create(Spec("a", "c")).Create(Spec("b")).Create(Spec("\0", "\0"))
             .Write("a=1", "b=1", "x=1").Write("a", "b", "x=2");
@@ -214,7 +214,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void Manual_progress_answers_behind_all_events_and_only_when_every_watcher_is_live()
+    public void Manual_progress_follows_all_events_and_needs_every_watcher_to_be_live()
     {
         var stream = new Harness(_store);
         Assert.Empty(stream.AskProgress().ReadAll());                                    // no watcher, no answer
@@ -228,7 +228,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void Progress_waits_until_the_hub_has_pushed_what_the_asker_may_have_seen()
+    public void Progress_waits_until_the_hub_has_pushed_what_the_client_may_have_seen()
     {
         var stream = new Harness(_store).Create(Spec("a")).Settle();
         stream.Read();
@@ -249,7 +249,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void A_replaced_history_is_caught_up_with_or_ends_the_watcher()
+    public void A_watcher_catches_up_with_a_replaced_history_or_ends()
     {
         var stream = new Harness(_store).Create(Spec("a")).Write("a=1").Settle();
         _store.Write("a=2");
@@ -297,7 +297,10 @@ public sealed class WatchRulesTests
         Assert.Equal(["0 @502 502:a=live"], stream.Write("a=live").ReadAll().Text());
     }
 
-    /// <summary>A thousand puts of a key with 100,000 watchers, 2 MB of requests, were 100,000,000 matches in memory before any stream was told.</summary>
+    /// <summary>
+    /// Regression: a thousand puts of a key with 100,000 watchers (2 MB of requests) built 100,000,000 matches in memory before any stream was
+    /// notified.
+    /// </summary>
     [Fact]
     public void A_batch_with_more_events_than_a_stream_can_take_is_matched_in_part_and_read_from_history()
     {
@@ -318,7 +321,10 @@ public sealed class WatchRulesTests
         Assert.Equal((Watchers, Watchers), (stream.Hub.SyncedCount, stream.Hub.WatcherCount));
     }
 
-    /// <summary>A request that deleted 10,000 keys with 100,000 watchers was a billion matches: a member stood still for 34 seconds and took 1.7 GB.</summary>
+    /// <summary>
+    /// Regression: a request that deleted 10,000 keys with 100,000 watchers made a billion matches. The member stalled for 34 seconds and used 1.7
+    /// GB.
+    /// </summary>
     [Fact]
     public void A_deletion_of_many_keys_is_one_match_for_each_watcher_and_queued_only_as_far_as_the_client_reads()
     {
@@ -379,7 +385,7 @@ public sealed class WatchRulesTests
     }
 
     [Fact]
-    public void Reading_history_stops_after_a_bounded_number_of_changes_and_goes_on_later()
+    public void Reading_history_stops_after_a_bounded_number_of_changes_and_continues_later()
     {
         var stream = new Harness(_store, new WatchLimits { CatchUpScan = 10, CatchUpRevisions = 4 });
         for (var i = 0; i < 100; i++)

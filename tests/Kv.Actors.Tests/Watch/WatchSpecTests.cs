@@ -17,7 +17,7 @@ public sealed class WatchSpecTests
     }
 
     [Fact]
-    public void Everything_asked_for_is_taken_over_and_unknown_filters_are_passed_over()
+    public void All_requested_options_are_copied_and_unknown_filters_are_ignored()
     {
         var request = new WatchCreateRequest
         {

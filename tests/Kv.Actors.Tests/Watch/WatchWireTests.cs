@@ -18,7 +18,7 @@ public sealed class WatchWireTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Responses_without_events_are_what_the_generated_classes_write(string which)
+    public void Responses_without_events_match_the_generated_classes(string which)
     {
         var response = which switch
         {
@@ -49,7 +49,7 @@ public sealed class WatchWireTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Any_events_are_what_the_generated_classes_write(int seed)
+    public void Random_events_match_the_generated_classes(int seed)
     {
         var random = new Random(seed);
         for (var round = 0; round < 200; round++)
@@ -135,7 +135,7 @@ public sealed class WatchWireTests
 
     /// <summary>All keys of a store larger than memory may be deleted at once.</summary>
     [Fact]
-    public void Events_with_more_bytes_than_a_message_can_have_are_split_without_reading_their_values()
+    public void Events_that_exceed_the_message_size_are_split_without_reading_their_values()
     {
         const int MiB = 1024 * 1024;
         var place = new ValuePlace(new NoFile().Holder, 0, MiB, 0);
