@@ -8,19 +8,22 @@ internal sealed record ChaosOptions
     /// <summary>The server to test.</summary>
     public ServerKind Kind { get; init; } = ServerKind.KvActors;
 
-    /// <summary>Kv.Gateway.dll or native program of another build; this one's when left out.</summary>
+    /// <summary>Path of another build's Kv.Gateway.dll or native program. Defaults to this build.</summary>
     public string? Build { get; init; }
 
-    /// <summary>In place of faults: Kv.Gateway.dll or native program of the build to which the members are updated one by one; a round ends with the update.</summary>
+    /// <summary>
+    /// Path of a Kv.Gateway.dll or native program. If set, the members are updated to it one by one instead of suffering faults, and the round ends
+    /// with the update.
+    /// </summary>
     public string? UpdateTo { get; init; }
 
     /// <summary>Duration of all fault phases together.</summary>
     public TimeSpan Time { get; init; } = TimeSpan.FromSeconds(100);
 
-    /// <summary>Faults strike this long before everything is healed and checked; then the next round begins on the same cluster.</summary>
+    /// <summary>Duration of one round's faults. The cluster is then healed and checked, and the next round starts on it.</summary>
     public TimeSpan Round { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>Decides on faults, and on what clients ask; the next round has the next seed.</summary>
+    /// <summary>Determines the faults and the clients' requests. Each round uses the next seed.</summary>
     public int Seed { get; init; }
 
     /// <summary>Clients that read and write.</summary>
@@ -29,16 +32,16 @@ internal sealed record ChaosOptions
     /// <summary>Pause of a client between two requests.</summary>
     public TimeSpan Pace { get; init; } = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Whether disks are filled, where root is at hand.</summary>
+    /// <summary>Whether disks are filled. Needs root.</summary>
     public bool FillDisk { get; init; } = true;
 
-    /// <summary>Whether members speak TLS to each other, with certificates that are renewed under way.</summary>
+    /// <summary>Whether members use TLS to each other, with certificates that are renewed during the run.</summary>
     public bool PeerTls { get; init; }
 
-    /// <summary>Whether anything is broken at all.</summary>
+    /// <summary>Whether any faults are injected.</summary>
     public bool Faults { get; init; } = true;
 
-    /// <summary>Directory for logs and history when something is found; by default one in the temporary directory.</summary>
+    /// <summary>Directory for logs and history when a violation is found. Defaults to a temporary directory.</summary>
     public string? KeepIn { get; init; }
 
     /// <summary>Receives progress messages, a line at a time.</summary>

@@ -39,14 +39,14 @@ internal sealed record RoundReport
 
     public required ulong Terms { get; init; }
 
-    /// <summary>The longest time without an acknowledged write, and when it was over.</summary>
+    /// <summary>The longest time without an acknowledged write, and when it ended.</summary>
     public required (TimeSpan Time, TimeSpan Until) LongestOutage { get; init; }
 
     public required TimeSpan CheckTime { get; init; }
 
     public required long CheckSteps { get; init; }
 
-    /// <summary>State of the store at the end, with which the next round begins; none when there was no order.</summary>
+    /// <summary>The final state of the store, which the next round starts from; none if no valid order was found.</summary>
     public required KvState? Final { get; init; }
 
     /// <inheritdoc/>

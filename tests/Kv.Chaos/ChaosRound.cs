@@ -8,9 +8,9 @@ namespace Kv.Chaos;
 
 /// <summary>One round: faults under load, recovery, then the checks.</summary>
 /// <param name="options">Seed and time of this round.</param>
-/// <param name="cluster">Goes on from one round to the next.</param>
+/// <param name="cluster">Carried over from one round to the next.</param>
 /// <param name="initial">What it holds.</param>
-/// <param name="late">Writes of earlier rounds whose fate is still unknown.</param>
+/// <param name="late">Writes of earlier rounds whose outcome is still unknown.</param>
 internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvState initial, IReadOnlyList<Operation> late)
 {
     private static readonly TimeSpan s_convergence = TimeSpan.FromSeconds(120);
@@ -25,7 +25,7 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
     /// <summary>Writes that may still happen after this round.</summary>
     public IReadOnlyList<Operation> StillUnknown { get; private set; } = [];
 
-    /// <summary>The whole history, for people.</summary>
+    /// <summary>The whole history in readable form.</summary>
     public IEnumerable<string> Lines()
     {
         lock (_events)
@@ -174,7 +174,7 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
             last = Math.Max(last, put.Answer?.Revision ?? 0);
         }
 
-        var lastOfFirst = last - KvWorker.AllKeys.Count() + 1;      // what the watcher of one key waits for: put first
+        var lastOfFirst = last - KvWorker.AllKeys.Count() + 1;      // the key of the single-key watcher: put it first
         var caughtUp = await UntilAsync(s_convergence, () => Task.FromResult(watchers.All(w => w.Next > (w.Log.End is null ? lastOfFirst : last))));
         if (!caughtUp)
         {

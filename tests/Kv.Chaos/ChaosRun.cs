@@ -3,7 +3,7 @@ using Kv.Testing.History;
 
 namespace Kv.Chaos;
 
-/// <summary>Runs rounds of faults on one cluster, each followed by recovery and checks; ends early when something is found.</summary>
+/// <summary>Runs rounds of faults on one cluster, each followed by recovery and checks. Stops at the first violation.</summary>
 internal static class ChaosRun
 {
     /// <summary>Runs to the end.</summary>

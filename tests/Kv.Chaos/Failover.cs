@@ -38,7 +38,7 @@ internal static class Failover
         return times;
     }
 
-    /// <summary>Median, 99th and so on, of times in any order.</summary>
+    /// <summary>Computes the median, the 99th and other percentiles of unsorted times.</summary>
     public static string Summary(ServerKind kind, IReadOnlyList<TimeSpan> times)
     {
         var sorted = times.Select(static t => t.TotalMilliseconds).Order().ToArray();
@@ -96,7 +96,7 @@ internal static class Failover
             }
             catch (RpcException)
             {
-                // No leader yet, or it is not needed any more: the next one counts.
+                // There is no leader yet, or this write is no longer needed. The next write counts.
             }
         }
     }

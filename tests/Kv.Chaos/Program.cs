@@ -73,7 +73,7 @@ recipes.SetAction(async (given, cancellation) =>
     return violations.Count == 0 ? 0 : 1;
 });
 
-// `dotnet test` starts the project as a program, and hands its wishes over in a file.
+// `dotnet test` starts the project as a program, and passes its arguments in a file.
 if (args is ["@@", ..])
 {
     return await Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args);

@@ -56,7 +56,7 @@ internal sealed class Fingerprint
 /// <summary>Kinds of events in a history; the README explains how a trace shows them.</summary>
 internal enum Happening
 {
-    /// <summary>A process begins on a machine.</summary>
+    /// <summary>A process starts on a machine.</summary>
     Start,
 
     /// <summary>A process is gone.</summary>

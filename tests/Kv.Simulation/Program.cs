@@ -4,7 +4,7 @@ using Kv.Simulation.Planted;
 namespace Kv.Simulation;
 
 /// <summary>Runs seeds from the command line, and the tests for <c>dotnet test</c>.</summary>
-/// <remarks>Not of top-level statements: their class has no namespace, and stands in the way of an application's own <c>Program</c>.</remarks>
+/// <remarks>Top-level statements are avoided: their class has no namespace, and conflicts with an application's own <c>Program</c>.</remarks>
 internal static class Program
 {
     private static int Main(string[] args)
@@ -80,7 +80,7 @@ internal static class Program
             return missed == 0 ? 0 : 1;
         });
 
-        // `dotnet test` starts the project as a program, and hands its wishes over in a file.
+        // `dotnet test` starts the project as a program, and passes its arguments in a file.
         if (args is ["@@", ..])
         {
             return Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args).GetAwaiter().GetResult();

@@ -12,11 +12,11 @@ internal static class SimBatch
     /// <summary>Runs seeds, and writes progress and a summary.</summary>
     /// <param name="first">The first.</param>
     /// <param name="count">How many.</param>
-    /// <param name="plan">What all of them have in common.</param>
+    /// <param name="plan">The settings that all seeds share.</param>
     /// <param name="threads">How many run at once.</param>
     /// <param name="output">For progress and summary.</param>
-    /// <param name="atMost">No seed is begun after that much real time.</param>
-    /// <returns>Whether all that ran held.</returns>
+    /// <param name="atMost">No seed starts after this much real time.</param>
+    /// <returns>Whether all seeds that ran passed.</returns>
     public static bool Run(ulong first, ulong count, SimPlan plan, int threads, TextWriter output, TimeSpan atMost)
     {
         var watch = Stopwatch.StartNew();
@@ -35,7 +35,7 @@ internal static class SimBatch
             {
                 reports.Add(SimRun.Run(seed, plan));
             }
-#pragma warning disable CA1031 // a seed that fails in whatever way is told, and the others go on
+#pragma warning disable CA1031 // any failure of a seed is reported, and the other seeds continue
             catch (Exception e)
 #pragma warning restore CA1031
             {

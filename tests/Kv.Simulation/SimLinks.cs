@@ -27,10 +27,10 @@ internal sealed class SimLinks
     /// <summary>Share of messages that are lost.</summary>
     public double Loss { get; set; }
 
-    /// <summary>Share of messages that come twice.</summary>
+    /// <summary>Share of messages that are duplicated.</summary>
     public double Duplicates { get; set; }
 
-    /// <summary>Longest usual time on the way.</summary>
+    /// <summary>Longest usual delivery time.</summary>
     public TimeSpan Slowest { get; set; }
 
     /// <summary>Messages sent, lost and delivered.</summary>
@@ -53,16 +53,16 @@ internal sealed class SimLinks
         }
     }
 
-    /// <summary>Whether clients' packets come through to a machine, and its to them.</summary>
+    /// <summary>Whether packets pass between clients and a machine.</summary>
     public bool ClientReaches(SimMachine machine) => !_hidden.Contains(machine.Number);
 
     /// <summary>Cuts clients off from a machine.</summary>
     public void Hide(SimMachine machine) => _hidden.Add(machine.Number);
 
-    /// <summary>Lets them through again.</summary>
+    /// <summary>Reconnects clients to a machine.</summary>
     public void Show(SimMachine machine) => _hidden.Remove(machine.Number);
 
-    /// <summary>Mends everything, lets go of what was held up, and loses nothing from here on.</summary>
+    /// <summary>Repairs all links, releases held messages, and drops no more messages.</summary>
     public void Heal()
     {
         _hidden.Clear();
@@ -75,7 +75,7 @@ internal sealed class SimLinks
         }
     }
 
-    /// <summary>Whatever waits on a link comes through, and what follows.</summary>
+    /// <summary>Unclogs a link, so that held and later messages are delivered.</summary>
     public static void Unclog(SimLink link)
     {
         link.IsClogged = false;
@@ -85,10 +85,10 @@ internal sealed class SimLinks
         }
     }
 
-    /// <summary>Carries a message, if it is not lost: nothing of the sender's memory reaches the receiver but bytes.</summary>
+    /// <summary>Delivers a message unless it is dropped. The receiver gets only bytes, and shares no memory with the sender.</summary>
     /// <param name="from">Sender's number.</param>
     /// <param name="to">Receiver's number.</param>
-    /// <param name="bytes">How long it is, which takes its time.</param>
+    /// <param name="bytes">The message's length, which adds to its delivery time.</param>
     /// <param name="arrive">Called when it arrives.</param>
     public void Send(int from, int to, int bytes, Action arrive)
     {
@@ -155,10 +155,10 @@ internal sealed class SimLink
     private const int MaxHeld = 10_000;
     private readonly List<Action> _held = [];
 
-    /// <summary>Nothing comes through, and what is on its way is lost.</summary>
+    /// <summary>Whether all messages are dropped, including those in flight.</summary>
     public bool IsCut { get; set; }
 
-    /// <summary>Nothing comes through for now; it is kept.</summary>
+    /// <summary>Whether messages are held for later delivery.</summary>
     public bool IsClogged { get; set; }
 
     /// <summary>Arrival time of the last ordered message.</summary>

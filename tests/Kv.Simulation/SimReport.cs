@@ -2,7 +2,7 @@ namespace Kv.Simulation;
 
 /// <summary>The result of a run.</summary>
 /// <param name="Seed">Of which seed.</param>
-/// <param name="Hash">Of everything that happened, in order.</param>
+/// <param name="Hash">Hash of all events, in order.</param>
 /// <param name="Events">How much that was.</param>
 /// <param name="Simulated">Virtual time passed.</param>
 /// <param name="Answers">Client calls that were answered.</param>

@@ -61,14 +61,14 @@ internal sealed class SimRun
     }
 
     /// <summary>Runs a seed.</summary>
-    /// <param name="seed">Where all chance comes from.</param>
-    /// <param name="plan">How many members, how long, which faults.</param>
-    /// <param name="trace">Gets a readable line for each thing of note; null where nobody reads.</param>
-    /// <exception cref="ViolationException">Something that must not be has been found. The message says how to see it again.</exception>
+    /// <param name="seed">The source of all randomness.</param>
+    /// <param name="plan">The number of members, the duration and the kinds of faults.</param>
+    /// <param name="trace">Receives a readable line for each notable event; null for no trace.</param>
+    /// <exception cref="ViolationException">A check failed. The message says how to replay the run.</exception>
     public static SimReport Run(ulong seed, SimPlan plan, Trace? trace = null) =>
         OnThread(() => plan.Faults.HasFlag(FaultKinds.Recovery) ? RecoveryRun.Run(seed, plan, trace) : new SimRun(seed, plan, trace).Run());
 
-    /// <summary>Runs a simulation on a thread of its own: without a synchronization context or a task scheduler every continuation stays on it.</summary>
+    /// <summary>Runs a simulation on its own thread. Without a synchronization context or a task scheduler, every continuation stays on that thread.</summary>
     public static T OnThread<T>(Func<T> run)
     {
         ParsedOnce.Install();
@@ -80,7 +80,7 @@ internal sealed class SimRun
             {
                 result = run();
             }
-#pragma warning disable CA1031 // carried over to the caller's thread as it is
+#pragma warning disable CA1031 // passed unchanged to the caller's thread
             catch (Exception e)
 #pragma warning restore CA1031
             {
@@ -178,7 +178,9 @@ internal sealed class SimRun
         }
     }
 
-    /// <summary>The faults end. The cluster must serve, answer whoever still waits, end the leases nobody keeps, and bring all members and watchers up to date.</summary>
+    /// <summary>
+    /// Ends the faults. The cluster must serve, answer pending calls, expire abandoned leases, and bring all members and watchers up to date.
+    /// </summary>
     private void Recover()
     {
         _absences?.Leave();
@@ -208,7 +210,7 @@ internal sealed class SimRun
     {
         var leader = Running().First().PublishedState.Current;
         IReadOnlyList<LeaseLog> leases = [.. _lessees.SelectMany(static lessee => lessee.Leases)];
-        var whole = _lost.Count == 0;            // otherwise watches and leases may be of what was lost
+        var whole = _lost.Count == 0;            // otherwise watches and leases may refer to lost data
         if (!whole && !_world.HasToldOfLoss && _faults.CanLossBeKnown)
         {
             throw new ViolationException("a majority lost acknowledged writes, and no member has said so in its log");
@@ -242,7 +244,7 @@ internal sealed class SimRun
 
     private void Must(Func<bool> so, string otherwise)
     {
-        // A question to all members is not for every event.
+        // Querying all members after every event would be too slow.
         var next = _world.Timeline.Now;
         bool Asked()
         {

@@ -4,12 +4,12 @@ using Kv.Simulation.Machines;
 namespace Kv.Simulation;
 
 /// <summary>The sizes and times of a world, drawn from its seed and printed with a failure.</summary>
-/// <param name="Seed">Where all chance comes from.</param>
-/// <param name="Plan">What all seeds of a run have in common.</param>
+/// <param name="Seed">The source of all randomness.</param>
+/// <param name="Plan">The settings that all seeds of a run share.</param>
 /// <param name="SegmentBytes">Size of a log segment: small, so that logs roll and are removed.</param>
 /// <param name="CheckpointEntries">Entries after which a checkpoint is due.</param>
 /// <param name="CatchUpEntries">Applied entries that the log keeps in memory.</param>
-/// <param name="LogLevel">Of the nodes: OFF, unless somebody reads it.</param>
+/// <param name="LogLevel">Log level of the nodes: OFF, unless the log is read.</param>
 /// <param name="StrictReconfigCheck">Whether members refuse changes that endanger the quorum.</param>
 /// <param name="MaxLearners">Learners at a time.</param>
 internal sealed record SimSetup(
@@ -29,7 +29,7 @@ internal sealed record SimSetup(
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
 
-    /// <summary>HOCON of a process, the strongest first.</summary>
+    /// <summary>HOCON of a process, highest priority first.</summary>
     public IReadOnlyList<string> HoconOf(SimProcess process) =>
     [
         process.Machine.World.PlantedHocon,

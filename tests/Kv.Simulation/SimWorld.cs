@@ -15,10 +15,10 @@ internal sealed class SimWorld
 {
     private ulong _membersAt;
 
-    /// <summary>Machines with empty disks, none started.</summary>
-    /// <param name="setup">What the seed makes of it.</param>
+    /// <summary>Creates machines with empty disks, without starting them.</summary>
+    /// <param name="setup">The sizes and times drawn from the seed.</param>
     /// <param name="random">The seed's chance.</param>
-    /// <param name="trace">Gets a readable line for each thing of note; null where nobody reads.</param>
+    /// <param name="trace">Receives a readable line for each notable event; null for no trace.</param>
     public SimWorld(SimSetup setup, Prng random, Trace? trace = null)
     {
         Setup = setup;
@@ -58,16 +58,16 @@ internal sealed class SimWorld
     /// <summary>Called when <see cref="Members"/> has changed.</summary>
     public Action MembersChanged { get; set; } = static () => { };
 
-    /// <summary>Number of members that the cluster shall have, on the machines with the lowest numbers; where <see cref="FaultKinds.Sizes"/> is on.</summary>
+    /// <summary>The wanted number of members, on the machines with the lowest numbers. Used with <see cref="FaultKinds.Sizes"/>.</summary>
     public int Size { get; set; }
 
     /// <summary>Returns that number to a machine's member; replaced by a deliberate bug.</summary>
     public Func<SimMachine, int> SizeFor { get; set; }
 
-    /// <summary>Whether a member is told how many machines have one; a deliberate bug turns it off.</summary>
+    /// <summary>Whether a member is told how many machines have a member; a deliberate bug turns it off.</summary>
     public bool CountsPods { get; set; } = true;
 
-    /// <summary>Looks after every turn, and at every message.</summary>
+    /// <summary>Checks every turn and every message.</summary>
     public InvariantChecker? Checker { get; set; }
 
     /// <summary>Called when a machine's process has ended.</summary>
@@ -79,22 +79,22 @@ internal sealed class SimWorld
     /// <summary>Combines a machine's disk with the shared disk of a recovery run; replaced by a deliberate bug.</summary>
     public Func<Persistence.Io.IDisk, Persistence.Io.IDisk, MountedDisk> Mount { get; set; } = static (local, shared) => new MountedDisk(local, shared);
 
-    /// <summary>Sees each message before it becomes bytes, and says what is sent in its place: planted faults change it.</summary>
+    /// <summary>Sees each message before it is encoded, and returns the message to send. Planted faults change it.</summary>
     public Func<SimProcess, SimMachine, PeerMessage, IEnumerable<PeerMessage>> Rewrite { get; set; } = static (_, _, message) => [message];
 
     /// <summary>Checks what users are shown; null while auth is off.</summary>
     public PermissionChecker? Permissions { get; set; }
 
-    /// <summary>The highest revision that anybody asked to compact at.</summary>
+    /// <summary>The highest revision for which a compaction was requested.</summary>
     public long CompactedTo { get; set; }
 
-    /// <summary>Called after each turn of a process, before the checker looks.</summary>
+    /// <summary>Called after each turn of a process, before the checker runs.</summary>
     public Action<SimProcess> AfterTurn { get; set; } = static _ => { };
 
-    /// <summary>HOCON over everything else: names what is planted.</summary>
+    /// <summary>HOCON that overrides all other settings, to name the planted classes.</summary>
     public string PlantedHocon { get; set; } = "";
 
-    /// <summary>Whether a watcher's client is given a response: a planted fault loses one.</summary>
+    /// <summary>Whether a response is delivered to a watcher's client. A planted fault drops a response.</summary>
     public Func<WatchResponse, bool> Passes { get; set; } = static _ => true;
 
     /// <summary>Finds the root for a client's linearizable read; replaced by a deliberate bug.</summary>
@@ -116,13 +116,13 @@ internal sealed class SimWorld
         Trace?.Hash(Fingerprint.Value);
     }
 
-    /// <summary>The member that has a machine's address, whatever is on that machine; null when none has.</summary>
+    /// <summary>The member that has a machine's address, regardless of the machine's data; null if there is none.</summary>
     public ClusterMember? MemberOn(SimMachine machine) => Members.All.FirstOrDefault(member => member.PeerUrls.Contains(machine.Url));
 
-    /// <summary>Whether what is on a machine is the member that has its address, and not one from before, or none.</summary>
+    /// <summary>Whether a machine holds the member that has its address, and not an earlier member or none.</summary>
     public bool IsMember(SimMachine machine) => MemberOn(machine) is { } member && machine.Self == member.Id;
 
-    /// <summary>Lets time pass until something is so, at most that much.</summary>
+    /// <summary>Lets time pass until a condition holds or a time limit is reached.</summary>
     /// <returns>Whether it is so.</returns>
     public bool RunUntil(Func<bool> done, TimeSpan span)
     {
@@ -141,7 +141,7 @@ internal sealed class SimWorld
         return true;
     }
 
-    /// <summary>Has nobody find the processes that still run, as the run is over: otherwise their nodes would stay in memory, some 25 MB a seed.</summary>
+    /// <summary>Unregisters the remaining processes after the run. Otherwise their nodes would stay in memory, about 25 MB per seed.</summary>
     public void Forget()
     {
         foreach (var machine in Machines)
@@ -150,8 +150,8 @@ internal sealed class SimWorld
         }
     }
 
-    /// <summary>A majority lost the end of the log: who is a member is what those say that go on without it.</summary>
-    /// <param name="kept">Index of the last entry that is left.</param>
+    /// <summary>Handles a majority's loss of the end of the log: the member list of the continuing members becomes the reference.</summary>
+    /// <param name="kept">Index of the last surviving entry.</param>
     public void ForgetMembers(ulong kept) => _membersAt = Math.Min(_membersAt, kept);
 
     private void NoteMembers(SimProcess process)

@@ -12,7 +12,7 @@ namespace Kv.Simulation;
 [Heavy]
 public class SimulationTests(ITestOutputHelper output)
 {
-    // CI has little time, and its machine may be busy: seeds that are asked for by name are all run.
+    // CI has little time, and its machine may be busy. Explicitly requested seeds are always run.
     private static TimeSpan AtMost(int seconds) => Environment.GetEnvironmentVariable("KV_SIM_SEEDS") is null ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue;
 
     private static ulong Seeds => FromEnvironment("KV_SIM_SEEDS", 300);
@@ -20,19 +20,19 @@ public class SimulationTests(ITestOutputHelper output)
     private static ulong FirstSeed => FromEnvironment("KV_SIM_FIRST_SEED", 1);
 
     [Fact]
-    public void Three_members_hold_what_they_promise_whatever_happens_to_them() => Hold(SimPlan.Cluster, AtMost(TestLength.Of(8, 100)));
+    public void Three_members_keep_their_guarantees_under_all_faults() => Hold(SimPlan.Cluster, AtMost(TestLength.Of(8, 100)));
 
-    /// <summary>Disks lose parts, go back in time or hang for minutes.</summary>
+    /// <summary>Disks lose files, are rolled back or hang for minutes.</summary>
     [Fact]
-    public void Members_whose_disks_forget_keep_what_a_majority_has() => Hold(SimPlan.Accidents, AtMost(TestLength.Of(4, 20)));
+    public void Members_whose_disks_lose_data_keep_what_a_majority_has() => Hold(SimPlan.Accidents, AtMost(TestLength.Of(4, 20)));
 
-    /// <summary>The same disks, but no operator: the others take in again who has lost its data.</summary>
+    /// <summary>The same disk faults without an operator: the others readmit a member that lost its data.</summary>
     [Fact]
-    public void Members_whose_disks_forget_are_taken_in_again_without_an_operator() => Hold(SimPlan.Managed, AtMost(TestLength.Of(5, 20)));
+    public void Members_whose_disks_lose_data_are_readmitted_without_an_operator() => Hold(SimPlan.Managed, AtMost(TestLength.Of(5, 20)));
 
     /// <summary>A value changes in a member's memory: the others find it, and give the member their data.</summary>
     [Fact]
-    public void A_member_whose_data_differ_is_found_and_taken_in_again()
+    public void A_diverged_member_is_detected_and_readmitted()
     {
         var found = 0;
         for (var seed = 1UL; seed <= 5; seed++)
@@ -43,9 +43,9 @@ public class SimulationTests(ITestOutputHelper output)
         Assert.True(found >= 5, $"only {found} values were changed");
     }
 
-    /// <summary>The members join and leave by themselves, to be as many as they shall be.</summary>
+    /// <summary>The members join and leave by themselves to reach the wanted size.</summary>
     [Fact]
-    public void Members_come_and_go_as_many_as_they_shall_be_while_volumes_are_deleted() => Hold(SimPlan.Sizes, AtMost(TestLength.Of(5, 20)));
+    public void The_cluster_reaches_its_wanted_size_while_volumes_are_deleted() => Hold(SimPlan.Sizes, AtMost(TestLength.Of(5, 20)));
 
     /// <summary>The same while values change in a member's memory and a second process runs as a member.</summary>
     [Fact]
@@ -55,15 +55,15 @@ public class SimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public void New_members_serve_as_soon_as_most_of_them_run(int members) => Hold(SimPlan.Founding with { Members = members }, AtMost(TestLength.Of(2, 4)));
+    public void New_members_serve_as_soon_as_a_majority_runs(int members) => Hold(SimPlan.Founding with { Members = members }, AtMost(TestLength.Of(2, 4)));
 
-    /// <summary>Disks forget, and machines come back one by one: most of them must do without those that do not.</summary>
+    /// <summary>Disks lose data, and machines come back one by one. A majority must serve without those that stay down.</summary>
     [Fact]
-    public void Members_whose_disks_forgot_go_on_as_soon_as_enough_are_back() => Hold(SimPlan.OneByOne, AtMost(TestLength.Of(3, 10)));
+    public void Members_whose_disks_lost_data_continue_as_soon_as_enough_are_back() => Hold(SimPlan.OneByOne, AtMost(TestLength.Of(3, 10)));
 
-    /// <summary>Somebody tries a backup by starting it: the copy must be told, and the members go on as if nothing had happened.</summary>
+    /// <summary>An operator tests a backup by starting it. The copy must be notified, and the members must continue unaffected.</summary>
     [Fact]
-    public void A_copy_of_a_member_that_runs_changes_nothing()
+    public void A_copy_of_a_running_member_changes_nothing()
     {
         for (var seed = 1UL; seed <= 6; seed++)
         {
@@ -91,7 +91,7 @@ public class SimulationTests(ITestOutputHelper output)
 
     /// <summary>Auth is on, and permissions change while their user asks for everything.</summary>
     [Fact]
-    public void A_user_is_shown_nothing_that_it_may_not_read_then() => Hold(SimPlan.Users, AtMost(TestLength.Of(3, 25)));
+    public void A_user_sees_only_what_it_may_read_at_the_time() => Hold(SimPlan.Users, AtMost(TestLength.Of(3, 25)));
 
     [Fact]
     public void A_lone_member_loses_nothing_whatever_its_disk_does()
@@ -102,9 +102,9 @@ public class SimulationTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Thousands of seeds run in one process, whose memory would run out.</summary>
+    /// <summary>Thousands of seeds run in one process, which would otherwise run out of memory.</summary>
     [Fact]
-    public void A_run_that_is_over_keeps_none_of_its_nodes()
+    public void A_finished_run_keeps_none_of_its_nodes()
     {
         var processes = new HashSet<SimProcess>();
         SimRun.Run(1, SimPlan.Cluster with { Plant = world => world.AfterTurn = process => processes.Add(process) });
@@ -112,7 +112,7 @@ public class SimulationTests(ITestOutputHelper output)
         Assert.All(processes, static process => Assert.Throws<InvalidOperationException>(() => SimProcess.Of(process.Id)));
     }
 
-    /// <summary>Members come and go, and are told to end, where nothing else goes wrong.</summary>
+    /// <summary>Members join, leave and are stopped gracefully, without other faults.</summary>
     [Fact]
     public void Members_come_and_go_while_clients_work()
     {
@@ -125,9 +125,9 @@ public class SimulationTests(ITestOutputHelper output)
         Assert.Superset(new SortedSet<string>(["leader transfer", "learner added", "learner promoted", "member removed", "orderly stop", "voter added"], StringComparer.Ordinal), kinds);
     }
 
-    /// <summary>Runs one in a hundred seeds twice: anything that does not follow from the seed would show in the hash of all events.</summary>
+    /// <summary>Runs one in a hundred seeds twice. Anything that the seed does not determine would change the hash of all events.</summary>
     [Fact]
-    public void A_seed_is_one_history()
+    public void A_seed_always_gives_the_same_history()
     {
         for (var seed = FirstSeed; seed < FirstSeed + Math.Clamp(Seeds / 100, 3, 50); seed++)
         {
@@ -140,7 +140,7 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Another_seed_is_another_history() => Assert.NotEqual(SimRun.Run(1, SimPlan.Alone).Hash, SimRun.Run(2, SimPlan.Alone).Hash);
+    public void Another_seed_gives_another_history() => Assert.NotEqual(SimRun.Run(1, SimPlan.Alone).Hash, SimRun.Run(2, SimPlan.Alone).Hash);
 
     [Fact]
     public void Without_faults_everything_works() => SimRun.Run(1, SimPlan.Cluster with { Faults = FaultKinds.None });

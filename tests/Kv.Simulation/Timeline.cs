@@ -19,7 +19,7 @@ internal sealed class Timeline
     /// <summary>The stack of the first call that scheduled something from another thread, null while there was none. Such calls are refused, since no seed determines when they come.</summary>
     public string? Stray { get; private set; }
 
-    /// <summary>Runs an action later; it may be called off until then.</summary>
+    /// <summary>Runs an action later. It can be cancelled until then.</summary>
     public Scheduled After(TimeSpan delay, Action action) => At(Now + Math.Max(0, delay.Ticks), action);
 
     /// <summary>Runs an action at a moment, or now if that has passed.</summary>
@@ -36,8 +36,8 @@ internal sealed class Timeline
         return scheduled;
     }
 
-    /// <summary>Moves on to the next action and runs it.</summary>
-    /// <returns>False if none is left up to <paramref name="until"/>; then it is that late.</returns>
+    /// <summary>Advances to the next action and runs it.</summary>
+    /// <returns>False if no action is due by <paramref name="until"/>. The time is then set to that moment.</returns>
     public bool RunNext(long until)
     {
         while (_queue.TryPeek(out var next, out var priority) && priority.At <= until)

@@ -10,7 +10,7 @@ using Kv.Actors.State;
 
 namespace Kv.Benchmarks.Mvcc;
 
-/// <summary>Measures requests on a store of 200,000 keys of about 30 bytes with values of 256, without network and log.</summary>
+/// <summary>Measures requests on a store of 200,000 keys of about 30 bytes with 256-byte values, without network and log.</summary>
 [MemoryDiagnoser]
 public class MvccBenchmarks
 {
@@ -49,7 +49,7 @@ public class MvccBenchmarks
         _applier.Store.Publish();
     }
 
-    /// <summary>Overwrites a random key; compaction keeps pace, as it does in a cluster that is looked after.</summary>
+    /// <summary>Overwrites a random key. Compaction keeps pace, as in a well-maintained cluster.</summary>
     [Benchmark]
     public void Put()
     {

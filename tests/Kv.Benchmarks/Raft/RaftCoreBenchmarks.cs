@@ -18,7 +18,7 @@ public class RaftCoreBenchmarks
     private RaftEvent _event = null!;
     private byte[] _bytes = null!;
 
-    /// <summary>A lone leader, and the leader of three whose followers answer at once.</summary>
+    /// <summary>A single leader, and a leader of three members whose followers answer at once.</summary>
     [GlobalSetup]
     public void Setup()
     {
@@ -34,7 +34,7 @@ public class RaftCoreBenchmarks
         _bytes = RaftWire.Encode(_event);
     }
 
-    /// <summary>Propose, take, write, advance, hand out, apply; with one voter.</summary>
+    /// <summary>Measures the path from proposal to apply with one voter.</summary>
     [Benchmark(OperationsPerInvoke = Entries)]
     public ulong One_voter()
     {
@@ -73,7 +73,7 @@ public class RaftCoreBenchmarks
     [Benchmark(OperationsPerInvoke = Entries)]
     public RaftEvent Decode_event() => RaftWire.DecodeEvent(_bytes);
 
-    /// <summary>A linearizable read's index with one voter.</summary>
+    /// <summary>Measures the read index of a linearizable read with one voter.</summary>
     [Benchmark]
     public ulong Read_index() => _single.ReadIndex(1).Index;
 
@@ -112,7 +112,7 @@ public class RaftCoreBenchmarks
             }
         }
 
-        // As a checkpoint would, or the log would grow with the run.
+        // Compact as a checkpoint would, so that the log does not grow during the run.
         core.SnapshotTaken(new SnapshotMeta(core.Log.Applied, core.Term, core.ConfState));
         core.Compact(core.Log.Applied);
         return core.Log.Committed;

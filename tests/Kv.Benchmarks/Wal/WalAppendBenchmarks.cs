@@ -30,7 +30,7 @@ public class WalAppendBenchmarks
         _writer = WalWriter.Open(PhysicalDisk.Instance, _directory, new WalOptions { WriteInline = Inline, NewLogId = Guid.NewGuid() });
     }
 
-    /// <summary>Closes it and removes the directory.</summary>
+    /// <summary>Closes the log and removes the directory.</summary>
     [GlobalCleanup]
     public void Close()
     {
@@ -38,7 +38,7 @@ public class WalAppendBenchmarks
         Directory.Delete(_directory, recursive: true);
     }
 
-    /// <summary>A lone append, awaited: one write, one sync.</summary>
+    /// <summary>Measures a single awaited append: one write and one sync.</summary>
     [Benchmark]
     public async Task<long> Append() => (await _writer.AppendAsync(1, _payload)).Index;
 }

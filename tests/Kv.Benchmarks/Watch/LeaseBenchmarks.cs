@@ -38,7 +38,7 @@ public class LeaseBenchmarks
         return _lessor.Renew(new LeaseId((_next++ * 7919 % Leases) + 1), _now, out _);
     }
 
-    /// <summary>A keep-alive by the gateway's path for a lease that is not there: lock, clock and lookup.</summary>
+    /// <summary>Measures a keep-alive for an unknown lease on the gateway's path: lock, clock and lookup.</summary>
     [Benchmark]
     public Renewal Clock() => _clock.Renew(new LeaseId(1), out _);
 

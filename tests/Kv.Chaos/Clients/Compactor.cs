@@ -3,7 +3,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Chaos.Clients;
 
-/// <summary>Compacts now and then, up to the revision that the given watchers have reached: these must lose nothing, a lagging one may.</summary>
+/// <summary>Compacts periodically, up to the revision that the given watchers have reached. They must lose nothing; a lagging watcher may.</summary>
 internal sealed class Compactor(ClientContext context, IReadOnlyList<Watcher> ahead, int seed)
 {
     private readonly Random _random = new(seed);
@@ -15,7 +15,7 @@ internal sealed class Compactor(ClientContext context, IReadOnlyList<Watcher> ah
     /// <summary>Number of successful compactions.</summary>
     public int Done { get; private set; }
 
-    /// <summary>Works until the time of faults is over.</summary>
+    /// <summary>Runs until the faults end.</summary>
     public async Task RunAsync()
     {
         var members = context.Connect("compactor");
@@ -50,7 +50,7 @@ internal sealed class Compactor(ClientContext context, IReadOnlyList<Watcher> ah
         }
         catch (RpcException)
         {
-            // Compacted already, or nobody knows: the next one goes further anyway.
+            // Already compacted, or the outcome is unknown. The next compaction goes further anyway.
         }
     }
 }

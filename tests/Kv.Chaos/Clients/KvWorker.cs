@@ -12,7 +12,7 @@ internal sealed class KvWorker(ClientContext context, string name, int seed)
     private readonly Dictionary<string, long> _modRevisions = new(StringComparer.Ordinal);
     private int _values;
 
-    /// <summary>A key that single operations are about.</summary>
+    /// <summary>Returns a key for single-key operations.</summary>
     public static string Key(int index) => $"k{index}";
 
     /// <summary>Every key that workers write.</summary>
@@ -32,7 +32,7 @@ internal sealed class KvWorker(ClientContext context, string name, int seed)
                 {
                     at = (at + 1 + _random.Next(members.Length - 1)) % members.Length;
                 }
-                // After a failure longer: each further write of unknown fate says nothing that the first did not.
+                // Pause longer after a failure: further writes with an unknown outcome add no information.
                 await ClientContext.RestAsync(_random, done.Fate == Fate.Answered ? context.Pace : 10 * context.Pace, context.Faults);
             }
         }
@@ -66,7 +66,7 @@ internal sealed class KvWorker(ClientContext context, string name, int seed)
         _ => new KvRequest.Range("k", "l", Revision: Math.Max(1, context.Highest - _random.Next(60))),
     };
 
-    /// <summary>Compare-and-swap on what this client last saw of the key: often stale, and then it must fail.</summary>
+    /// <summary>Compare-and-swap against this client's last view of the key. That view is often stale, and the swap must then fail.</summary>
     private KvRequest.Txn Swap(string key) =>
         new([new KvCompare(key, CompareOf.Mod, _modRevisions.GetValueOrDefault(key))], [new KvRequest.Put(key, Value())], [new KvRequest.Range(key)]);
 

@@ -7,13 +7,13 @@ namespace Kv.Chaos.Clients;
 /// <summary>A client that grants leases one after another, attaches keys, keeps each alive for a while, then revokes it or lets it expire.</summary>
 internal sealed class LeaseHolder(ClientContext context, string name, int seed)
 {
-    private const int TtlSeconds = 3;              // above etcd's least for this election timeout, 2
+    private const int TtlSeconds = 3;              // above 2, etcd's minimum TTL for this election timeout
 
     private readonly Random _random = new(seed);
     private readonly List<LeaseLog> _leases = [];
     private int _values;
 
-    /// <summary>All leases it ever asked for.</summary>
+    /// <summary>All leases that it has requested.</summary>
     public IReadOnlyList<LeaseLog> Leases => _leases;
 
     /// <summary>Works until the time of faults is over.</summary>
@@ -58,7 +58,7 @@ internal sealed class LeaseHolder(ClientContext context, string name, int seed)
             await ClientContext.RestAsync(_random, TimeSpan.FromSeconds(TtlSeconds / 3.0), context.Faults);
             if (await KeepAliveAsync(lease, any()) == LeaseAnswer.Gone)
             {
-                await KeepAliveAsync(lease, any());                // gone is gone, whomever one asks
+                await KeepAliveAsync(lease, any());                // an ended lease must be gone on every member
                 return;
             }
         }
@@ -74,7 +74,7 @@ internal sealed class LeaseHolder(ClientContext context, string name, int seed)
         await KeepAliveAsync(lease, any());                        // may be too late, may be in time
     }
 
-    /// <summary>A request that was refused for want of the lease tells as much as a keep-alive does.</summary>
+    /// <summary>A "lease not found" error gives the same information as a keep-alive.</summary>
     private void Learn(LeaseLog lease, Operation done)
     {
         if (done is { Fate: Fate.Failed, Note: { } note } && note.Contains("requested lease not found", StringComparison.Ordinal))

@@ -41,7 +41,7 @@ internal sealed class MemberClient : IDisposable
 
     public Maintenance.MaintenanceClient Maintenance { get; }
 
-    /// <summary>Sends a request and records what came of it.</summary>
+    /// <summary>Sends a request and records its outcome.</summary>
     public async Task<Operation> DoAsync(HistoryRecorder history, KvRequest request, TimeSpan patience)
     {
         var options = new CallOptions(deadline: DateTime.UtcNow + patience);
@@ -67,7 +67,7 @@ internal sealed class MemberClient : IDisposable
 
     /// <summary>Whether an error proves that the request had no effect and never will: the store refused it, or it was not sent at all.</summary>
     /// <remarks>
-    /// Unavailable, cancelled, timed out and unknown errors prove nothing: the proposal may be under way. The store's own refusals are final,
+    /// Unavailable, cancelled, timed out and unknown errors prove nothing, as the proposal may be in flight. The store's own refusals are final,
     /// because they are made when the request is applied or before it is proposed.
     /// </remarks>
     public static bool CertainlyFailed(RpcException error) => error.StatusCode switch
@@ -79,7 +79,7 @@ internal sealed class MemberClient : IDisposable
         _ => false,
     };
 
-    /// <summary>For people: code and text.</summary>
+    /// <summary>Formats the code and text of an error.</summary>
     public static string Text(RpcException error) => $"{error.StatusCode} {error.Status.Detail}";
 
     /// <inheritdoc/>

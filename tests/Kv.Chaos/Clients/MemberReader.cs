@@ -30,7 +30,7 @@ internal sealed class MemberReader(ClientContext context, HistoryRecorder histor
             }
             catch (RpcException)
             {
-                // Asked again with the others.
+                // Retried together with the other members.
             }
         }
 

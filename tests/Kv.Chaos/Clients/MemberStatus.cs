@@ -32,7 +32,7 @@ internal sealed record MemberStatus(MemberProcess Member, ulong Id, ulong Leader
         }
     }
 
-    /// <summary>Asks all of them at once.</summary>
+    /// <summary>Asks all members concurrently.</summary>
     public static async Task<IReadOnlyList<MemberStatus>> AskAllAsync(IEnumerable<MemberProcess> members) =>
         [.. (await Task.WhenAll(members.Select(AskAsync))).OfType<MemberStatus>()];
 
@@ -43,7 +43,7 @@ internal sealed record MemberStatus(MemberProcess Member, ulong Id, ulong Leader
         return all.Where(s => s.Leader == s.Id && s.Id != 0).MaxBy(static s => s.Term)?.Member;
     }
 
-    /// <summary>Waits until all members know a leader and one of them, started anew, has nearly all that they have; false when it took too long.</summary>
+    /// <summary>Waits until all members know a leader and a restarted member has nearly caught up. Returns false on time-out.</summary>
     public static async Task<bool> HasCaughtUpAsync(ChaosCluster cluster, MemberProcess member, TimeSpan patience)
     {
         var since = Stopwatch.StartNew();
@@ -61,8 +61,8 @@ internal sealed record MemberStatus(MemberProcess Member, ulong Id, ulong Leader
         return true;
     }
 
-    /// <summary>Waits until all members run, know one leader, and have what it has; returns it.</summary>
-    /// <exception cref="TimeoutException">They are not within a minute.</exception>
+    /// <summary>Waits until all members run, agree on a leader and have caught up with it. Returns the leader.</summary>
+    /// <exception cref="TimeoutException">That did not happen within a minute.</exception>
     public static async Task<MemberProcess> WholeAsync(ChaosCluster cluster)
     {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < s_wholePatience;)

@@ -9,7 +9,7 @@ namespace Kv.Chaos.Clients;
 /// <param name="context">The run.</param>
 /// <param name="log">What it saw.</param>
 /// <param name="seed">Decides when it moves.</param>
-/// <param name="lagging">It stays away for a while between two watches, so that it comes back to what may be compacted.</param>
+/// <param name="lagging">It pauses between two watches, so that its next start revision may have been compacted.</param>
 internal sealed class Watcher(ClientContext context, WatchLog log, int seed, bool lagging = false)
 {
     private readonly Random _random = new(seed);
@@ -86,7 +86,7 @@ internal sealed class Watcher(ClientContext context, WatchLog log, int seed, boo
         }
         catch (Exception broken) when (broken is RpcException or OperationCanceledException)
         {
-            // The member went away, or it is time to move on: the next watch begins where this one ended.
+            // The member is gone, or it is time to switch members. The next watch starts where this one ended.
         }
     }
 

@@ -39,7 +39,7 @@ internal abstract record Fault
         public override string Kind => $"pause {Words(Target)}";
     }
 
-    /// <summary>Stops a member in order (SIGTERM) and starts it again.</summary>
+    /// <summary>Stops a member gracefully (SIGTERM) and starts it again.</summary>
     public sealed record Restart(Target Target) : Fault
     {
         public override string Kind => $"restart {Words(Target)}";
@@ -88,8 +88,7 @@ internal abstract record Fault
     }
 
     /// <summary>
-    /// Replaces a member's data directory by a slightly older copy: from a backup, whose files have new times, or an image, which
-    /// keeps them.
+    /// Replaces a member's data directory with a slightly older copy: a backup, whose files have new timestamps, or an image, which keeps them.
     /// </summary>
     public sealed record GoBack(Target Target, bool KeepsTimes) : Fault
     {
@@ -97,8 +96,8 @@ internal abstract record Fault
     }
 
     /// <summary>
-    /// Replaces authority, certificate and key of one member after the other, then breaks all connections between them, so that
-    /// each is made anew. Until the last has its files, members may refuse each other.
+    /// Replaces the CA, certificate and key of each member in turn, then breaks all peer connections to force new handshakes. Members may refuse each
+    /// other until the last has its files.
     /// </summary>
     public sealed record Renew : Fault
     {
@@ -114,5 +113,5 @@ internal abstract record Fault
     private static string Words(Target target) => target == Target.Any ? "one" : target.ToString().ToLowerInvariant();
 }
 
-/// <summary>A fault with its duration, the pause after it, and whether the next one overlaps it.</summary>
+/// <summary>A fault with its duration, the pause after it, and whether the next fault overlaps it.</summary>
 internal sealed record PlannedFault(Fault Fault, TimeSpan Lasts, TimeSpan Rest, bool Overlaps);

@@ -3,9 +3,13 @@ namespace Kv.Chaos.Faults;
 /// <summary>Generates an endless sequence of faults, the same for the same seed.</summary>
 /// <param name="seed">Decides everything.</param>
 /// <param name="canFillDisk">Whether there is a disk to fill.</param>
-/// <param name="canGoBack">Whether members bear an old copy of their data; etcd does not.</param>
-/// <param name="canRenew">Whether members have certificates and take up a renewed authority without a restart; etcd does not. Then each fourth fault renews them.</param>
-/// <param name="canPause">Whether leases last when the leader is paused and another takes over; etcd's old leader ends them when it wakes up (etcd 12528).</param>
+/// <param name="canGoBack">Whether members tolerate an old copy of their data; etcd does not.</param>
+/// <param name="canRenew">
+/// Whether members have certificates and load a renewed CA without a restart; etcd does not. If so, every fourth fault renews them.
+/// </param>
+/// <param name="canPause">
+/// Whether leases survive when the leader is paused and another takes over. etcd's old leader revokes them when it resumes (etcd 12528).
+/// </param>
 internal sealed class FaultPlan(int seed, bool canFillDisk, bool canGoBack, bool canRenew, bool canPause = true)
 {
     private const int RenewEvery = 4;
@@ -19,7 +23,7 @@ internal sealed class FaultPlan(int seed, bool canFillDisk, bool canGoBack, bool
         var fault = canRenew && _planned++ % RenewEvery == 0 ? new Fault.Renew() : Draw();
         while ((_overlapped && fault is Fault.GoBack) || (!canPause && fault is Fault.Pause))
         {
-            fault = Draw();                                        // nobody else may start or end a member whose files are being changed
+            fault = Draw();                                        // no other fault may start or stop a member whose files are being changed
         }
 
         var lasts = TimeSpan.FromMilliseconds(_random.Next(1500, 6000));

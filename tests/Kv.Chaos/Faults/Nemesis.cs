@@ -10,7 +10,7 @@ namespace Kv.Chaos.Faults;
 /// <param name="cluster">Its victims.</param>
 /// <param name="plan">What to do.</param>
 /// <param name="seed">Decides among equals.</param>
-/// <param name="log">What was done and when.</param>
+/// <param name="log">The actions with their times.</param>
 internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Action<string> log) : IDisturbance
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
@@ -26,7 +26,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
     /// <inheritdoc/>
     public IReadOnlyList<string> Complaints => _complaints;
 
-    /// <summary>Works until cancelled; then heals and ends.</summary>
+    /// <summary>Runs until it is cancelled, then heals all faults.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         var overlapping = Task.CompletedTask;
@@ -131,11 +131,11 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         disk.Fill();
         await PauseAsync(lasts, cancellation);
         disk.Free();
-        await member.KillAsync();                                  // it may have ended; what it does on a full disk is known, so begin anew
+        await member.KillAsync();                                  // it may have exited; its behaviour on a full disk is known, so restart it
         await member.StartAsync();
     }
 
-    /// <summary>Ends when the member has caught up: two that have forgotten something at once would be a majority, and then writes may be gone.</summary>
+    /// <summary>Completes when the member has caught up. Two members with lost data at once would be a majority, and writes could be lost.</summary>
     private async Task GoBackAsync(MemberProcess member, bool keepsTimes, TimeSpan lasts, CancellationToken cancellation)
     {
         var (copy, format, kept) = ($"{member.LogFile}.copy", Path.Combine(member.DataFolder, "member", "kvactors-format"), $"{member.DataFolder}.format");
@@ -144,7 +144,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         await member.StartAsync();
         await PauseAsync(lasts, cancellation);
         await member.KillAsync();
-        File.Move(format, kept);                                   // by this file's time a member sees that it was copied
+        File.Move(format, kept);                                   // a member detects a copy by this file's timestamp
         Directory.Delete(member.DataFolder, recursive: true);
         await CopyAsync(copy, member.DataFolder);
         if (keepsTimes)
@@ -188,7 +188,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         var all = await MemberStatus.AskAllAsync(cluster.Members);
         if (all.FirstOrDefault(static s => s.Id == s.Leader) is not { } leader || all.Where(s => s.Id != leader.Id).ToArray() is not { Length: > 0 } others)
         {
-            return;                                                // nobody to ask, or nobody to hand over to
+            return;                                                // there is no leader, or no member to transfer to
         }
 
         using var client = new MemberClient("nemesis", leader.Member);
@@ -243,7 +243,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         }
     }
 
-    /// <summary>Waits, less when the run ends: what was begun is healed all the same.</summary>
+    /// <summary>Waits, or returns early when the run ends, so that started faults are still healed.</summary>
     private static async Task PauseAsync(TimeSpan time, CancellationToken cancellation)
     {
         if (!cancellation.IsCancellationRequested && time > TimeSpan.Zero)

@@ -3,7 +3,10 @@ using Kv.Chaos.Servers;
 
 namespace Kv.Chaos.Faults;
 
-/// <summary>Updates the members one after the other, as the manual tells operators: the leader last. Before that one, while it is still promised, another goes back once.</summary>
+/// <summary>
+/// Updates the members in turn with the leader last, as the manual advises. Before the leader is updated, while rollback is still supported, another
+/// member is rolled back once.
+/// </summary>
 /// <param name="cluster">Runs the old build.</param>
 /// <param name="from">Its Kv.Gateway.dll.</param>
 /// <param name="to">The new one's.</param>

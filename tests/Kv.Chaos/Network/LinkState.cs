@@ -1,7 +1,7 @@
 namespace Kv.Chaos.Network;
 
 /// <summary>The state of one direction between two members: whether its proxies pass, delay or drop data. Thread-safe.</summary>
-/// <remarks>Faults may overlap: it is held as long as anyone holds it, and as slow as the slowest says.</remarks>
+/// <remarks>Faults may overlap. The link is held while any fault holds it, and has the longest of their delays.</remarks>
 internal sealed class LinkState
 {
     private readonly Lock _lock = new();
@@ -10,7 +10,7 @@ internal sealed class LinkState
     private int _refusals;
     private TaskCompletionSource _changed = NewChange();
 
-    /// <summary>Bytes wait, as packets that are dropped and sent again would; connections stay.</summary>
+    /// <summary>Whether data waits, like packets that are dropped and resent. Connections stay open.</summary>
     public bool IsHeld
     {
         get
@@ -22,7 +22,7 @@ internal sealed class LinkState
         }
     }
 
-    /// <summary>Connections are broken, new ones are broken at once.</summary>
+    /// <summary>Whether open connections are broken, and new connections are broken at once.</summary>
     public bool IsRefused
     {
         get
@@ -52,10 +52,10 @@ internal sealed class LinkState
     /// <summary>Breaks connections until disposed of.</summary>
     public IDisposable Refuse() => Until(static s => s._refusals++, static s => s._refusals--);
 
-    /// <summary>Keeps each piece of data back until disposed of.</summary>
+    /// <summary>Delays each piece of data until disposed of.</summary>
     public IDisposable Slow(TimeSpan delay) => Until(s => s._delays.Add(delay), s => s._delays.Remove(delay));
 
-    /// <summary>Ends when bytes may pass.</summary>
+    /// <summary>Completes when bytes may pass.</summary>
     public async Task PassAsync(CancellationToken cancellation)
     {
         while (Waiting() is { } changed)
@@ -64,7 +64,7 @@ internal sealed class LinkState
         }
     }
 
-    /// <summary>Ends at the next change of any kind.</summary>
+    /// <summary>Completes at the next change of any kind.</summary>
     public Task Changed
     {
         get

@@ -7,10 +7,10 @@ internal sealed class LinkTable(IEnumerable<string> members)
         .SelectMany(from => members.Where(to => to != from), static (from, to) => (from, to))
         .ToDictionary(static pair => pair, static _ => new LinkState());
 
-    /// <summary>The way from one member to another.</summary>
+    /// <summary>The link from one member to another.</summary>
     public LinkState this[string from, string to] => _links[(from, to)];
 
-    /// <summary>Every way that a member's bytes take, out or in.</summary>
+    /// <summary>All incoming and outgoing links of a member.</summary>
     public IEnumerable<LinkState> Of(string member) => _links.Where(l => l.Key.From == member || l.Key.To == member).Select(static l => l.Value);
 
     /// <summary>All of them.</summary>

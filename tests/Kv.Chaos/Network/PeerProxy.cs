@@ -5,10 +5,10 @@ using System.Threading.Channels;
 
 namespace Kv.Chaos.Network;
 
-/// <summary>A proxy before one member's peer port, which applies the state of the links to the data of the other members.</summary>
+/// <summary>A proxy in front of one member's peer port, which applies the state of the links to the other members' data.</summary>
 /// <remarks>
-/// A member advertises one URL, so its proxy serves all its peers and learns who dialled from the kernel (<see cref="SocketOwner"/>).
-/// One connection carries both directions, each under its own link: bytes from the dialler under dialler → member, answers under member → dialler.
+/// A member advertises one URL, so its proxy serves all its peers and asks the kernel which of them connected (<see cref="SocketOwner"/>). A
+/// connection carries both directions, each subject to its own link: dialler → member for requests, member → dialler for responses.
 /// </remarks>
 internal sealed class PeerProxy : IAsyncDisposable
 {
@@ -24,11 +24,11 @@ internal sealed class PeerProxy : IAsyncDisposable
     private readonly Task _accepting;
 
     /// <summary>Listens at once.</summary>
-    /// <param name="member">Whose port it stands before.</param>
+    /// <param name="member">The member behind the proxy.</param>
     /// <param name="port">Where peers dial.</param>
     /// <param name="target">The member's own port.</param>
     /// <param name="links">What happens to bytes.</param>
-    /// <param name="whoDialled">The member with a connection from one port to another; null when it is none.</param>
+    /// <param name="whoDialled">Finds the member that has a connection between two ports; null if there is none.</param>
     public PeerProxy(string member, int port, int target, LinkTable links, Func<int, int, string?> whoDialled)
     {
         (_member, _target, _links, _whoDialled) = (member, target, links, whoDialled);
@@ -92,7 +92,7 @@ internal sealed class PeerProxy : IAsyncDisposable
             var both = Task.WhenAll(PumpAsync(dialled, target, there, broken), PumpAsync(target, dialled, back, broken));
             while (!both.IsCompleted)
             {
-                var changed = Task.WhenAny(there.Changed, back.Changed);       // taken before the look, so that no change is missed
+                var changed = Task.WhenAny(there.Changed, back.Changed);       // taken before the check, so that no change is missed
                 if (there.IsRefused || back.IsRefused)
                 {
                     dialled.LingerState = target.LingerState = new LingerOption(true, 0);      // a reset, not an end
@@ -107,11 +107,11 @@ internal sealed class PeerProxy : IAsyncDisposable
         }
         catch (Exception gone) when (gone is SocketException or OperationCanceledException or ObjectDisposedException)
         {
-            // One of the two went away: both connections end here.
+            // One side has closed, so close both connections.
         }
     }
 
-    /// <summary>Moves bytes one way until the sender ends, keeping each piece back as the link says. The order never changes.</summary>
+    /// <summary>Copies bytes in one direction until the sender closes, delaying each piece according to the link. The order never changes.</summary>
     private static async Task PumpAsync(Socket from, Socket to, LinkState link, CancellationTokenSource broken)
     {
         var pieces = Channel.CreateBounded<(byte[] Buffer, int Count, long Due)>(ChunksUnderWay);

@@ -3,12 +3,12 @@ using System.Globalization;
 namespace Kv.Chaos.Network;
 
 /// <summary>
-/// Finds the process at the other end of a loopback connection, so that a proxy knows which member has connected. Linux only; needs
-/// no rights for one's own processes.
+/// Finds the process at the other end of a loopback connection, so that a proxy knows which member has connected. Linux only; needs no privileges for
+/// processes of the same user.
 /// </summary>
 internal static class SocketOwner
 {
-    /// <summary>Which of the processes has a socket from that port to this one; 0 when none has.</summary>
+    /// <summary>Returns the process that has a socket between the two ports; 0 if there is none.</summary>
     public static int Find(int fromPort, int toPort, IEnumerable<int> processes)
     {
         if (Inode(fromPort, toPort) is not { } inode)
@@ -54,7 +54,7 @@ internal static class SocketOwner
         }
         catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
         {
-            return false;                          // it ended while we looked
+            return false;                          // the process ended during the scan
         }
     }
 
@@ -66,7 +66,7 @@ internal static class SocketOwner
         }
         catch (IOException)
         {
-            return null;                           // closed while we looked
+            return null;                           // the descriptor was closed during the scan
         }
     }
 }

@@ -2,7 +2,7 @@ using Kv.Client.Recipes;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>Nobody passes a closed barrier, and everybody does when it is opened.</summary>
+/// <summary>Checks that no participant passes a closed barrier, and that all pass when it opens.</summary>
 internal sealed class BarrierTrial(string[] endpoints, int seed) : Trial("barrier", endpoints, seed)
 {
     private const int Waiting = 3;

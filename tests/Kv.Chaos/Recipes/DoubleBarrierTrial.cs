@@ -2,7 +2,7 @@ using Kv.Client.Recipes;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>Nobody enters a double barrier before all have come, or leaves it before all are done or gone.</summary>
+/// <summary>Checks that no participant enters a double barrier before all have arrived, or leaves it before all are done or gone.</summary>
 internal sealed class DoubleBarrierTrial(string[] endpoints, int seed) : Trial("double barrier", endpoints, seed)
 {
     private const int Count = 3;
@@ -29,7 +29,7 @@ internal sealed class DoubleBarrierTrial(string[] endpoints, int seed) : Trial("
                 await RestAsync(random, 500);
                 Volatile.Write(ref working[i], null);
                 await AnsweredAsync(() => step.LeaveAsync(inside));
-                // One whose lease is lost counts as gone, though it works on.
+                // A participant that lost its lease counts as gone, although it keeps working.
                 if (working.Count(static other => other is { IsHeld: true }) is > 0 and var left)
                 {
                     Report($"{barrier} was left while {left} were not done");

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>A service runs in two hosts, and works in the one that is elected.</summary>
+/// <summary>Checks a service that runs in two hosts and works only in the elected host.</summary>
 internal sealed class ElectionTrial(string[] endpoints, int seed) : ExclusionTrial("election", endpoints, seed, places: 1)
 {
     private readonly string[] _endpoints = endpoints;

@@ -4,7 +4,7 @@ using Kv.Client.Locks;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>Tries something that only so many may hold at a time: never more do, and nobody writes who holds it no more.</summary>
+/// <summary>Checks a resource with a limited number of holders: the limit is never exceeded, and a former holder cannot write.</summary>
 /// <param name="name">The recipe.</param>
 /// <param name="endpoints">The members.</param>
 /// <param name="seed">Decides what is drawn.</param>
@@ -16,13 +16,13 @@ internal abstract class ExclusionTrial(string name, string[] endpoints, int seed
     private int _written;
     private int _perhapsWritten;
 
-    /// <summary>Time after which the place of a process that is gone is free.</summary>
+    /// <summary>Time after which the slot of a dead process is free.</summary>
     protected static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Holds it for a while. One that holds it alone raises a counter, read first and then written: a second one would lose a count.</summary>
+    /// <summary>Holds the resource for a while. An exclusive holder reads and then increments a counter, so a second holder would lose a count.</summary>
     /// <param name="kv">The holder's client.</param>
     /// <param name="held">What it holds.</param>
-    /// <param name="shares">Whether all others who share may hold it too.</param>
+    /// <param name="shares">Whether other shared holders may hold it too.</param>
     /// <param name="stop">Ends it early.</param>
     protected async Task HoldAsync(KvClient kv, KvLockHandle held, bool shares, CancellationToken stop)
     {
@@ -61,7 +61,7 @@ internal abstract class ExclusionTrial(string name, string[] endpoints, int seed
     private async Task<int> ReadAsync(KvClient kv) =>
         await AnsweredAsync(() => kv.GetAsync($"{Name}-count")) is { } entry ? int.Parse(entry.Value.ToString(), CultureInfo.InvariantCulture) : 0;
 
-    /// <summary>Asks the handles one after the other whether they are held, the new one last: what is held then was held at the first question too.</summary>
+    /// <summary>Asks each handle in turn whether it is held, the new handle last. A handle that is held then was also held at the first query.</summary>
     private void Enter(KvLockHandle held, bool shares)
     {
         lock (_gate)

@@ -2,7 +2,7 @@ using Kv.Client.Recipes;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>A group shows each member as long as it counts as one, numbers members in the order in which they come, and forgets those that are gone.</summary>
+/// <summary>Checks that a group lists each member while it belongs to the group, numbers members in order of arrival, and drops departed members.</summary>
 internal sealed class GroupTrial(string[] endpoints, int seed) : Trial("group", endpoints, seed)
 {
     private const int Members = 3;
@@ -19,7 +19,7 @@ internal sealed class GroupTrial(string[] endpoints, int seed) : Trial("group", 
         var watching = WatchAsync();
         await Task.WhenAll(Enumerable.Range(0, Members).Select(i => ComeAndGoAsync(i, stop)));
         await using var last = await AnsweredAsync(() => group.JoinAsync("last"));
-        // Those that went without a word are gone when their leases end.
+        // Members that vanished without leaving are dropped when their leases end.
         while ((await AnsweredAsync(() => group.ListAsync())).Count > 1 || !Volatile.Read(ref watched).SequenceEqual(["last"]))
         {
             await Task.Delay(100, CancellationToken.None);
@@ -39,7 +39,7 @@ internal sealed class GroupTrial(string[] endpoints, int seed) : Trial("group", 
             }
             catch (OperationCanceledException) when (end.IsCancellationRequested)
             {
-                // As it was told to.
+                // The expected cancellation.
             }
         }
     }
@@ -77,7 +77,7 @@ internal sealed class GroupTrial(string[] endpoints, int seed) : Trial("group", 
 
             if (random.Next(4) > 0)
             {
-                await self.DisposeAsync();                       // the others go without a word
+                await self.DisposeAsync();                       // the others vanish without leaving
             }
         }
     }

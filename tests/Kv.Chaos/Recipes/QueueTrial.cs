@@ -4,10 +4,10 @@ using Kv.Client.Recipes;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>A queue gives each item to one taker, the smaller priority first, and those of one priority in the order in which they were added.</summary>
+/// <summary>Checks that a queue gives each item to one consumer: the lower priority value first, and equal priorities in order of insertion.</summary>
 internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", endpoints, seed)
 {
-    private const int Sides = 3;                                 // as many who add as who take
+    private const int Sides = 3;                                 // equal numbers of producers and consumers
 
     private readonly ConcurrentDictionary<string, Added> _added = [];
     private readonly ConcurrentQueue<Taken> _taken = [];
@@ -21,7 +21,7 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
         await using var kv = Connect();
         while (await AnsweredAsync(() => TakeOnceAsync(new KvQueue(kv, Name).TryDequeueAsync())))
         {
-            // What is left.
+            // Drain the remaining items.
         }
 
         Judge();
@@ -62,7 +62,7 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
             }
             catch (KvUnavailableException)
             {
-                // No member serves for the moment: come again.
+                // No member serves at the moment, so retry.
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
@@ -73,7 +73,7 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
         async Task<KvBytes?> DequeueAsync() => await queue.DequeueAsync(stop);
     }
 
-    /// <summary>Notes what was taken; false when there was nothing.</summary>
+    /// <summary>Takes an item and records it; returns false if the queue was empty.</summary>
     private async Task<bool> TakeOnceAsync(Task<KvBytes?> taking)
     {
         var begun = Now;
@@ -118,7 +118,7 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
         }
     }
 
-    /// <summary>Whether an item was certainly there, and ahead of another, when that one was taken.</summary>
+    /// <summary>Whether an item was certainly queued ahead of another item when that item was taken.</summary>
     private static bool IsBefore(Added first, Added other, Taken taken) =>
         first.Priority < other.Priority ? first.End < taken.Begin : first.Priority == other.Priority && first.End < other.Begin;
 

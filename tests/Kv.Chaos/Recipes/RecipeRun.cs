@@ -8,14 +8,14 @@ namespace Kv.Chaos.Recipes;
 /// <summary>Tries all recipes of the client at once on one cluster under faults.</summary>
 internal static class RecipeRun
 {
-    /// <summary>Time within which all must have ended what they began, once the faults are over.</summary>
+    /// <summary>Time after the faults within which all trials must finish their work.</summary>
     private static readonly TimeSpan _recovery = TimeSpan.FromMinutes(2);
 
-    /// <summary>Longest time beyond the given one in which trials that faults have kept from doing anything may go on.</summary>
+    /// <summary>Maximum extra time for trials that the faults have kept from making any progress.</summary>
     private static readonly TimeSpan _extension = TimeSpan.FromMinutes(1);
 
     /// <summary>Runs to the end.</summary>
-    /// <returns>The trials, with what each has found and how much it did.</returns>
+    /// <returns>The trials, with their findings and counts.</returns>
     public static async Task<(IReadOnlyList<Trial> Trials, IReadOnlyList<Violation> Violations)> RunAsync(ChaosOptions options, CancellationToken cancellation = default)
     {
         await using var cluster = await ChaosCluster.StartAsync(options.Kind, proxies: true, smallDisk: false, peerTls: false, options.Build);
@@ -39,7 +39,7 @@ internal static class RecipeRun
         var nemesis = new Nemesis(cluster, new FaultPlan(ClientSeed.Of(seed, "faults"), canFillDisk: false, canGoBack: isOurs, canRenew: false, canPause: isOurs), ClientSeed.Of(seed, "nemesis"), options.Log);
         var breaking = nemesis.RunAsync(faults.Token);
         var running = trials.ToDictionary(static trial => trial, trial => trial.RunAsync(faults.Token));
-        await Task.WhenAny([UntilShownAsync(trials, options.Time, faults.Token), breaking, .. running.Values]);        // one that ends early has failed
+        await Task.WhenAny([UntilShownAsync(trials, options.Time, faults.Token), breaking, .. running.Values]);        // a trial that ends early has failed
         await faults.CancelAsync();
         await breaking;
         await cluster.ReviveAsync();

@@ -3,13 +3,13 @@ using Kv.Client.Locks;
 
 namespace Kv.Chaos.Recipes;
 
-/// <summary>Visitors take a lock again and again. One of them goes away each second time without giving it back.</summary>
+/// <summary>Participants take a lock repeatedly. One of them vanishes every second time without releasing it.</summary>
 /// <param name="name">The recipe.</param>
 /// <param name="endpoints">The members.</param>
 /// <param name="seed">Decides what is drawn.</param>
-/// <param name="places">How many may hold it at a time.</param>
-/// <param name="canShare">Whether some take it in a way that they share.</param>
-/// <param name="acquire">Takes it; the flag says whether to share.</param>
+/// <param name="places">Maximum number of concurrent holders.</param>
+/// <param name="canShare">Whether some participants take it in shared mode.</param>
+/// <param name="acquire">Takes the lock; the flag selects shared mode.</param>
 internal sealed class VisitorsTrial(
     string name, string[] endpoints, int seed, int places, bool canShare, Func<KvLockProvider, bool, CancellationToken, ValueTask<KvLockHandle>> acquire) : ExclusionTrial(name, endpoints, seed, places)
 {

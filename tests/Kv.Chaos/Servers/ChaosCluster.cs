@@ -7,10 +7,10 @@ namespace Kv.Chaos.Servers;
 /// <summary>Three members on loopback, each with a proxy for its peers.</summary>
 internal sealed class ChaosCluster : IAsyncDisposable
 {
-    /// <summary>Ticks of a tenth of this; etcd's own default.</summary>
+    /// <summary>A tick is a tenth of this, as in etcd's defaults.</summary>
     public static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(1);
 
-    private const int SmallDiskMegabytes = 512;                // logs are laid out ahead in files of 64 MiB
+    private const int SmallDiskMegabytes = 512;                // logs are preallocated in files of 64 MiB
     private readonly string _folder;
     private readonly List<PeerProxy> _proxies = [];
     private readonly SmallDisk? _smallDisk;
@@ -24,7 +24,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>The links between the members.</summary>
     public LinkTable Links { get; }
 
-    /// <summary>The members' certificates; none when they speak plain text to each other.</summary>
+    /// <summary>The members' certificates; none if the peers use plain text.</summary>
     public PeerCertificates? Certificates { get; }
 
     /// <summary>The member whose disk is small enough to be filled, and that disk; none where no disk can be mounted.</summary>
@@ -32,9 +32,9 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     /// <summary>Starts three members of one kind in a new folder.</summary>
     /// <param name="kind">Whose.</param>
-    /// <param name="proxies">Whether peers reach each other through proxies; without them nothing between members can be cut.</param>
+    /// <param name="proxies">Whether peers connect through proxies. Without proxies, links between members cannot be cut.</param>
     /// <param name="smallDisk">Whether the last member's data goes on a small disk of its own, if one can be mounted.</param>
-    /// <param name="peerTls">Whether peers speak TLS to each other, with certificates on both sides.</param>
+    /// <param name="peerTls">Whether peers use mutual TLS.</param>
     /// <param name="build">Which build, as in <see cref="ServerKinds.Start"/>.</param>
     /// <param name="flags">More flags for each.</param>
     public static async Task<ChaosCluster> StartAsync(ServerKind kind, bool proxies, bool smallDisk, bool peerTls, string? build, params string[] flags)
@@ -86,7 +86,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts whatever is down, resumes whatever is paused. Links heal as those who cut them let go.</summary>
+    /// <summary>Starts stopped members and resumes paused members. Links heal when the faults that cut them end.</summary>
     public async Task ReviveAsync()
     {
         foreach (var member in Members)
@@ -99,7 +99,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>The ends of all logs, for a failure message.</summary>
     public string LogTails(int lines) => string.Join('\n', Members.Select(m => $"--- last lines of {m.Name}\n{m.LogTail(lines)}"));
 
-    /// <summary>Copies logs away before the folder goes.</summary>
+    /// <summary>Copies the logs before the folder is deleted.</summary>
     public void KeepLogs(string folder)
     {
         Directory.CreateDirectory(folder);

@@ -49,7 +49,7 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
     /// <summary>File with the process's output.</summary>
     public required string LogFile { get; init; }
 
-    /// <summary>Ends that nobody caused, with exit codes.</summary>
+    /// <summary>The unexpected exits, with their exit codes.</summary>
     public IReadOnlyList<string> UnexpectedEnds
     {
         get
@@ -61,7 +61,7 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
         }
     }
 
-    /// <summary>Sets the build of later starts: the last two words before the flags.</summary>
+    /// <summary>Sets the build for later starts: the last two arguments before the flags.</summary>
     public void UseBuild(string build) => _command = [.. _command[..^2], .. ServerKinds.Of(build)];
 
     /// <summary>Starts it unless it runs.</summary>
@@ -95,7 +95,7 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
         }
     });
 
-    /// <summary>SIGTERM, and kill -9 if that is not enough; false when it was not.</summary>
+    /// <summary>Sends SIGTERM, then kill -9 if needed. Returns false if kill -9 was needed.</summary>
     public Task<bool> StopAsync(TimeSpan patience) => OneAtATime(async () =>
     {
         if (Expecting() is not { } process || !process.Signal(Signals.Terminate))
@@ -115,7 +115,7 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
         }
     });
 
-    /// <summary>SIGSTOP: it holds its connections and does nothing.</summary>
+    /// <summary>Sends SIGSTOP. The process keeps its connections open and does nothing.</summary>
     public void Pause()
     {
         if (ProcessId is > 0 and var id)
@@ -135,7 +135,7 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
         _paused = false;
     }
 
-    /// <summary>From here on it may end by itself without fault: its disk is full.</summary>
+    /// <summary>Allows the process to exit by itself from now on, because its disk is full.</summary>
     public void ExpectEnd()
     {
         lock (_lock)

@@ -13,7 +13,7 @@ internal sealed class PeerCertificates : IDisposable
     private Certificates? _before;
     private Certificates _current = new();
 
-    /// <summary>Makes an authority, and a certificate for each member.</summary>
+    /// <summary>Creates a CA, and a certificate for each member.</summary>
     /// <param name="folder">For the members' files; a folder for each.</param>
     /// <param name="members">Their names.</param>
     public PeerCertificates(string folder, IEnumerable<string> members)
@@ -30,7 +30,7 @@ internal sealed class PeerCertificates : IDisposable
     public IEnumerable<string> FlagsOf(string member) =>
         [$"--peer-cert-file={In(member, Cert)}", $"--peer-key-file={In(member, Key)}", $"--peer-trusted-ca-file={In(member, Authority)}", "--peer-client-cert-auth"];
 
-    /// <summary>Makes another authority: certificates come from it from now on.</summary>
+    /// <summary>Creates a new CA, which issues all later certificates.</summary>
     public void ChangeAuthority()
     {
         _before?.Dispose();
@@ -49,8 +49,8 @@ internal sealed class PeerCertificates : IDisposable
         }
     }
 
-    /// <summary>Connects to a member as another one would: with a certificate of this authority, then with one of the authority before.</summary>
-    /// <returns>What is wrong; null when the first was served and the second was not.</returns>
+    /// <summary>Connects to a member as a peer: first with a certificate of the current CA, then with a certificate of the previous CA.</summary>
+    /// <returns>The problem; null if the first connection was served and the second refused.</returns>
     public async Task<string?> WhyNotRenewedAsync(MemberProcess member, TimeSpan patience)
     {
         for (var since = Stopwatch.StartNew(); !await ServesAsync(member, _current);)

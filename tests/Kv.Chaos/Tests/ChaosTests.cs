@@ -7,10 +7,10 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Runs CI's share of chaos: three real processes under faults, a new seed each time.</summary>
+/// <summary>Runs the chaos tests of CI: three real processes under faults, with a new seed each time.</summary>
 /// <remarks>
-/// KV_CHAOS_SECONDS sets the time of faults, KV_CHAOS_SEED the seed of a run that failed. The seed decides which faults strike and what clients ask;
-/// the moments are the machine's, so a seed does not repeat a history, it repeats the plan.
+/// KV_CHAOS_SECONDS sets the duration of the faults, and KV_CHAOS_SEED the seed of a failed run. The seed determines the faults and the clients'
+/// requests, but not their timing. So a seed repeats the plan, not the history.
 /// </remarks>
 [Heavy]
 public sealed class ChaosTests(ITestOutputHelper output)
@@ -36,9 +36,9 @@ public sealed class ChaosTests(ITestOutputHelper output)
         Assert.All(report.Rounds, static r => Assert.Contains("renew certificates", r.Faults.Keys));
     }
 
-    /// <summary>etcd is trusted: what the checkers find in it would be their own mistake. Where it is not installed there is nothing to hold them against.</summary>
+    /// <summary>etcd is the reference, so any finding is a bug in the checkers. Where etcd is not installed, there is nothing to compare with.</summary>
     [Fact]
-    public async Task The_harness_finds_nothing_in_a_calm_etcd()
+    public async Task The_harness_finds_nothing_in_an_etcd_without_faults()
     {
         Prerequisites.Require("etcd");
         var report = await ChaosRun.RunAsync(Options(ServerKind.Etcd, 5) with { Faults = false, FillDisk = false });

@@ -3,8 +3,8 @@ using Xunit;
 namespace Kv.Chaos.Tests;
 
 /// <summary>
-/// Tests that clients draw different lease ids. With seed 5100 two clients in different rounds drew the same, and a lease that had
-/// ended was granted anew: allowed, but reported as a violation.
+/// Tests that clients draw different lease ids. With seed 5100, two clients in different rounds drew the same id and granted an ended lease again.
+/// That is allowed, but was reported as a violation.
 /// </summary>
 public sealed class ClientSeedTests
 {

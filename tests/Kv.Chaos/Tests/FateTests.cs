@@ -14,7 +14,7 @@ public sealed class FateTests
     [InlineData(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded")]
     [InlineData(StatusCode.Unknown, "etcdserver: too many requests")]
     [InlineData(StatusCode.Unavailable, "etcdserver: no leader")]
-    public void The_stores_refusals_are_final(StatusCode code, string text) => Assert.True(MemberClient.CertainlyFailed(new RpcException(new Status(code, text))));
+    public void Refusals_of_the_store_are_final(StatusCode code, string text) => Assert.True(MemberClient.CertainlyFailed(new RpcException(new Status(code, text))));
 
     [Theory]
     [InlineData(StatusCode.Unavailable, "etcdserver: request timed out")]
@@ -26,7 +26,7 @@ public sealed class FateTests
     [InlineData(StatusCode.Internal, "Bad gRPC response")]
     [InlineData(StatusCode.Unknown, "context deadline exceeded")]
     [InlineData(StatusCode.ResourceExhausted, "grpc: received message larger than max")]
-    public void Time_outs_and_broken_connections_say_nothing(StatusCode code, string text) =>
+    public void Timeouts_and_broken_connections_leave_the_outcome_unknown(StatusCode code, string text) =>
         Assert.False(MemberClient.CertainlyFailed(new RpcException(new Status(code, text))));
 
     [Fact]

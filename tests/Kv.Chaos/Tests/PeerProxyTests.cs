@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Tests the effect of links on real connections, through a proxy before member "to" that member "from" connects to.</summary>
+/// <summary>Tests the effect of links on real connections from member "from" through a proxy in front of member "to".</summary>
 public sealed class PeerProxyTests : IAsyncLifetime
 {
     private static readonly TimeSpan s_patience = PatientTestKit.Patience;
@@ -30,7 +30,7 @@ public sealed class PeerProxyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Bytes_pass_both_ways_and_ends_pass_too()
+    public async Task Data_and_closes_pass_in_both_directions()
     {
         var (from, to) = await ConnectAsync();
         using (from)
@@ -48,7 +48,7 @@ public sealed class PeerProxyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_link_that_is_held_keeps_bytes_back_one_way_only_and_lets_them_go_in_order()
+    public async Task A_held_link_delays_bytes_in_one_direction_only_and_releases_them_in_order()
     {
         var (from, to) = await ConnectAsync();
         using (from)
@@ -84,7 +84,7 @@ public sealed class PeerProxyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_link_that_refuses_breaks_what_is_open_and_what_comes()
+    public async Task A_refusing_link_breaks_open_and_new_connections()
     {
         var (from, to) = await ConnectAsync();
         using (from)
@@ -123,7 +123,7 @@ public sealed class PeerProxyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_is_no_member_is_not_let_through()
+    public async Task A_process_that_is_not_a_member_is_refused()
     {
         await using var strict = new PeerProxy("to", 0, ((IPEndPoint)_target.LocalEndpoint).Port, _links, static (_, _) => null);
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -144,7 +144,9 @@ public sealed class PeerProxyTests : IAsyncLifetime
         return socket;
     }
 
-    /// <summary>Whether who dials now is reset: while dialling or at the first read, as the proxy is faster or slower than the dialler's wakening.</summary>
+    /// <summary>
+    /// Whether a new connection is reset. That happens while connecting or at the first read, depending on whether the proxy or the client is faster.
+    /// </summary>
     private async Task<bool> IsRefusedAsync()
     {
         try

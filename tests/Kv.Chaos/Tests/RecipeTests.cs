@@ -7,7 +7,10 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Runs CI's share of the recipes under faults, with a new seed each time; KV_CHAOS_SEED sets it. Against etcd too, since people come from there.</summary>
+/// <summary>
+/// Runs the recipe trials of CI under faults, with a new seed each time; KV_CHAOS_SEED sets it. They also run against etcd, since users migrate from
+/// it.
+/// </summary>
 public sealed class RecipeTests(ITestOutputHelper output)
 {
     private static readonly int _seconds = TestLength.Of(12, 40);

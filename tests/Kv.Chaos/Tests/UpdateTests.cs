@@ -22,7 +22,7 @@ public sealed class UpdateTests(ITestOutputHelper output)
             UpdateTo = KvServer.Assembly(),
             Time = TimeSpan.FromMinutes(2),                    // it ends with the update
             Seed = Random.Shared.Next(1_000_000),
-            Workers = 3,                                       // the more there are, the longer a start takes
+            Workers = 3,                                       // more of them make a start take longer
             Pace = TimeSpan.FromMilliseconds(50),
             FillDisk = false,
             Log = output.WriteLine,

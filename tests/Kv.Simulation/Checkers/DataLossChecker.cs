@@ -1,9 +1,9 @@
 namespace Kv.Simulation.Checkers;
 
-/// <summary>Tracks which disks have lost which committed entries, and decides whether an entry may be gone for good.</summary>
+/// <summary>Tracks which disks have lost which committed entries, and decides whether an entry may be permanently lost.</summary>
 /// <remarks>
-/// The harness makes the accidents, so it knows what each of them took. A committed entry may be missing only when a majority of voters
-/// lost it. A member that has not got back yet what it lost counts for later entries, too: nothing that it knows tells them apart.
+/// The harness causes the accidents, so it knows what each destroyed. A committed entry may be missing only if a majority of voters lost it. A member
+/// that has not recovered its lost data counts as having lost later entries too, because it cannot tell them apart.
 /// </remarks>
 internal sealed class DataLossChecker
 {
@@ -11,12 +11,12 @@ internal sealed class DataLossChecker
 
     private readonly SortedDictionary<ulong, ulong> _kept = [];
 
-    /// <summary>A member's disk lost everything after an entry.</summary>
+    /// <summary>Records that a member's disk lost everything after an entry.</summary>
     /// <param name="member">Its id.</param>
     /// <param name="kept">Index of the last committed entry that is left; 0 for none.</param>
     public void Forgot(ulong member, ulong kept) => _kept[member] = _kept.TryGetValue(member, out var before) ? Math.Min(kept, before) : kept;
 
-    /// <summary>A member whose disk lost something has read back what is left, or was sent since.</summary>
+    /// <summary>Records how far a member with lost data has recovered, from its disk or from other members.</summary>
     /// <param name="member">Its id.</param>
     /// <param name="kept">Index of the last committed entry that it has on disk.</param>
     public void IsBack(ulong member, ulong kept)
@@ -27,7 +27,7 @@ internal sealed class DataLossChecker
         }
     }
 
-    /// <summary>A member's disk has all committed entries again, but the member may still be in a term in which it has forgotten its vote.</summary>
+    /// <summary>Records that a member's disk has all committed entries again. The member may still be in a term in which it has forgotten its vote.</summary>
     public void HasAllEntries(ulong member)
     {
         if (_kept.ContainsKey(member))
@@ -36,10 +36,10 @@ internal sealed class DataLossChecker
         }
     }
 
-    /// <summary>A member has all committed entries again, and cannot vote a second time in a term.</summary>
+    /// <summary>Records that a member has all committed entries again, and cannot vote twice in a term.</summary>
     public void IsWhole(ulong member) => _kept.Remove(member);
 
-    /// <summary>Whether a member has yet to get back what its disk lost.</summary>
+    /// <summary>Whether a member has not yet recovered the data that its disk lost.</summary>
     public bool HasForgotten(ulong member) => _kept.ContainsKey(member);
 
     /// <summary>Whether a majority of voters has forgotten votes, so that a term may have had two leaders.</summary>

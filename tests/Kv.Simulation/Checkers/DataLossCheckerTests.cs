@@ -10,22 +10,22 @@ public class DataLossCheckerTests
     private readonly DataLossChecker _checker = new();
 
     [Fact]
-    public void Nothing_may_be_gone_while_disks_keep_what_they_have() => Assert.False(_checker.MayBeGone(1, _three));
+    public void No_entry_may_be_lost_while_disks_keep_their_data() => Assert.False(_checker.MayBeGone(1, _three));
 
     [Fact]
-    public void What_one_of_three_lost_must_still_be_there()
+    public void An_entry_that_one_of_three_lost_must_survive()
     {
         _checker.Forgot(2, kept: 0);
         Assert.False(_checker.MayBeGone(1, _three));
     }
 
-    /// <summary>Two copies of different moments: what the newer one has is lost on one disk only.</summary>
+    /// <summary>Two copies from different times: the extra entries of the newer copy are lost on one disk only.</summary>
     [Theory]
     [InlineData(10, false)]
     [InlineData(11, false)]
     [InlineData(20, false)]
     [InlineData(21, true)]
-    public void What_two_of_three_lost_may_be_gone(ulong index, bool gone)
+    public void An_entry_that_two_of_three_lost_may_be_gone(ulong index, bool gone)
     {
         _checker.Forgot(1, kept: 10);
         _checker.Forgot(3, kept: 20);
@@ -42,7 +42,7 @@ public class DataLossCheckerTests
         Assert.False(_checker.MayBeGone(11, _three));
     }
 
-    /// <summary>Two disks forgot a vote and no committed entry: a term may have two leaders, and nothing else may be gone, then or later.</summary>
+    /// <summary>Two disks lost a vote but no committed entry. A term may have two leaders, but nothing else may be lost, then or later.</summary>
     [Fact]
     public void Members_that_have_all_entries_again_may_still_have_forgotten_their_votes()
     {
@@ -69,7 +69,7 @@ public class DataLossCheckerTests
     }
 
     [Fact]
-    public void Half_is_no_majority_and_who_has_no_vote_does_not_count()
+    public void Half_is_not_a_majority_and_learners_do_not_count()
     {
         _checker.Forgot(1, kept: 0);
         _checker.Forgot(2, kept: 0);

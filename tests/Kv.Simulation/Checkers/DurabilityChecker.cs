@@ -2,12 +2,11 @@ using Kv.Actors.Raft;
 
 namespace Kv.Simulation.Checkers;
 
-/// <summary>Checks that a member remembers after any restart what it has told others: votes, terms, and entries that it acknowledged.</summary>
+/// <summary>Checks that a member remembers after any restart what it has told others: votes, terms, and acknowledged entries.</summary>
 /// <remarks>
-/// Others have acted on it, so it is wrong to forget it even when nothing comes of it this time. An entry's promise ends when a later
-/// leader replaces the entry: from then on either log may come back.
-/// A member whose disk lost something by accident may come back without it, but its promises bind it as before: it may have voted for
-/// another candidate, and a committed entry that it had on disk may count on its vote.
+/// Others have acted on these promises, so forgetting them is an error even without visible harm. The promise of an entry ends when a later leader
+/// replaces the entry; after that either log may come back. A member whose disk had an accident may restart without its promises, but they still bind
+/// it: it may have voted for another candidate, and a committed entry that it had on disk may depend on its vote.
 /// </remarks>
 /// <param name="isCommitted">Whether the entry of an index and a term was committed.</param>
 internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
@@ -16,7 +15,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
     private readonly Dictionary<ulong, Promise> _lost = [];
     private readonly Dictionary<(ulong Term, ulong Candidate), (ulong Term, ulong Index)> _candidates = [];
 
-    /// <summary>A member asks for votes: how far its log is counts for whoever gives one, also where nobody is held to earlier votes.</summary>
+    /// <summary>Records a vote request. The candidate's log position matters to every voter, even where earlier votes are not enforced.</summary>
     public void Asked(RaftMessage message)
     {
         if (message is RaftMessage.VoteRequest { Pre: false } request)
@@ -25,7 +24,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         }
     }
 
-    /// <summary>A message leaves a member.</summary>
+    /// <summary>Records a message that a member sends.</summary>
     public void Sent(RaftMessage message, RaftCore sender)
     {
         switch (message)
@@ -46,7 +45,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         }
     }
 
-    /// <summary>A member has done something. A leader counts itself among those that have an entry on disk, without a message.</summary>
+    /// <summary>Checks a member after a turn. A leader counts itself as having an entry on disk without sending a message.</summary>
     public void Look(RaftCore core)
     {
         var promise = Of(core.Id);
@@ -61,7 +60,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         }
     }
 
-    /// <summary>A member has read back what it has.</summary>
+    /// <summary>Checks a member that has replayed its log.</summary>
     /// <exception cref="ViolationException">It has forgotten something.</exception>
     public void Restarted(RaftCore core)
     {
@@ -82,7 +81,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         }
     }
 
-    /// <summary>A member's disk lost something by accident, and with it what the member promised.</summary>
+    /// <summary>Records that a member's disk lost data in an accident, and with it the member's promises.</summary>
     public void Lost(ulong id)
     {
         if (_promises.Remove(id, out var promise) && (!_lost.TryGetValue(id, out var before) || promise.Term >= before.Term))
@@ -91,13 +90,13 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         }
     }
 
-    /// <summary>Whether a member whose disk lost something is still in a term, or before one, in which it has forgotten its vote.</summary>
+    /// <summary>Whether a member with lost data has not yet passed the terms in which it has forgotten its vote.</summary>
     public bool MayVoteTwice(RaftCore core) => _lost.TryGetValue(core.Id, out var promise) && (core.Term < promise.Term || (core.Term == promise.Term && core.Vote == RaftConfig.None));
 
-    /// <summary>A member whose disk had lost something was sent all that is committed: its votes are its own again.</summary>
+    /// <summary>Records that a member with lost data has received all committed entries, so its votes are reliable again.</summary>
     public void HasCaughtUp(ulong id) => _lost.Remove(id);
 
-    /// <summary>A majority lost what it promised: promises begin anew.</summary>
+    /// <summary>Resets all promises, after a majority lost them.</summary>
     public void Clear()
     {
         _promises.Clear();
@@ -114,7 +113,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         }
     }
 
-    /// <summary>A vote of a member that does not remember what it promised must fit that all the same.</summary>
+    /// <summary>A member that has forgotten its promises must still vote consistently with them.</summary>
     private void CheckVote(ulong voter, ulong term, ulong candidate)
     {
         if (!_lost.TryGetValue(voter, out var promise))
@@ -122,7 +121,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
             return;
         }
 
-        // That it once campaigned itself may have reached nobody.
+        // Its own earlier campaign may have reached no other member.
         var isKnown = promise.Vote != voter;
         if (isKnown && (term < promise.Term || (term == promise.Term && promise.Vote != RaftConfig.None && promise.Vote != candidate)))
         {
@@ -147,7 +146,7 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
 
     private sealed class Promise
     {
-        /// <summary>The highest term it has spoken in.</summary>
+        /// <summary>The highest term in which it has sent a message.</summary>
         public ulong Term { get; private set; }
 
         /// <summary>The member that it voted for in that term.</summary>

@@ -10,8 +10,8 @@ namespace Kv.Simulation.Checkers;
 
 /// <summary>Checks the invariants of every member, and between members, after each turn.</summary>
 /// <remarks>
-/// Raft's rules are <see cref="RaftInvariants"/>'. Of the store: the applied index never falls while a process lives, moves with its
-/// effects (the root carries it), revisions never fall, and members with the same applied index hold the same state.
+/// <see cref="RaftInvariants"/> has Raft's rules. The store's rules: the applied index never decreases while a process lives and changes together
+/// with its effects (the root carries it), revisions never decrease, and members with the same applied index have the same state.
 /// </remarks>
 internal sealed class InvariantChecker
 {
@@ -28,12 +28,12 @@ internal sealed class InvariantChecker
     public InvariantChecker() => _durability = new DurabilityChecker((index, term) => index <= _raft.Committed && _raft.CommittedAt(index).Term == term);
 
     /// <summary>
-    /// Called when a majority lost the end of the log and the cluster continued: with the leader that it continues with, the index and revision that
-    /// certainly remain, and the first revision that is gone.
+    /// Called when a majority lost the end of the log and the cluster continued. The arguments are the new leader, the index and revision that
+    /// certainly survive, and the first lost revision.
     /// </summary>
     public Action<ulong, ulong, long, long> LostEnd { get; set; } = static (_, _, _, _) => { };
 
-    /// <summary>The changes that are left, revision by revision.</summary>
+    /// <summary>The surviving changes, by revision.</summary>
     public StoreHistory Changes { get; } = new();
 
     /// <summary>Highest index seen committed anywhere.</summary>
@@ -42,7 +42,7 @@ internal sealed class InvariantChecker
     /// <summary>Index of the last committed entry that a member has on disk.</summary>
     public ulong HeldBy(RaftCore core) => LastCommittedIn(core.Log, core.Log.Stable);
 
-    /// <summary>A member's disk lost what came after an entry, and the votes and terms with it.</summary>
+    /// <summary>Records that a member's disk lost everything after an entry, including votes and terms.</summary>
     public void Forgot(ulong member, ulong kept)
     {
         _loss.Forgot(member, kept);
@@ -59,7 +59,7 @@ internal sealed class InvariantChecker
         _durability.IsAsItWas(member);
     }
 
-    /// <summary>Looks at the member that has just done something.</summary>
+    /// <summary>Checks the member that has just had a turn.</summary>
     /// <exception cref="ViolationException">A rule is broken.</exception>
     public void Look(SimMachine machine)
     {
@@ -111,7 +111,10 @@ internal sealed class InvariantChecker
         }
     }
 
-    /// <summary>A message leaves a member. What is wrong with it is told when the checker looks next: the sender's own parts would take an exception for theirs.</summary>
+    /// <summary>
+    /// Records a message that a member sends. A violation is thrown at the next check, because the sender would treat an exception here as its own
+    /// failure.
+    /// </summary>
     public void Sent(RaftMessage message, RaftCore? sender)
     {
         _durability.Asked(message);
@@ -131,8 +134,8 @@ internal sealed class InvariantChecker
         }
     }
 
-    /// <summary>A client has a snapshot: it must be a sound file, and the state that the members had at its index.</summary>
-    /// <returns>Its index and revision, to show.</returns>
+    /// <summary>Checks a client's snapshot: it must be a valid file, with the state that the members had at its index.</summary>
+    /// <returns>Its index and revision, for display.</returns>
     public string Snapshot(string whose, byte[] file)
     {
         using var reader = new BoltReader(BoltSource.From(file));
@@ -147,7 +150,7 @@ internal sealed class InvariantChecker
         var members = EtcdMetadataMapper.MembersOf(metadata);
         if (metadata.ConsistentIndex == 0 && store.Root.CurrentRevision == 1 && members.Count == 0)
         {
-            return what;      // of a member that has yet to hear anything
+            return what;      // from a member that has not received anything yet
         }
 
         var hash = StateOf.Of(store.Root, metadata.Leases, members);
@@ -169,7 +172,7 @@ internal sealed class InvariantChecker
         return what;
     }
 
-    /// <summary>Raft's rules; where a leader breaks them for want of entries or votes that a majority lost, its log is what counts from here on.</summary>
+    /// <summary>Checks Raft's rules. If a leader breaks them because a majority lost entries or votes, its log becomes the reference.</summary>
     private void CheckRaft(RaftCore core)
     {
         try
@@ -223,8 +226,8 @@ internal sealed class InvariantChecker
     }
 
     /// <summary>
-    /// A member that has the lost end may keep it, but nothing new may come of it. One that started again may not know that it was committed, and takes what the others have
-    /// in its place, as after any restart.
+    /// A member that still has the lost entries may keep them, but must not build on them. After a restart it may not know that they were committed,
+    /// and then accepts the others' entries in their place, as after any restart.
     /// </summary>
     private void CheckLeftBehind(SimMachine machine, RaftCore core)
     {
@@ -268,7 +271,7 @@ internal sealed class InvariantChecker
         _durability.HasCaughtUp(core.Id);
     }
 
-    /// <summary>A membership is in force once its change is committed and handed over, not before, and the same everywhere.</summary>
+    /// <summary>A membership takes effect only once its change is committed and handed over, and is the same on all members.</summary>
     private void CheckConf(SimMachine machine, RaftCore core)
     {
         for (; _scanned < _raft.Committed; _scanned++)

@@ -4,7 +4,7 @@ using Kv.Actors.State;
 
 namespace Kv.Simulation.Checkers;
 
-/// <summary>A plain model of who may read which key at each revision. No answer may hold a key that its user could not read then.</summary>
+/// <summary>A plain model of which user may read which key at each revision. No response may hold a key that its user could not read then.</summary>
 /// <remarks>
 /// It knows the permissions that members published, by auth revision, and searches the user's permissions anew for each key, without merging or
 /// caching. Several changes may be applied before anybody publishes; permissions that nobody published are unknown, and allow what was shown under them.
@@ -19,11 +19,11 @@ internal sealed class PermissionChecker
 
     private string? _wrong;
 
-    /// <summary>Keys that users were shown, each time.</summary>
+    /// <summary>Number of times that a key was shown to a user.</summary>
     public int Checked { get; private set; }
 
-    /// <summary>A member has published a root.</summary>
-    /// <exception cref="ViolationException">Somebody was shown what is not his.</exception>
+    /// <summary>Records that a member has published a root.</summary>
+    /// <exception cref="ViolationException">A user was shown a key without permission.</exception>
     public void Look(StoreRoot root)
     {
         if (_wrong is not null)
@@ -38,7 +38,10 @@ internal sealed class PermissionChecker
             : (root.Auth, revision, revision);
     }
 
-    /// <summary>A user was shown a key: by an answer, at its revision, or by a watch, at the revision of the event or later. The next <see cref="Look"/> throws what is wrong.</summary>
+    /// <summary>
+    /// Records that a user was shown a key: by a response at its revision, or by a watch at or after the event's revision. The next
+    /// <see cref="Look"/> throws any violation.
+    /// </summary>
     public void Shown(string user, string key, long revision, bool orLater)
     {
         Checked++;

@@ -1,6 +1,6 @@
 namespace Kv.Simulation.Checkers;
 
-/// <summary>Checks whether the message of a member that does not start helps an operator.</summary>
+/// <summary>Checks whether the message of a member that refuses to start helps an operator.</summary>
 internal static class Refusal
 {
     /// <summary>Whether an error in a member's log tells an operator that acknowledged writes may be gone, or that members have different histories.</summary>
@@ -9,7 +9,7 @@ internal static class Refusal
         error.Contains("may be gone", StringComparison.Ordinal) || error.Contains("history has diverged", StringComparison.Ordinal)
         || error.Contains("acknowledged writes that are missing here", StringComparison.Ordinal);
 
-    /// <summary>Whether a message is one line that names the problem with the member's data and the way out, command by command.</summary>
+    /// <summary>Whether a message is one line that names the problem with the member's data and the commands that fix it.</summary>
     /// <param name="message">What it says.</param>
     public static bool IsClear(string message) =>
         !message.Contains('\n', StringComparison.Ordinal)

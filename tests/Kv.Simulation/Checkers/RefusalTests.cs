@@ -12,11 +12,11 @@ public class RefusalTests
     [InlineData("commit 331 beyond the last entry 30: was the log lost or cut?", false)]
     [InlineData("etcdctl member add a --peer-urls=u, --initial-cluster-state=existing\n   at Kv.Actors.Node.KvNode.StartAsync()", false)]
     [InlineData("its start failed", false)]
-    public void A_refusal_names_the_way_out_in_one_line(string message, bool clear) => Assert.Equal(clear, Refusal.IsClear(message));
+    public void A_refusal_names_the_remedy_in_one_line(string message, bool clear) => Assert.Equal(clear, Refusal.IsClear(message));
 
     [Theory]
     [InlineData("The cluster continues with the data of the reachable members, and writes that were acknowledged since the copies were made may be gone: last entry 7", true)]
     [InlineData("member 8e9e05c52164694d is left out: its history has diverged: entry 7, committed on both, comes from another election", true)]
     [InlineData("the log could not be written, this node stops: event 317", false)]
-    public void A_loss_is_told_as_one(string error, bool tells) => Assert.Equal(tells, Refusal.TellsOfLoss(error));
+    public void Data_loss_is_reported_as_data_loss(string error, bool tells) => Assert.Equal(tells, Refusal.TellsOfLoss(error));
 }

@@ -15,13 +15,13 @@ internal static class StateOf
 {
     private static readonly RangeQuery _all = KvMapper.QueryOf(new RangeRequest { Key = ByteString.CopyFrom((byte)0), RangeEnd = ByteString.CopyFrom((byte)0) });
 
-    // Members change seldom, states all the time.
+    // Members change rarely, while states change constantly.
     private static readonly ConditionalWeakTable<MemberSet, StrongBox<ulong>> _members = [];
 
     /// <summary>Every live key.</summary>
     public static KeyVersion[] Keys(MvccRoot root) => root.Range(_all) is { Ok: true } found ? found.Value.Kvs.ToArray() : [];
 
-    /// <summary>Hashes what is live. O(keys): simulations keep few.</summary>
+    /// <summary>Hashes the live data. O(keys), but simulations have few keys.</summary>
     public static uint Root(StoreRoot root) => Of(root.Kv, root.Leases.InOrder(), root.Members);
 
     /// <summary>Hashes a state that was read from a file.</summary>

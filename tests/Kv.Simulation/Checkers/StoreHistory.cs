@@ -4,14 +4,17 @@ using Kv.Testing.History;
 
 namespace Kv.Simulation.Checkers;
 
-/// <summary>The changes of each revision, as the members' published states have them.</summary>
-/// <remarks>Where a majority lost writes, no client can tell which of them are left. The members can, and clients' histories are then checked against what they say.</remarks>
+/// <summary>The changes of each revision, taken from the members' published states.</summary>
+/// <remarks>
+/// When a majority lost writes, clients cannot tell which writes survived. The members can, so the clients' histories are checked against the
+/// members' states.
+/// </remarks>
 internal sealed class StoreHistory
 {
     private readonly SortedDictionary<long, List<WatchEvent>> _changes = [];
     private long _upTo = 1;
 
-    /// <summary>Takes in what a newly published state has beyond those before it.</summary>
+    /// <summary>Adds the new changes of a published state.</summary>
     public void Take(MvccRoot root)
     {
         if (root.CurrentRevision <= _upTo)
@@ -53,7 +56,7 @@ internal sealed class StoreHistory
         {
             if (revision != next)
             {
-                // What lies between was compacted before any member published it.
+                // The revisions in between were compacted before any member published them.
                 if (next > 0)
                 {
                     watch.Compacted(revision - 1);

@@ -3,18 +3,18 @@ using Kv.Testing.History;
 namespace Kv.Simulation.Checkers;
 
 /// <summary>The loss of the log's end by a majority of voters, after which the cluster continued.</summary>
-/// <param name="At">When a leader without it was elected.</param>
-/// <param name="Kept">A revision that is certainly left.</param>
-/// <param name="Lost">A revision that is certainly gone, as all after it.</param>
+/// <param name="At">When a leader without the lost entries was elected.</param>
+/// <param name="Kept">A revision that certainly survived.</param>
+/// <param name="Lost">A revision that is certainly lost, as are all later revisions.</param>
 internal sealed record LostEnd(Moment At, long Kept, long Lost);
 
 /// <summary>Computes the history that clients may still rely on after a majority of voters lost the log's end: one that a single store can explain.</summary>
 internal static class SurvivingHistory
 {
-    /// <summary>Takes out what was lost.</summary>
+    /// <summary>Removes the lost operations.</summary>
     /// <param name="operations">All that clients did.</param>
-    /// <param name="losses">In order; none leaves everything as it is.</param>
-    /// <param name="isLeftBehind">Whether a connection leads to a member that still has a lost end: what it says of its own state is no longer true.</param>
+    /// <param name="losses">The losses in order. Without any, the history is unchanged.</param>
+    /// <param name="isLeftBehind">Whether a connection leads to a member that still has lost entries, so that its reports of its own state are invalid.</param>
     public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> operations, IReadOnlyList<LostEnd> losses, Func<string, bool> isLeftBehind) =>
         losses.Count == 0
             ? operations

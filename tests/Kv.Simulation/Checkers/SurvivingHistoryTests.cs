@@ -15,20 +15,20 @@ public class SurvivingHistoryTests
     [InlineData(5, 50, Fate.Answered)]
     [InlineData(6, 50, Fate.Unknown)]
     [InlineData(8, 50, null)]
-    [InlineData(8, 99, Fate.Unknown)]              // answered after the loss: it may be of what came then
+    [InlineData(8, 99, Fate.Unknown)]              // answered after the loss: it may belong to the new history
     [InlineData(8, 101, Fate.Answered)]
-    public void A_write_counts_as_far_as_it_may_be_left(long revision, long call, Fate? fate) =>
+    public void A_write_counts_as_far_as_it_may_have_survived(long revision, long call, Fate? fate) =>
         Assert.Equal(fate, SurvivingHistory.Of([Put(revision, call)], [_loss], static _ => false) is [var left] ? left.Fate : null);
 
     [Theory]
     [InlineData(5, 50, true)]
     [InlineData(6, 50, false)]
     [InlineData(6, 101, true)]
-    public void A_read_of_what_may_be_lost_tells_nothing(long revision, long call, bool stays) =>
+    public void A_read_of_possibly_lost_data_is_ignored(long revision, long call, bool stays) =>
         Assert.Equal(stays, SurvivingHistory.Of([Get(revision, call, "n1.1")], [_loss], static _ => false).Count == 1);
 
     [Fact]
-    public void A_member_that_was_left_behind_tells_nothing() =>
+    public void Answers_of_a_member_that_was_left_behind_are_ignored() =>
         Assert.Equal([Get(6, 101, "n2.1")], SurvivingHistory.Of([Get(6, 101, "n1.4"), Get(6, 101, "n2.1")], [_loss], static connection => connection == "n1.4"));
 
     private static Operation Put(long revision, long call) =>

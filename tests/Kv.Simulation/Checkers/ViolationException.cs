@@ -14,7 +14,7 @@ public sealed class ViolationException : Exception
     {
     }
 
-    /// <summary>With the violation, and the exception that showed it.</summary>
+    /// <summary>Creates the exception from a violation and the exception that revealed it.</summary>
     public ViolationException(string message, Exception inner)
         : base(message, inner)
     {

@@ -8,7 +8,7 @@ internal sealed class AdminClient(KvCalls calls)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Until it is told to stop.</summary>
+    /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
     {
         while (!stopped())

@@ -10,10 +10,10 @@ internal sealed class BackupClient(SimCaller caller, InvariantChecker checker)
     private const int MaxPieceBytes = 16 << 10;
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Snapshots that came whole.</summary>
+    /// <summary>Number of snapshots that arrived complete.</summary>
     public int Taken { get; private set; }
 
-    /// <summary>Until it is told to stop.</summary>
+    /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
     {
         while (!stopped())
@@ -33,7 +33,7 @@ internal sealed class BackupClient(SimCaller caller, InvariantChecker checker)
         }
     }
 
-    /// <summary>Piece by piece, while others write: the connection takes its time for each.</summary>
+    /// <summary>Read chunk by chunk while others write; each chunk takes time on the connection.</summary>
     private async Task<byte[]> ReadAsync(SimProcess process, KvNode node)
     {
         using var snapshot = await caller.World.OpenSnapshot(node);

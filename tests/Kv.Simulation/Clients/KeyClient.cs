@@ -14,7 +14,7 @@ internal sealed class KeyClient(KvCalls calls)
     /// <summary>Each account's money at the start.</summary>
     public const int Money = 100;
 
-    /// <summary>Until it is told to stop.</summary>
+    /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
     {
         var random = calls.Caller.Random;
@@ -77,7 +77,7 @@ internal sealed class KeyClient(KvCalls calls)
         }
     }
 
-    /// <summary>Reads, and writes only if nobody else has meanwhile.</summary>
+    /// <summary>Reads a key, and writes it only if no other client has written it meanwhile.</summary>
     private async Task SwapAsync(string key)
     {
         if (await calls.AskAsync(calls.AnyMember(), new KvRequest.Range(key)) is not KvAnswer.Range read)
@@ -89,7 +89,7 @@ internal sealed class KeyClient(KvCalls calls)
         await calls.AskAsync(calls.AnyMember(), new KvRequest.Txn([seen], [new KvRequest.Put(key, NewValue())], [new KvRequest.Range(key)]));
     }
 
-    /// <summary>Money from one account to another, in one revision: the sum stays, whoever looks and whenever.</summary>
+    /// <summary>Transfers money between two accounts in one revision, so every reader always sees the same sum.</summary>
     private async Task TransferAsync()
     {
         if (await calls.AskAsync(calls.AnyMember(), new KvRequest.Range("bank/", AccountsEnd)) is not KvAnswer.Range bank)

@@ -29,13 +29,13 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
     /// <summary>Calls that were answered.</summary>
     public int Answers { get; private set; }
 
-    /// <summary>A member drawn anew: any takes any request.</summary>
+    /// <summary>Draws a member at random. Any member accepts any request.</summary>
     public SimMachine AnyMember() => caller.AnyMember();
 
-    /// <summary>Which start of which member a call goes to.</summary>
+    /// <summary>Identifies the member, and its start, that a call goes to.</summary>
     public static string ConnectionTo(SimMachine machine) => $"n{machine.Number}.{machine.Starts}";
 
-    /// <summary>Asks a member; null when there is no answer, or an error in its place.</summary>
+    /// <summary>Calls a member; null if there is no response or an error.</summary>
     public async Task<KvAnswer?> AskAsync(SimMachine to, KvRequest request)
     {
         var pending = history.Begin(Name, request, ConnectionTo(to));
@@ -60,16 +60,16 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
         return ended.Answer;
     }
 
-    /// <summary>Whether an error says that nothing was done and nothing will be.</summary>
+    /// <summary>Whether an error proves that the request had no effect and never will.</summary>
     public static bool IsSure(KvError error) => error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost
         or KvError.TimeoutWaitAppliedIndex or KvError.DeadlineExceeded or KvError.LeaderChanged or KvError.Stopped or KvError.Canceled or KvError.Unhealthy);
 
-    /// <summary>Proposes through a member, if it takes what clients propose: a learner does not.</summary>
+    /// <summary>Proposes through a member, unless it is a learner, which refuses client proposals.</summary>
     public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root)
         where T : class =>
         node.Status.Raft.IsLearner ? Task.FromResult<Outcome<T>>(KvError.NotSupportedForLearner) : node.ProposeAsync<T>(request, CallerOf(node.PublishedState.Current.Auth, user));
 
-    /// <summary>A client as a gateway names it to the node: with the auth revision at which it looked.</summary>
+    /// <summary>The caller as a gateway passes it to the node, with the auth revision of its check.</summary>
     private static AuthCaller CallerOf(AuthState auth, string user) => auth.IsEnabled ? new AuthCaller(user, auth.Revision) : AuthCaller.Anonymous;
 
     private static async Task<Outcome<KvAnswer>> DoAsync(KvNode node, KvRequest request, SimWorld world, string user)

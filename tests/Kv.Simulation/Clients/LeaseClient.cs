@@ -19,10 +19,10 @@ internal sealed class LeaseClient(KvCalls calls)
     private readonly List<LeaseLog> _logs = [];
     private int _taken;
 
-    /// <summary>The lives of its leases.</summary>
+    /// <summary>The lifetimes of its leases.</summary>
     public IReadOnlyList<LeaseLog> Leases => _logs;
 
-    /// <summary>Until it is told to stop.</summary>
+    /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
     {
         while (!stopped())
@@ -91,7 +91,7 @@ internal sealed class LeaseClient(KvCalls calls)
         return answer == LeaseAnswer.Alive ? log : null;
     }
 
-    /// <returns>Whether it may still live.</returns>
+    /// <returns>Whether the lease may still be alive.</returns>
     private async Task<bool> KeepAliveAsync(LeaseLog lease, int ttl)
     {
         var to = calls.AnyMember();
@@ -105,11 +105,11 @@ internal sealed class LeaseClient(KvCalls calls)
         return answer != LeaseAnswer.Gone;
     }
 
-    /// <summary>The lock is the key's: whoever creates it holds it, and the revision of that is the fencing token.</summary>
+    /// <summary>The lock is a key. Its creator holds the lock, and the key's create revision is the fencing token.</summary>
     private async Task LockAsync(LeaseLog lease) => await calls.AskAsync(calls.AnyMember(), new KvRequest.Txn(
         [new KvCompare(Lock, CompareOf.Version)], [new KvRequest.Put(Lock, $"{lease.Id}", lease.Id)], [new KvRequest.Range(Lock)]));
 
-    /// <summary>Writes only while it holds the lock, whatever it believes: the number is compared where the write is done.</summary>
+    /// <summary>Writes only while it really holds the lock: the store compares the fencing token when it applies the write.</summary>
     private async Task WriteGuardedAsync(LeaseLog lease) => await calls.AskAsync(calls.AnyMember(), new KvRequest.Txn(
         [new KvCompare(Lock, CompareOf.Value, Value: $"{lease.Id}")], [new KvRequest.Put(Guarded, $"{lease.Id}")], []));
 }

@@ -3,13 +3,13 @@ namespace Kv.Simulation.Clients;
 /// <summary>The result of a call as the client knows it.</summary>
 internal enum Ending
 {
-    /// <summary>There is an answer; it may be an error that the node is sure of.</summary>
+    /// <summary>There is a response, which may be a definite error from the node.</summary>
     Answered,
 
     /// <summary>The call had no effect, as no member received it.</summary>
     Refused,
 
-    /// <summary>Time-out, or the connection broke: it may have happened, may still happen, or never.</summary>
+    /// <summary>The call timed out or the connection broke. It may have taken effect, may do so later, or never.</summary>
     Unknown,
 }
 

@@ -16,7 +16,7 @@ internal sealed class SimCaller(SimWorld world, int number, Prng random)
 
     public Prng Random => random;
 
-    /// <summary>A member drawn anew: clients know the addresses of all that are used.</summary>
+    /// <summary>Draws a member at random. Clients know the addresses of all machines in use.</summary>
     public SimMachine AnyMember()
     {
         var used = world.Used;
@@ -40,7 +40,7 @@ internal sealed class SimCaller(SimWorld world, int number, Prng random)
         var id = ++_calls;
         var done = new TaskCompletionSource<Reply<T>>();
         world.Happened(Happening.Ask, number, id, to.Number);
-        var start = to.Starts;              // whoever starts meanwhile does not know this connection
+        var start = to.Starts;              // a process that starts meanwhile does not have this connection
         Timeline.Scheduled? alarm = null;
         alarm = world.Timeline.After(timeout, () => End(default, Ending.Unknown));
         world.Timeline.After(Latency(), () =>

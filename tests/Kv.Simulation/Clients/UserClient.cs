@@ -9,10 +9,10 @@ using Kv.Testing.History;
 
 namespace Kv.Simulation.Clients;
 
-/// <summary>An administrator who turns auth on and changes what a user may do, and that user, who reads, writes and watches all the same.</summary>
+/// <summary>An administrator who enables auth and changes a user's permissions, and that user, who keeps reading, writing and watching.</summary>
 /// <param name="administrator">Acts as root.</param>
 /// <param name="user">Acts as <see cref="Name"/>.</param>
-/// <param name="checker">Is told what the user is shown.</param>
+/// <param name="checker">Receives every key that the user is shown.</param>
 internal sealed class UserClient(KvCalls administrator, KvCalls user, PermissionChecker checker)
 {
     /// <summary>The user.</summary>
@@ -47,7 +47,7 @@ internal sealed class UserClient(KvCalls administrator, KvCalls user, Permission
         }
     }
 
-    /// <summary>Asks for what it may and may not have until it is told to stop.</summary>
+    /// <summary>Requests permitted and forbidden keys until it is told to stop.</summary>
     public async Task UseAsync(Func<bool> stopped)
     {
         var random = user.Caller.Random;
@@ -75,7 +75,7 @@ internal sealed class UserClient(KvCalls administrator, KvCalls user, Permission
         }
     }
 
-    /// <summary>Watches everything that it may have some of, at one member after the other, until it is told to stop.</summary>
+    /// <summary>Watches every range with some permitted keys, on each member in turn, until it is told to stop.</summary>
     public async Task WatchAsync(Func<bool> stopped)
     {
         var random = user.Caller.Random;

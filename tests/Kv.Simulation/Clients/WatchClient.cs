@@ -15,13 +15,13 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
     /// <summary>The events that it got.</summary>
     public WatchLog Log { get; } = new($"w{caller.Number}", key, end, prevKv);
 
-    /// <summary>The highest revision that it proved to have everything of.</summary>
+    /// <summary>The highest revision up to which it has provably received every event.</summary>
     public long Reached => Log.Next - 1;
 
     /// <summary>The machine that it watches now; used at the end of a run.</summary>
     public SimMachine? At { get; private set; }
 
-    /// <summary>Until it is told to stop.</summary>
+    /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
     {
         while (!stopped())
@@ -83,11 +83,11 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
         process.Queue(() => _ = stream.CloseAsync());
     }
 
-    /// <summary>A learner has none to give.</summary>
+    /// <summary>A learner serves no watches.</summary>
     private static async Task<WatchStream?> OpenAsync(KvNode node, Func<WatchResponseBatch, Task> write) =>
         node.Status.Raft.IsLearner ? null : await node.OpenWatchAsync(write);
 
-    /// <summary>As a connection does: what is written arrives a little later and in order, or not at all once the stream is given up.</summary>
+    /// <summary>Acts like a connection: data arrives a little later and in order, or not at all once the stream is abandoned.</summary>
     private Task WriteAsync(SimMachine from, WatchResponseBatch batch, Session session, TaskCompletionSource over, bool slow)
     {
         var taken = new TaskCompletionSource();

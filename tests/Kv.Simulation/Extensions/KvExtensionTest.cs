@@ -13,7 +13,10 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Kv.Simulation.Extensions;
 
-/// <summary>Base class for tests of an extension: beside a node in this process, with TestKit's probes and virtual time; or on three simulated members with faults.</summary>
+/// <summary>
+/// Base class for tests of an extension. It runs the extension beside a node in this process, with TestKit's probes and virtual time, or on three
+/// simulated members with faults.
+/// </summary>
 /// <example><code>
 /// public class AuditTrailTests : KvExtensionTest
 /// {
@@ -41,15 +44,15 @@ public abstract class KvExtensionTest : PatientTestKit
 
     private readonly FakeTimeProvider _clock = new();
 
-    /// <summary>Creates an actor system that can have a node.</summary>
-    /// <param name="hocon">Settings of the extension or the node, over the defaults.</param>
+    /// <summary>Creates an actor system that can host a node.</summary>
+    /// <param name="hocon">Settings of the extension or the node, which override the defaults.</param>
     protected KvExtensionTest(string hocon = "")
         : base(Configure(hocon))
     {
     }
 
     /// <summary>Starts a node with an empty store in <c>Sys</c>, on a disk in memory.</summary>
-    /// <returns>For the extension's constructor, and for the test itself.</returns>
+    /// <returns>The context for the extension's constructor and for the test itself.</returns>
     protected async Task<KvContext> StartNodeAsync()
     {
         var starting = KvNode.StartAsync(Sys, new NodeMetrics(new MetricsRegistry()), HostServices.Real with { Disk = new SimDisk(1), Clock = _clock, Seed = 1 });
@@ -60,10 +63,10 @@ public abstract class KvExtensionTest : PatientTestKit
         return await publishing == KvError.None ? node.Context : throw new InvalidOperationException($"the node does not serve: {await publishing}");
     }
 
-    /// <summary>Moves time on for the node, for timers of actors and for whatever uses <see cref="KvContext.Clock"/>.</summary>
+    /// <summary>Advances time for the node, for actors' timers and for all users of <see cref="KvContext.Clock"/>.</summary>
     protected void Advance(TimeSpan span)
     {
-        // In steps, as a timer that repeats fires once in each.
+        // Advance in steps, because a repeating timer fires only once per step.
         for (var left = span; left > TimeSpan.Zero; left -= _step)
         {
             var step = left < _step ? left : _step;
@@ -72,12 +75,15 @@ public abstract class KvExtensionTest : PatientTestKit
         }
     }
 
-    /// <summary>Runs the extension on three members while processes are killed, machines lose power, disks fail and the network loses messages. Everything follows from the seed.</summary>
+    /// <summary>
+    /// Runs the extension on three members while processes are killed, machines lose power, disks fail and the network loses messages. The seed
+    /// determines everything.
+    /// </summary>
     /// <typeparam name="TExtension">The actor class.</typeparam>
-    /// <param name="seed">Another seed is another history, the same one the same.</param>
-    /// <param name="scenario">Writes what the extension is to deal with. It must await nothing but the members given to it.</param>
-    /// <param name="holds">What must be true of each member's state some time after the scenario and the faults have ended.</param>
-    /// <exception cref="ViolationException">It did not become true. The message ends with what happened last.</exception>
+    /// <param name="seed">Determines the history. The same seed always gives the same history.</param>
+    /// <param name="scenario">Writes the extension's input. It must await only the members that it is given.</param>
+    /// <param name="holds">The condition that each member's state must meet some time after the scenario and the faults have ended.</param>
+    /// <exception cref="ViolationException">The condition was not met. The message ends with the last events.</exception>
     protected static void Simulate<TExtension>(int seed, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds)
         where TExtension : ActorBase
     {
@@ -90,7 +96,7 @@ public abstract class KvExtensionTest : PatientTestKit
             throw new ViolationException($"{failed.Message}\n{Story()}", failed);
         }
 
-        // The same seed again, with a line for each thing of note.
+        // Replay the seed with a trace of the notable events.
         string Story()
         {
             var story = new StringWriter(CultureInfo.InvariantCulture);
@@ -100,7 +106,7 @@ public abstract class KvExtensionTest : PatientTestKit
             }
             catch (ViolationException)
             {
-                // As before: what counts are the lines.
+                // The same failure as before; only the trace is needed.
             }
 
             return string.Join('\n', story.ToString().Split('\n').TakeLast(TraceLines));

@@ -21,11 +21,14 @@ public sealed class KvSimulation
     /// <summary>Draws a number from the seed: 0 or more, below <paramref name="limit"/>.</summary>
     public int Next(int limit) => _caller.Random.NextInt(limit);
 
-    /// <summary>Waits in simulated time. Do not await anything that is not this class's: it would leave the simulation's thread.</summary>
+    /// <summary>Waits in simulated time. Await only this class's methods; any other await would leave the simulation's thread.</summary>
     public Task DelayAsync(TimeSpan span) => _caller.Sleep(span);
 
-    /// <summary>Makes a transaction through any member, and again through another when no answer comes: so it may be made more than once, unless a condition forbids it.</summary>
-    /// <exception cref="KvException">A member refused it for good.</exception>
+    /// <summary>
+    /// Runs a transaction through any member, and retries through another if there is no response. It may therefore be applied more than once, unless
+    /// a condition prevents that.
+    /// </summary>
+    /// <exception cref="KvException">A member refused the transaction permanently.</exception>
     public async Task<KvTxnResult> CommitAsync(KvTxn txn)
     {
         ArgumentNullException.ThrowIfNull(txn);

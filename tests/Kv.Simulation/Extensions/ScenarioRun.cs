@@ -7,7 +7,10 @@ using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Extensions;
 
-/// <summary>Runs one seed of a scenario: members with an extension start, it works while faults come, they end, and the state must become what it should be.</summary>
+/// <summary>
+/// Runs one seed of a scenario: members start with an extension, the extension works under faults, the faults end, and the state must then meet the
+/// condition.
+/// </summary>
 internal static class ScenarioRun
 {
     private static readonly TimeSpan _startUp = TimeSpan.FromSeconds(60);
@@ -19,11 +22,11 @@ internal static class ScenarioRun
     private static readonly SimPlan _plan = SimPlan.Cluster with { Faults = FaultKinds.All & ~FaultKinds.Members };
 
     /// <summary>Runs it.</summary>
-    /// <param name="seed">Where all chance comes from.</param>
+    /// <param name="seed">The source of all randomness.</param>
     /// <param name="extension">The actor class.</param>
     /// <param name="scenario">Writes, and waits.</param>
-    /// <param name="holds">What must be so in the end, on each member.</param>
-    /// <param name="trace">Gets a readable line for each thing of note; null where nobody reads.</param>
+    /// <param name="holds">The condition that each member must meet in the end.</param>
+    /// <param name="trace">Receives a readable line for each notable event; null for no trace.</param>
     /// <exception cref="ViolationException">It was not.</exception>
     public static void Run(ulong seed, Type extension, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds, Trace? trace) => SimRun.OnThread(() =>
     {
@@ -47,7 +50,7 @@ internal static class ScenarioRun
             var faults = new FaultInjector(world, _plan.Faults, random.Fork());
             faults.Begin();
             var work = scenario(new KvSimulation(new SimCaller(world, 1, random.Fork())));
-            world.RunUntil(() => work.IsCompleted, _longestFaults);            // some seeds leave no majority for long enough to go on
+            world.RunUntil(() => work.IsCompleted, _longestFaults);            // some seeds have no majority for long enough to make progress
             faults.End();
             trace?.Write("the faults end");
             Must(() => work.IsCompleted, _longest, "bring the scenario to its end");

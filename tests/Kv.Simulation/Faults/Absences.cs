@@ -4,20 +4,24 @@ using Kv.Simulation.Machines;
 namespace Kv.Simulation.Faults;
 
 /// <summary>
-/// Members that are not there: founders that are set up after the others, and after the faults those without which the others must do. A majority that can know what it promised must serve, however far
-/// apart its members start and whoever is missing.
+/// Simulates absent members: initial members that are set up late, and members that stay down after the faults. A majority that can know its promises
+/// must serve, however far apart its members start and whichever members are missing.
 /// </summary>
 internal sealed class Absences(SimWorld world, FaultInjector faults, Prng random)
 {
     /// <summary>
-    /// From the start of the member that makes a majority to the first answer: two election timeouts, of which the others may come in the first, and more where votes are split.
+    /// Time from the start of the member that completes a majority to the first response. It is two election timeouts, in the first of which the
+    /// others may arrive, and more if votes are split.
     /// </summary>
     private static readonly TimeSpan _longestFounding = TimeSpan.FromSeconds(8);
 
-    /// <summary>A member tells the cluster of itself, and that may be lost and repeated.</summary>
+    /// <summary>A member publishes its attributes to the cluster, and that request may be lost and repeated.</summary>
     private static readonly TimeSpan _longestStart = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether those that are there can serve without the others: a member that does not know what it promised may have to wait for one that does.</summary>
+    /// <summary>
+    /// Whether the present members can serve without the others. A member that has forgotten its promises may have to wait for a member that knows
+    /// them.
+    /// </summary>
     public bool MustServe
     {
         get
@@ -30,9 +34,11 @@ internal sealed class Absences(SimWorld world, FaultInjector faults, Prng random
 
     private int Most => (world.Used.Count / 2) + 1;
 
-    /// <summary>Founds the cluster with any majority of its members, at any distance. The others come while clients work, or after the faults.</summary>
-    /// <param name="advance">Lets time pass until something is so.</param>
-    /// <param name="allServe">Whether all that are there serve.</param>
+    /// <summary>
+    /// Bootstraps the cluster with any majority of its members, started at any intervals. The others start while clients work, or after the faults.
+    /// </summary>
+    /// <param name="advance">Lets time pass until a condition holds.</param>
+    /// <param name="allServe">Whether all present members serve.</param>
     public void Found(Func<Func<bool>, TimeSpan, bool> advance, Func<bool> allServe)
     {
         var founders = Shuffled(world.Used);
@@ -62,7 +68,7 @@ internal sealed class Absences(SimWorld world, FaultInjector faults, Prng random
         }
     }
 
-    /// <summary>Some members go, fewer than half; those that have yet to be started are among them.</summary>
+    /// <summary>Stops a minority of the members, which includes those not yet started.</summary>
     public void Leave()
     {
         var away = random.NextInt(world.Used.Count - Most + 1);
@@ -72,7 +78,7 @@ internal sealed class Absences(SimWorld world, FaultInjector faults, Prng random
         }
     }
 
-    /// <summary>The others come back, one after the other.</summary>
+    /// <summary>Restarts the absent members one after the other.</summary>
     public void ComeBack(Func<Func<bool>, TimeSpan, bool> advance)
     {
         foreach (var machine in Shuffled(world.Used).Where(static machine => machine.IsAway))

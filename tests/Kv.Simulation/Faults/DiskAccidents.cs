@@ -7,10 +7,10 @@ using Kv.Testing;
 
 namespace Kv.Simulation.Faults;
 
-/// <summary>Accidents of disks: a machine comes back with parts missing or as old as a copy, and storage hangs for minutes.</summary>
+/// <summary>Injects disk accidents: a machine restarts with missing files or with an old copy, and storage hangs for minutes.</summary>
 /// <remarks>
-/// But for <see cref="GoBackTogether"/>, fewer than half of the voters are ever without something that they had, or have yet to learn from the others whether they are. So
-/// nothing that was acknowledged may be missing, and there is always a majority that knows what it promised.
+/// Except in <see cref="GoBackTogether"/>, fewer than half of the voters ever have lost data or still have to find out whether they have. So no
+/// acknowledged write may be missing, and a majority always knows its promises.
 /// </remarks>
 internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, int> count)
 {
@@ -28,13 +28,13 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     /// <summary>Data that disks have lost, in order.</summary>
     public IReadOnlyList<string> Log => _log;
 
-    /// <summary>Whether all members went back at once: then none of them can know that anything is missing.</summary>
+    /// <summary>Whether all members were rolled back at once, so that none can know that anything is missing.</summary>
     public bool HaveAllGoneBack { get; private set; }
 
-    /// <summary>Whether a disk hangs, or a member stands still, that will go on by itself.</summary>
+    /// <summary>Whether a disk hangs or a member is paused, and will resume by itself.</summary>
     public bool IsHanging => _hanging > 0;
 
-    /// <summary>A backup, or a snapshot of the virtual machine, is taken of whatever is on a disk now.</summary>
+    /// <summary>Takes a backup or a virtual machine snapshot of a disk's current content.</summary>
     public void Copy(SimMachine machine)
     {
         if (!world.IsMember(machine) || machine.HasForgotten)
@@ -60,7 +60,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         world.Trace?.Write($"n{machine.Number} is copied, with the log up to {copies[^1].Kept}");
     }
 
-    /// <summary>A directory is not mounted, or somebody removed it; or a file is gone.</summary>
+    /// <summary>Makes a directory or a file disappear, as if it were unmounted or deleted.</summary>
     public void Lose(SimMachine machine)
     {
         if (!MayForget(machine))
@@ -102,7 +102,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         }
     }
 
-    /// <summary>A machine has another, empty disk, for good.</summary>
+    /// <summary>Permanently replaces a machine's disk with an empty disk.</summary>
     /// <returns>False where too many members would be without their data.</returns>
     public bool LoseAll(SimMachine machine)
     {
@@ -118,7 +118,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         return true;
     }
 
-    /// <summary>A disk, or the log or the checkpoints on it, is what it was when a copy was taken.</summary>
+    /// <summary>Rolls a disk, or only its log or checkpoints, back to a copy.</summary>
     public void GoBack(SimMachine machine)
     {
         if (!MayForget(machine) || CopyOf(machine) is not { } copy)
@@ -135,15 +135,15 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         };
         if (part == _parts[1] && RecordOf(machine)?.LogIncarnation == copy.LogIncarnation)
         {
-            (what, part) = ("old disk", _parts[0]);            // a log of the same run looks like one after a power failure, to the member too
+            (what, part) = ("old disk", _parts[0]);            // even the member cannot tell a log of the same run from a log after a power failure
         }
 
         GoBack(machine, copy, what, part);
     }
 
     /// <summary>
-    /// A member's files are copied while another member stands still. Soon after, the member goes back to them, just when the other goes on and the leader stands still. So nobody
-    /// whom it meets has heard of what it acknowledged in between: only the files can tell that they are a copy.
+    /// Copies a member's files while a second member is paused. Soon after, the member is rolled back to the copy, just as the second member resumes
+    /// and the leader is paused. No reachable member knows what it acknowledged in between, so only the files can reveal that they are a copy.
     /// </summary>
     public void GoBackUnwitnessed(SimMachine machine)
     {
@@ -179,7 +179,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         });
     }
 
-    /// <summary>Nothing comes back from a disk, or from all of them, for longer than anybody waits; then everything goes on.</summary>
+    /// <summary>Makes one disk or all disks hang for longer than any time-out, and then resume.</summary>
     public void Hang(SimMachine machine)
     {
         if (IsHanging)
@@ -211,7 +211,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     public void LeaveUnmounted(SimMachine machine) => _unmounted.Remove(machine);
 
     /// <summary>Acts as an operator who reads why a member does not start: mounts the missing disk, or replaces the member.</summary>
-    /// <returns>Whether the disk is as it was, and the member can go on.</returns>
+    /// <returns>Whether the disk is restored, so that the member can continue.</returns>
     public bool MountAgain(SimMachine machine)
     {
         if (!_unmounted.Remove(machine, out var before))
@@ -226,7 +226,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         return true;
     }
 
-    /// <summary>Most machines are rolled back at once, each to a copy of its own: a majority loses its memory, and writes with it. Once in a run.</summary>
+    /// <summary>Rolls most machines back at once, each to its own copy, so that a majority loses writes. Happens at most once in a run.</summary>
     public void GoBackTogether(SimMachine machine)
     {
         if (_mostWentBack || world.Machines.Any(IsUnsure))
@@ -253,7 +253,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
             GoBack(each, CopyOf(each)!, "old disk, with others", _parts[0]);
         }
 
-        // The one that remembers may be away until the others have found each other.
+        // The member that kept its data may be away until the others have found each other.
         if (random.NextBool(0.5))
         {
             world.Machines.Except(back).FirstOrDefault(world.IsMember)?.Kill();
@@ -261,8 +261,8 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     }
 
     /// <summary>
-    /// Nothing in an image tells it from the disk; files that are copied back keep their dates. An image that nobody could tell from the disk is not put back: a member that is the
-    /// only one to know what it promised since has forgotten it, and whoever does not know either must take it at its word, as after any power failure.
+    /// An image is indistinguishable from the disk, and restored files keep their dates. An image that no member could detect is not restored: the
+    /// only member that knew its later promises would have forgotten them, and the others would have to trust it, as after any power failure.
     /// </summary>
     private void GoBack(SimMachine machine, Copied copy, string what, string part)
     {
@@ -280,10 +280,10 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         Forgot(machine, part.Length == 0 ? copy.Kept : 0);
     }
 
-    /// <summary>Writes a copy's files back as new ones, or over those that are there.</summary>
+    /// <summary>Writes a copy's files back as new files, or over the existing files.</summary>
     private void PutFilesBack(SimMachine machine, Copied copy, string what)
     {
-        // Old and new files may not fit together, and the member then refuses to start: not for a majority, which nobody could help.
+        // Old and new files may be inconsistent, and the member then refuses to start. Avoid that for a majority, which could not be repaired.
         if (!_mostWentBack && HasNewerRecord(machine, copy) && random.NextBool(0.3))
         {
             Count($"{what}, copied over the files", machine.Number);
@@ -306,13 +306,13 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         return (world.Machines.Count(each => each != machine && IsUnsure(each)) + 1) * 2 < voters;
     }
 
-    /// <summary>A member whose disk had an accident may have lost nothing. It knows that only once it has met the others and has noted the outcome.</summary>
+    /// <summary>A member whose disk had an accident may have lost nothing. It knows that only once it has met the others and recorded the outcome.</summary>
     public bool IsUnsure(SimMachine machine)
     {
         var isNew = world.Setup.Plan.Faults.HasFlag(FaultKinds.Absences) && (machine.Self is null || RecordOf(machine) is null or { Doubt: not null });
         if (machine.HasForgotten || machine.NeedsHelp || isNew)
         {
-            return true;                                       // a founder that has yet to meet the others is one that may have lost everything
+            return true;                                       // an initial member that has not met the others may have lost everything
         }
 
         if (machine.IsServing && RecordOf(machine) is { Doubt: null, LeastLogForVote: (0, 0) })
@@ -323,11 +323,11 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         return _unsure.Contains(machine);
     }
 
-    /// <summary>Whether each other member has it on disk that this one ran after the copy was taken.</summary>
+    /// <summary>Whether every other member has recorded on disk that this member ran after the copy was taken.</summary>
     private bool IsKnownToBeOld(SimMachine machine, Copied copy) => machine.Self is { } self && world.Machines.Where(each => each != machine && world.IsMember(each))
         .All(other => RecordOf(other) is { } record && record.Peers.TryGetValue(self.Value, out var incarnations) && incarnations[^1] > copy.Incarnation);
 
-    /// <summary>Whether the member has written its record of runs since the copy was taken. Until then, nothing that outlasts the copy would differ from it.</summary>
+    /// <summary>Whether the member has written its record of runs since the copy was taken. Until then, no durable state would differ from the copy.</summary>
     private static bool HasNewerRecord(SimMachine machine, Copied copy) => machine.Disk.FileExists(RecordPathOf(machine))
         && copy.Parts[_parts[0]].Files.FirstOrDefault(static file => file is { Directory: "/member", Name: "kvactors-run" }) is { } copied && copied.Born != machine.Disk.IdentityOf(RecordPathOf(machine)).Born;
 
@@ -351,7 +351,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
             machine.PowerFail();
         }
 
-        machine.Disk.CrashAfter = long.MaxValue;               // it was to lose power, and was down already
+        machine.Disk.CrashAfter = long.MaxValue;               // it was due to lose power, but was already down
     }
 
     private void Forgot(SimMachine machine, ulong kept)
@@ -391,13 +391,13 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     }
 
     /// <summary>A copy of a machine's data directory, and of its parts.</summary>
-    /// <param name="Disk">Of which disk: a machine that is set up anew has another.</param>
-    /// <param name="Parts">By their path below the data directory.</param>
+    /// <param name="Disk">The disk that was copied. A reinstalled machine has another disk.</param>
+    /// <param name="Parts">The files, by their path below the data directory.</param>
     /// <param name="Kept">Index of the last committed entry in it.</param>
     /// <param name="Incarnation">The member's latest incarnation that it knows of.</param>
     private sealed record Copied(SimDisk Disk, IReadOnlyDictionary<string, SimDiskCopy> Parts, ulong Kept, ulong Incarnation)
     {
-        /// <summary>The incarnation recorded beside the log, by which a log is told from one of another run.</summary>
+        /// <summary>The incarnation recorded beside the log, which distinguishes it from a log of another run.</summary>
         public ulong LogIncarnation { get; init; }
     }
 }

@@ -10,7 +10,7 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
 {
     private readonly List<(SimMachine Machine, SimDisk Disk, string Path, int Offset, byte Was, byte[] Around)> _rotten = [];
 
-    /// <summary>Power goes away in the middle of one of the next operations, which then may be half done.</summary>
+    /// <summary>Cuts the power during one of the next operations, which may be left half done.</summary>
     public void CutPowerWithin(SimMachine machine)
     {
         count("power failure within a disk operation", machine.Number);
@@ -33,7 +33,7 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
         machine.Disk.FailAt = machine.Disk.Operations + 1 + random.NextInt(40);
     }
 
-    /// <summary>Others have filled the disk; they make room again later.</summary>
+    /// <summary>Fills the disk, and frees the space again later.</summary>
     public void Fill(SimMachine machine)
     {
         count("full disk", machine.Number);
@@ -42,7 +42,7 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
         world.Timeline.After(TimeSpan.FromMilliseconds(random.NextInt(100, 8000)), () => disk.CapacityBytes = long.MaxValue);
     }
 
-    /// <summary>Nothing comes back for a while.</summary>
+    /// <summary>Makes the disk hang for a while.</summary>
     public void Stick(SimMachine machine)
     {
         count("stuck disk", machine.Number);
@@ -69,7 +69,7 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
         machine.PowerFail();
         var disk = machine.Disk;
         var files = disk.Files().Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal) || path.EndsWith(".db", StringComparison.Ordinal)).ToList();
-        // Not where the log ends: damage there is taken for a write torn by a crash, and cut off.
+        // Avoid the end of the log: damage there is treated as a torn write and truncated.
         if (files.Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)).Max(StringComparer.Ordinal) is { } newest)
         {
             files.Remove(newest);
@@ -105,7 +105,7 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
         _rotten.Add((machine, disk, path, offset, was, Around(bytes, offset)));
     }
 
-    /// <summary>Disks are whole again; what rotted is put back, as from a copy.</summary>
+    /// <summary>Repairs all disks, and restores corrupted data as if from a copy.</summary>
     public void End()
     {
         foreach (var machine in world.Machines)
@@ -115,7 +115,7 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
             machine.Disk.CrashAfter = machine.Disk.FailAt = machine.Disk.CapacityBytes = long.MaxValue;
         }
 
-        foreach (var (machine, disk, path, offset, was, around) in Enumerable.Reverse(_rotten))      // the last first: two may lie close together
+        foreach (var (machine, disk, path, offset, was, around) in Enumerable.Reverse(_rotten))      // in reverse order: two may be close together
         {
             if (machine.IsServing || machine.Disk != disk)
             {

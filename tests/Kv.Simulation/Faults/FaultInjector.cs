@@ -91,15 +91,15 @@ internal sealed class FaultInjector
     /// <summary>Whether some member can know that a majority lost acknowledged writes.</summary>
     public bool CanLossBeKnown => !_accidents.HaveAllGoneBack;
 
-    /// <summary>Whether a member may lack something that it had, or does not know yet that it does not.</summary>
+    /// <summary>Whether a member may have lost data, or has not yet confirmed that it has not.</summary>
     public bool IsUnsure(SimMachine machine) => _accidents.IsUnsure(machine);
 
-    /// <summary>Whether something goes on that ends by itself, but not soon.</summary>
+    /// <summary>Whether a long fault is in progress that will end by itself.</summary>
     public bool IsLasting => _accidents.IsHanging;
 
-    /// <summary>A majority lost the end of the log: a member that still has it, and applied it, must be replaced.</summary>
-    /// <param name="leader">The cluster continues with this member's log; entries that it has committed after the end are new ones.</param>
-    /// <param name="kept">Index of the last entry that is left.</param>
+    /// <summary>Handles a majority's loss of the end of the log. A member that still has those entries, and applied them, must be replaced.</summary>
+    /// <param name="leader">The member whose log the cluster continues with. Entries that it committed after the surviving end are new.</param>
+    /// <param name="kept">Index of the last surviving entry.</param>
     public void LeaveBehind(ulong leader, ulong kept)
     {
         foreach (var machine in _world.Machines)
@@ -119,7 +119,7 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>Whether no member waits for an operator's help, none has data that differ, and there are as many as there shall be.</summary>
+    /// <summary>Whether no member needs an operator, no member has diverged, and the cluster has its wanted size.</summary>
     public bool IsMended => _operator.IsDone && _sizes?.IsDone != false && !_world.Machines.Any(machine => machine.Differs && _world.IsMember(machine));
 
     /// <summary>Begins.</summary>
@@ -134,7 +134,7 @@ internal sealed class FaultInjector
         Next();
     }
 
-    /// <summary>Makes no more faultTime, and takes back what there is.</summary>
+    /// <summary>Stops injecting faults, and ends the current faults.</summary>
     public void End()
     {
         _ended = true;
@@ -236,13 +236,13 @@ internal sealed class FaultInjector
         });
     }
 
-    /// <summary>Starts a copy of a member that runs, and may cut that off from one of the others, which hears the copy then.</summary>
+    /// <summary>Starts a copy of a running member. It may cut the original off from another member, which then hears the copy.</summary>
     private void StartCopy(SimMachine machine)
     {
         var spare = _world.Machines[^1];
         if (spare.Original is not null || !machine.IsServing || machine.Process?.Raft is not { ConfState.AllVoters.Length: > 1 })
         {
-            return;                                            // the copy of a lone member has nobody to ask, and is a cluster of its own
+            return;                                            // the copy of a single member has no peer to ask, and forms its own cluster
         }
 
         Count("copy of a member that runs", machine.Number);
@@ -267,7 +267,7 @@ internal sealed class FaultInjector
     {
         if (_world.Machines[^1].Original == machine)
         {
-            _world.Machines[^1].DeleteCopy();                  // it could rightly take the member's place now, and the checkers know a member by its machine
+            _world.Machines[^1].DeleteCopy();                  // it could legitimately replace the member now, but the checkers identify a member by its machine
         }
 
         machine.Disk.FailAt = long.MaxValue;

@@ -6,23 +6,23 @@ namespace Kv.Simulation.Faults;
 
 /// <summary>Changes a cluster as operators do: leadership is handed over, members are added, promoted, removed and replaced.</summary>
 /// <remarks>
-/// A call's outcome may be unknown, and it may be carried out much later. So nobody goes by answers: the machines follow what the
-/// members say who belongs to the cluster. A member without a machine gets one with an empty disk; one that was removed is given up
-/// some time later, and until then it is started again and again, as a forgotten one is.
+/// A call's outcome may be unknown, and it may take effect much later. So responses are ignored, and the machines follow the members' own member
+/// list. A member without a machine gets a machine with an empty disk. A removed member is retired some time later; until then it keeps being
+/// restarted, like a forgotten service.
 /// </remarks>
 internal sealed class MembershipFaults(SimWorld world, Prng random, Action<string, int> count)
 {
     private const int MaxMembers = 5;
     private const int MaxPromotions = 8;
 
-    // Of two, neither can go safely: the one that stays needs the other's vote again if it forgets, with what it had not synced
-    // yet, that the removal is committed. So it is with etcd, whose operators would force a new cluster then.
+    // Neither of two members can be removed safely. If the remaining member loses the unsynced commit of the removal, it needs the other's vote
+    // again. The same holds for etcd, whose operators would then force a new cluster.
     private const int FewestVoters = 2;
 
     private readonly HashSet<NodeId> _unwanted = [];
     private bool _ended;
 
-    /// <summary>Whoever leads is told to hand over to a machine's member.</summary>
+    /// <summary>Tells the leader to transfer leadership to a machine's member.</summary>
     public void Transfer(SimMachine machine)
     {
         if (machine.Process?.Node is not { } target)
@@ -42,7 +42,10 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         }
     }
 
-    /// <summary>A member is added through another, on a spare machine or on one whose member was removed: as a learner that is promoted later, or at once with a vote.</summary>
+    /// <summary>
+    /// Adds a member through another member, on a spare machine or on a machine whose member was removed. It joins as a learner that is promoted
+    /// later, or directly as a voter.
+    /// </summary>
     public void Add(SimMachine through)
     {
         if (world.Machines.Where(machine => world.MemberOn(machine) is null).ToList() is not { Count: > 0 } free)
@@ -53,7 +56,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         Add(through, free[random.NextInt(free.Count)]);
     }
 
-    /// <summary>A machine's member is removed for good, through any member; often another joins in its place soon, on the same machine.</summary>
+    /// <summary>Permanently removes a machine's member, through any member. Often a new member soon joins on the same machine.</summary>
     public void Remove(SimMachine machine)
     {
         if (world.MemberOn(machine) is not { } member)
@@ -104,7 +107,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         }
     }
 
-    /// <summary>The machines follow the members.</summary>
+    /// <summary>Makes all machines match the member list.</summary>
     public void FollowAll()
     {
         foreach (var machine in world.Machines)
@@ -113,12 +116,12 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         }
     }
 
-    /// <summary>A machine follows the members, some time later.</summary>
+    /// <summary>Makes a machine match the member list, after a delay.</summary>
     public void Follow(SimMachine machine) => world.Timeline.After(TimeSpan.FromMilliseconds(random.NextInt(5, _ended ? 500 : 6000)), () =>
     {
         if (world.Members.Count == 0 || world.Setup.Plan.Faults.HasFlag(FaultKinds.Sizes))
         {
-            return;                                            // in the latter case the machines do not follow the members, but the other way round
+            return;                                            // in the latter case the member list follows the machines instead
         }
 
         var member = world.MemberOn(machine);
@@ -136,7 +139,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         }
     });
 
-    /// <summary>No more changes; the machines go on following, faster.</summary>
+    /// <summary>Stops making changes. The machines keep following the member list, with shorter delays.</summary>
     public void End()
     {
         _ended = true;

@@ -4,20 +4,20 @@ using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Faults;
 
-/// <summary>Bits turn in a member's memory, so that its data differ from the others'. The others have to find it.</summary>
-/// <remarks>Nobody reads the key, as no service could keep a member from answering wrongly until it is found.</remarks>
+/// <summary>Flips bits in a member's memory, so that its data diverges. The other members must detect it.</summary>
+/// <remarks>No client reads the key, as no service could prevent wrong answers before the corruption is detected.</remarks>
 internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
 {
     /// <summary>The key whose value changes. A client has put it at the start.</summary>
     public const string Key = "unread/1";
 
-    /// <summary>What the report calls such a fault.</summary>
+    /// <summary>The name of this fault in the report.</summary>
     public const string Name = "value changed in memory";
 
-    /// <summary>Revisions after the key's, by which the watchers of all keys have seen it.</summary>
+    /// <summary>Number of revisions after the key's revision by which the watchers of all keys have seen it.</summary>
     private const int WatchersAhead = 20;
 
-    /// <summary>Changes the value, if all members are there and equal, and enough to outvote one.</summary>
+    /// <summary>Changes the value if all members are present and equal, and there are enough to outvote one member.</summary>
     public void Change(SimMachine machine)
     {
         if (world.Used.Count < 3 || world.Used.Count != world.Members.Count || world.Used.Any(each => !each.IsServing || !world.IsMember(each) || each.Differs) || world.Members.All.Any(static member => member.IsLearner)

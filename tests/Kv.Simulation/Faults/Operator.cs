@@ -8,10 +8,10 @@ internal sealed class Operator(SimWorld world, Prng random, DiskAccidents disks,
 {
     private readonly HashSet<SimMachine> _helped = [];
 
-    /// <summary>Whether nobody needs help.</summary>
+    /// <summary>Whether no member needs help.</summary>
     public bool IsDone => _helped.Count == 0;
 
-    /// <summary>A machine's process has ended, or its member is left out.</summary>
+    /// <summary>Handles a machine whose process has ended or whose member is excluded.</summary>
     public void Look(SimMachine machine)
     {
         if (machine.NeedsHelp && _helped.Add(machine))

@@ -6,7 +6,7 @@ namespace Kv.Simulation.Faults;
 /// <summary>Injects failures of networks. For a single machine only the link to its clients is affected.</summary>
 internal sealed class Partitions(SimWorld world, Prng random, Action<string, int> count)
 {
-    /// <summary>A machine alone on its side.</summary>
+    /// <summary>Isolates one machine.</summary>
     public void Isolate(SimMachine machine)
     {
         count("partition", machine.Number);
@@ -16,7 +16,7 @@ internal sealed class Partitions(SimWorld world, Prng random, Action<string, int
         }
     }
 
-    /// <summary>A machine hears nobody, or nobody hears it.</summary>
+    /// <summary>Cuts all incoming or all outgoing links of a machine.</summary>
     public void CutOneWay(SimMachine machine)
     {
         count("one-way partition", machine.Number);
@@ -27,7 +27,7 @@ internal sealed class Partitions(SimWorld world, Prng random, Action<string, int
         }
     }
 
-    /// <summary>Two machines lose each other; both still hear the rest.</summary>
+    /// <summary>Cuts the link between two machines. Both still reach the rest.</summary>
     public void CutLink(SimMachine machine)
     {
         if (Others(machine) is not { Count: > 0 } others)
@@ -44,7 +44,7 @@ internal sealed class Partitions(SimWorld world, Prng random, Action<string, int
         }
     }
 
-    /// <summary>A link holds everything back, and lets it all through at once later.</summary>
+    /// <summary>Clogs a link, which later delivers all held messages at once.</summary>
     public void Clog(SimMachine machine)
     {
         if (Others(machine) is not { Count: > 0 } others)
@@ -56,7 +56,7 @@ internal sealed class Partitions(SimWorld world, Prng random, Action<string, int
         Clog(world.Links[machine.Number, others[random.NextInt(others.Count)].Number], random.NextInt(50, 6000));
     }
 
-    /// <summary>All links of some machines clog one by one, and open again in another order.</summary>
+    /// <summary>Clogs all links of some machines one by one, and unclogs them in another order.</summary>
     public void Swizzle(SimMachine machine)
     {
         count("swizzle", machine.Number);
@@ -66,7 +66,7 @@ internal sealed class Partitions(SimWorld world, Prng random, Action<string, int
         }
     }
 
-    /// <summary>Clients do not reach a machine that its peers reach.</summary>
+    /// <summary>Cuts clients off from a machine that its peers still reach.</summary>
     public void Hide(SimMachine machine)
     {
         count("cut off from clients", machine.Number);

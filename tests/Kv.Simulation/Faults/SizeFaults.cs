@@ -4,7 +4,7 @@ using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Faults;
 
-/// <summary>Scales the cluster as <c>kubectl scale</c> does, and deletes volumes. Nobody adds or removes a member by hand: the members do it.</summary>
+/// <summary>Scales the cluster as <c>kubectl scale</c> does, and deletes volumes. The members add and remove each other without an operator.</summary>
 /// <remarks>
 /// As many machines run as the cluster shall have members. The others are told to end, and their volumes stay, or are deleted once the member is gone.
 /// <code>
@@ -17,16 +17,16 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     private readonly HashSet<NodeId> _lost = [];
     private MemberSet _members = MemberSet.Empty;
 
-    /// <summary>Whether the members are those that the cluster shall have, all with a vote.</summary>
+    /// <summary>Whether the cluster has exactly the wanted members, all as voters.</summary>
     public bool IsDone => world.Members.Count == world.Size && world.Machines.Take(world.Size).All(world.IsMember) && world.Members.All.All(static member => !member.IsLearner);
 
     private int Voters => world.Members.All.Count(static member => !member.IsLearner);
 
-    /// <summary>The cluster shall have another number of members.</summary>
+    /// <summary>Changes the wanted number of members.</summary>
     public void Scale()
     {
         var size = random.NextInt(1, world.Setup.Plan.MostMembers + 1);
-        if (size == world.Size || (size < world.Size && !IsWell(except: null)) || (size < 3 && world.Machines.Any(static machine => machine.Differs)))       // of two, nobody knows whose data are right
+        if (size == world.Size || (size < world.Size && !IsWell(except: null)) || (size < 3 && world.Machines.Any(static machine => machine.Differs)))       // two members cannot tell whose data is right
         {
             return;
         }
@@ -34,7 +34,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
         ScaleTo(size);
     }
 
-    /// <summary>Scales up again if pods have crashed before their members could leave, and the others are no majority: as the manual tells an operator.</summary>
+    /// <summary>Scales up again, as the manual advises, if pods crashed before their members could leave and the others have no majority.</summary>
     public void End()
     {
         var gone = world.Machines.Where(machine => machine is { IsUsed: false, Process: null } && world.MemberOn(machine) is { IsLearner: false }).ToList();
@@ -44,7 +44,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
         }
     }
 
-    /// <summary>A volume is deleted with its pod.</summary>
+    /// <summary>Deletes a volume together with its pod.</summary>
     public void Lose(SimMachine machine, DiskAccidents disks)
     {
         if (machine.Self is { } self && IsWell(except: machine) && disks.LoseAll(machine))
@@ -53,7 +53,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
         }
     }
 
-    /// <summary>Looks at who has left, and why.</summary>
+    /// <summary>Checks which members have left, and why.</summary>
     /// <exception cref="ViolationException">There was no reason.</exception>
     public void LookAtMembers()
     {
@@ -71,8 +71,8 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     }
 
     /// <summary>
-    /// Whether most members can do without one, and those that are to leave can still do so. A machine that is not wanted any more does not start again, so its member could not leave: whoever scales
-    /// down while members are not ready may have to scale up again.
+    /// Whether a majority remains without one member, and surplus members can still leave. An unwanted machine does not restart, so its member could
+    /// not leave. An operator who scales down while members are not ready may have to scale up again.
     /// </summary>
     private bool IsWell(SimMachine? except)
     {

@@ -25,7 +25,7 @@ internal static class ParsedOnce
         return true;
     }
 
-    // Harmony hands the arguments over by these names, and skips the method when told that there is a result.
+    // Harmony passes the arguments by these names, and skips the original method when the patch supplies a result.
 #pragma warning disable CA1707, IDE1006
     private static bool Find(string resourceName, Assembly assembly, ref Config? __result) => !_parsed.TryGetValue((resourceName, assembly), out __result);
 

@@ -8,7 +8,7 @@ public sealed class SimDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly SimDispatcher _dispatcher;
 
-    /// <summary>From its section, whose key <c>process</c> says whose it is.</summary>
+    /// <summary>Creates it from its configuration section, whose key <c>process</c> identifies the process.</summary>
     public SimDispatcherConfigurator(Config config, IDispatcherPrerequisites prerequisites)
         : base(config, prerequisites) => _dispatcher = new SimDispatcher(this, SimProcess.Of(config.GetString("process")), config.GetBoolean("tasks", false));
 
@@ -27,7 +27,7 @@ public sealed class SimDispatcher : MessageDispatcher
     {
         _process = process;
         _tasks = tasks ? new SimTasks(process) : null;
-        Throughput = 1;             // one message a turn, so that others may overtake between any two
+        Throughput = 1;             // one message per turn, so that other actors may run between any two
     }
 
     /// <inheritdoc/>
@@ -50,7 +50,7 @@ public sealed class SimDispatcher : MessageDispatcher
     }
 }
 
-/// <summary>Turns the continuations of tasks into turns of the process, as the stages of Akka.Streams leave them to the task scheduler.</summary>
+/// <summary>Runs task continuations as turns of the process, because Akka.Streams stages leave them to the task scheduler.</summary>
 internal sealed class SimTasks(SimProcess process) : TaskScheduler
 {
     private bool _running;

@@ -13,10 +13,10 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
     /// <summary>Longest usual time of a step.</summary>
     public TimeSpan Slowest { get; set; } = TimeSpan.FromMicroseconds(900);
 
-    /// <summary>Whether nothing comes back at all.</summary>
+    /// <summary>Whether the disk hangs.</summary>
     public bool IsStuck { get; private set; }
 
-    /// <summary>Does a step once the disk has taken its time for it.</summary>
+    /// <summary>Runs a step after the disk's latency.</summary>
     public void After(SimProcess process, string name, Action work)
     {
         if (IsStuck)
@@ -44,10 +44,10 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
         });
     }
 
-    /// <summary>Takes its usual time again.</summary>
+    /// <summary>Restores the usual latency.</summary>
     public void BeNormal() => Slowest = TimeSpan.FromMicroseconds(900);
 
-    /// <summary>Nothing comes back from here on.</summary>
+    /// <summary>Makes the disk hang from now on.</summary>
     public void Stick()
     {
         IsStuck = true;

@@ -6,8 +6,8 @@ namespace Kv.Simulation.Machines;
 /// <summary>Writes a node's log to the trace. It runs in the turn that logs, so that lines are in order.</summary>
 public sealed class SimLogActor : ReceiveActor
 {
-    /// <summary>Starts one beside a node's actors, which hears all that its system's log level lets through.</summary>
-    /// <remarks>Not among the system's own loggers: it waits for those to answer, in real time and on the one thread that could.</remarks>
+    /// <summary>Starts the logger beside a node's actors. It receives everything that the system's log level allows.</summary>
+    /// <remarks>Not registered as a system logger: the system would wait for its reply in real time, on the only thread that could send it.</remarks>
     internal static void Attach(ExtendedActorSystem system)
     {
         var log = system.SystemActorOf(Props.Create(static () => new SimLogActor()).WithDispatcher("akka.test.calling-thread-dispatcher"), "sim-log");
@@ -30,7 +30,7 @@ public sealed class SimLogActor : ReceiveActor
 
             if (log.LogLevel() == LogLevel.DebugLevel)
             {
-                return;                                        // Akka writes some at any level, and so many that nothing else would be seen
+                return;                                        // Akka writes these at any level, and they would drown out everything else
             }
 
             machine.World.Trace?.Write($"n{machine.Number} {log.LogLevel().ToString()[..4].ToUpperInvariant()} {log.Message}");

@@ -47,18 +47,20 @@ internal sealed class SimMachine
     /// <summary>Returns HOCON that overrides the usual settings at a start.</summary>
     public Func<string> Flags { get; set; } = static () => "";
 
-    /// <summary>Whether somebody wants a member on it: a founder's from the start, a spare's once a member with its address was added.</summary>
+    /// <summary>
+    /// Whether the machine should run a member: from the start for an initial member, and for a spare once a member with its address was added.
+    /// </summary>
     public bool IsUsed { get; private set; }
 
-    /// <summary>Whether what is on its disk was told to found the cluster; what is put on it later joins.</summary>
+    /// <summary>Whether its current data was told to bootstrap the cluster. Later data joins instead.</summary>
     public bool Founds { get; private set; } = true;
 
-    /// <summary>Machines whose addresses a first start is told of: the founders', or those of all members there are now.</summary>
+    /// <summary>The machines whose addresses a first start is given: those of the initial members, or of all current members.</summary>
     public IEnumerable<int> InitialMembers => Founds
         ? Enumerable.Range(1, World.Setup.Plan.Members)
         : World.Machines.Where(machine => World.MemberOn(machine) is not null).Select(static machine => machine.Number);
 
-    /// <summary>Which member it is, as its node said when it had started; none until then.</summary>
+    /// <summary>The member id that its node reported at its start; none until then.</summary>
     public NodeId? Self { get; private set; }
 
     public SimClock Clock { get; }
@@ -68,13 +70,13 @@ internal sealed class SimMachine
     /// <summary>The process on the machine, if any.</summary>
     public SimProcess? Process { get; private set; }
 
-    /// <summary>Whether its process stands still; its disk and the network do not.</summary>
+    /// <summary>Whether its process is paused. Its disk and the network keep running.</summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>The process whose Raft a checker looked at last.</summary>
+    /// <summary>The process whose Raft was checked last.</summary>
     public SimProcess? RaftLooked { get; set; }
 
-    /// <summary>The membership that its Raft went by when a checker looked last.</summary>
+    /// <summary>The membership that its Raft used at the last check.</summary>
     public ConfState? ConfLooked { get; set; }
 
     /// <summary>Processes that were started here.</summary>
@@ -83,46 +85,46 @@ internal sealed class SimMachine
     /// <summary>Why the last process stopped by itself.</summary>
     public string? LastExit { get; private set; }
 
-    /// <summary>Whether bits have turned on its disk.</summary>
+    /// <summary>Whether bits were flipped on its disk.</summary>
     public bool IsRotten { get; set; }
 
-    /// <summary>The Raft of the last process that had one: what it had on disk when it ended.</summary>
+    /// <summary>The Raft of the last process that had a Raft, which shows what was on disk when that process ended.</summary>
     public RaftCore? LastRaft { get; set; }
 
-    /// <summary>Why its member does not start on what its disk has left; null when it has not refused.</summary>
+    /// <summary>Why its member refuses to start with its remaining data; null if it has not refused.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>The commit index that its member had when the cluster went on without the end of the log, which a majority lost; null while it is with the others.</summary>
+    /// <summary>Its member's commit index when the cluster continued without the entries that a majority lost; null while it agrees with the others.</summary>
     public ulong? LeftBehindAt { get; private set; }
 
-    /// <summary>The last entry before the lost end.</summary>
+    /// <summary>The last entry before the lost entries.</summary>
     public ulong LeftBehindFrom { get; private set; }
 
-    /// <summary>Connections of clients to its member while that had an end of the log that the others lost.</summary>
+    /// <summary>Client connections to its member while it had entries that the others lost.</summary>
     public HashSet<string> LeftBehindConnections { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Whether its member has an end of the log that the others lost.</summary>
+    /// <summary>Whether its member has entries that the others lost.</summary>
     public bool IsLeftBehind => LeftBehindAt is not null;
 
-    /// <summary>Whether its member can only go on as another, or with a disk that is not there.</summary>
+    /// <summary>Whether its member can continue only under a new identity, or with a missing disk.</summary>
     public bool NeedsHelp => Refusal is not null || IsLeftBehind;
 
-    /// <summary>Whether its disk lost something that it has yet to get back.</summary>
+    /// <summary>Whether its disk lost data that it has not yet recovered.</summary>
     public bool HasForgotten => Self is { } self && World.Checker is { } checker && checker.HasForgotten(self.Value);
 
-    /// <summary>Whether its member's data differ from the others': until it has begun anew under another id.</summary>
+    /// <summary>Whether its member's data has diverged. True until it has rejoined under another id.</summary>
     public bool Differs => _differing is { } member && member == Self;
 
-    /// <summary>The machine whose data directory was copied here and started, to try it; null for a machine of its own.</summary>
+    /// <summary>The machine whose data directory was copied here and started as a test; null for a normal machine.</summary>
     public SimMachine? Original { get; private set; }
 
-    /// <summary>The name and data directory of what runs on it.</summary>
+    /// <summary>The member name, which also names its data directory.</summary>
     public string Name => $"n{(Original ?? this).Number}";
 
-    /// <summary>Whether it is down until somebody says otherwise: nobody starts a process on it.</summary>
+    /// <summary>Whether it is kept down, so that no process starts on it.</summary>
     public bool IsAway { get; private set; }
 
-    /// <summary>Whether a process runs and its node has told the cluster of itself.</summary>
+    /// <summary>Whether a process runs and its node has published its attributes to the cluster.</summary>
     public bool IsServing { get; private set; }
 
     /// <summary>Takes an empty disk and starts a member that joins.</summary>
@@ -136,11 +138,11 @@ internal sealed class SimMachine
         Start();
     }
 
-    /// <summary>Records that its member's data differ from now on.</summary>
+    /// <summary>Records that its member's data has diverged.</summary>
     public void HasDifferingData() => _differing = Self;
 
-    /// <summary>The cluster shall have a member on it again.</summary>
-    /// <param name="hasNewDisk">Whether somebody deleted the volume that it had.</param>
+    /// <summary>Marks the machine as wanted by the cluster again.</summary>
+    /// <param name="hasNewDisk">Whether its previous volume was deleted.</param>
     public void Use(bool hasNewDisk)
     {
         IsUsed = true;
@@ -151,7 +153,7 @@ internal sealed class SimMachine
         }
     }
 
-    /// <summary>The cluster shall have no member on it: its process is told to end, and no other begins.</summary>
+    /// <summary>Marks the machine as unwanted. Its process is told to stop, and is not restarted.</summary>
     public void EndForGood()
     {
         IsUsed = false;
@@ -163,7 +165,7 @@ internal sealed class SimMachine
         Stop();
     }
 
-    /// <summary>Records that the disk is what it was before it lost data.</summary>
+    /// <summary>Records that the disk is back in its state from before the data loss.</summary>
     public void Mended()
     {
         if (Self is { } self)
@@ -174,7 +176,7 @@ internal sealed class SimMachine
         Refusal = null;
     }
 
-    /// <summary>The cluster goes on without the end of the log, which a majority lost and its member has.</summary>
+    /// <summary>Records that the cluster continues without entries that a majority lost and this member has.</summary>
     /// <param name="kept">Where that end begins.</param>
     /// <param name="committed">The member's commit index.</param>
     public void LeaveBehind(ulong kept, ulong committed)
@@ -184,7 +186,7 @@ internal sealed class SimMachine
         LeftBehindConnections.Add(KvCalls.ConnectionTo(this));
     }
 
-    /// <summary>Records that the member has what the others have in place of the lost end.</summary>
+    /// <summary>Records that the member has replaced the lost entries with those of the others.</summary>
     public void IsBack()
     {
         World.Trace?.Write($"n{Number} has given up the end of the log that the cluster lost");
@@ -200,7 +202,7 @@ internal sealed class SimMachine
         IsUsed = false;
     }
 
-    /// <summary>Somebody copies the data directory of a machine that runs, and starts it here.</summary>
+    /// <summary>Copies the data directory of a running machine, and starts the copy here.</summary>
     public void StartCopyOf(SimMachine original)
     {
         World.Trace?.Write($"n{Number} gets a copy of n{original.Number}");
@@ -209,7 +211,7 @@ internal sealed class SimMachine
         Start();
     }
 
-    /// <summary>The copy that runs here is ended and deleted.</summary>
+    /// <summary>Stops and deletes the copy that runs here.</summary>
     public void DeleteCopy()
     {
         World.Trace?.Write($"the copy on n{Number} is deleted");
@@ -217,7 +219,7 @@ internal sealed class SimMachine
         Kill();
     }
 
-    /// <summary>Its process ends, and no other begins until <see cref="ComeBack"/>.</summary>
+    /// <summary>Ends its process. No process starts until <see cref="ComeBack"/>.</summary>
     public void Leave()
     {
         IsAway = true;
@@ -225,14 +227,14 @@ internal sealed class SimMachine
         Kill();
     }
 
-    /// <summary>A machine that was away is started.</summary>
+    /// <summary>Starts a machine that was kept down.</summary>
     public void ComeBack()
     {
         IsAway = false;
         Start();
     }
 
-    /// <summary>Starts a process on what is on the disk.</summary>
+    /// <summary>Starts a process with the disk's current data.</summary>
     public void Start()
     {
         if (Process is not null || !(IsUsed || Original is not null) || IsAway)
@@ -260,7 +262,7 @@ internal sealed class SimMachine
         });
     }
 
-    /// <summary>Kill -9: the process is gone, the disk keeps what was written.</summary>
+    /// <summary>Kills the process (kill -9). The disk keeps everything that was written.</summary>
     public void Kill()
     {
         if (Process is null)
@@ -273,7 +275,7 @@ internal sealed class SimMachine
         End();
     }
 
-    /// <summary>As a service manager does: the process is told to end, hands over and closes what it has; if that takes too long it is killed.</summary>
+    /// <summary>Stops the process as a service manager does. It may transfer leadership and close its files, and is killed if that takes too long.</summary>
     public void Stop()
     {
         if (Process is not { Node: { } node, IsStopping: false } process)
@@ -293,7 +295,7 @@ internal sealed class SimMachine
         });
     }
 
-    /// <summary>No power: the process is gone, and of what was not synced any part.</summary>
+    /// <summary>Cuts the power. The process ends, and any part of the unsynced data may be lost.</summary>
     public void PowerFail()
     {
         World.Trace?.Write($"n{Number} loses power");
@@ -301,7 +303,7 @@ internal sealed class SimMachine
         End(closesConnections: false);
     }
 
-    /// <summary>The process stands still until <see cref="Resume"/>.</summary>
+    /// <summary>Pauses the process until <see cref="Resume"/>.</summary>
     public void Pause()
     {
         if (Process is null)
@@ -313,7 +315,7 @@ internal sealed class SimMachine
         World.Trace?.Write($"n{Number} stands still");
     }
 
-    /// <summary>The process goes on, with everything that has come meanwhile.</summary>
+    /// <summary>Resumes the process, with everything that has arrived meanwhile.</summary>
     public void Resume()
     {
         if (!IsPaused)
@@ -325,7 +327,7 @@ internal sealed class SimMachine
         World.Trace?.Write($"n{Number} goes on");
     }
 
-    /// <summary>Looks whether the process has stopped by itself, or the machine with it.</summary>
+    /// <summary>Checks whether the process, or the whole machine, has stopped by itself.</summary>
     public void LookAfter()
     {
         if (_wrong is not null)
@@ -339,7 +341,7 @@ internal sealed class SimMachine
         }
         else if (Process is { HasStopped: true } stopped)
         {
-            // Its actors are gone. What is left, freeing names and the lock, is done on the pool and changes nothing that anybody sees.
+            // Its actors are gone. The rest, freeing names and the lock, runs on the pool and has no visible effect.
             var why = stopped.IsStopping ? null : stopped.Refusal ?? (World.ExitedByItself is null ? null : stopped.StartError) ?? "its start failed";
             if (why is not null)
             {
@@ -359,7 +361,7 @@ internal sealed class SimMachine
         }
     }
 
-    /// <summary>A process that ends by itself has a disk that failed it, was held up, or could not join yet. Otherwise the fault is its own.</summary>
+    /// <summary>A process may end by itself only if its disk failed, it was delayed, or it could not join yet. Anything else is a bug.</summary>
     private void HasReason(SimProcess process, string why)
     {
         if (World.ExitedByItself is not null || (Original is not null && why.Contains("already runs at", StringComparison.Ordinal)))
@@ -380,7 +382,7 @@ internal sealed class SimMachine
         }
 
         var joins = !Founds && !Disk.FileExists($"/n{Number}/member/kvactors-member");     // also once more, when it lost everything
-        var isRemoved = World.Members.Count > 0 && World.MemberOn(this) is null;           // before it had an identity: it cannot found its cluster again
+        var isRemoved = World.Members.Count > 0 && World.MemberOn(this) is null;           // before it had an identity: it cannot bootstrap its cluster again
         if (IsRotten || joins || isRemoved || process.WasHeldUp || Disk.HasCrashed || Disk.Failures > process.DiskFailures)
         {
             return;
@@ -410,7 +412,7 @@ internal sealed class SimMachine
                 ReadStatefulSet = (_, _) => Task.FromResult(new WantedMembers(World.SizeFor(this)) { Prefix = "n", First = 1, Pods = World.CountsPods ? World.Machines.Count(static machine => machine.Original is null && (machine.Process is not null || machine.IsUsed)) : 0 }),
             });
             process.Node = node;
-            Refusal = null;                                    // it has begun anew on what there is: nobody may put the old disk under it now
+            Refusal = null;                                    // it has started over on the present disk: the old disk must not be restored now
             Self = node.Status.Self;
             var published = await node.PublishAsync();
             if (process.IsStopping)
@@ -434,11 +436,11 @@ internal sealed class SimMachine
                 Exited(process, end.Reason);
             }
         }
-#pragma warning disable CA1031 // as in the product's process: whatever keeps the node from starting ends the process with its message
+#pragma warning disable CA1031 // as in the product: any failure of the node's start ends the process with its message
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            // A node that fails half-way waits for its actor system, which ends on the pool: LookAfter has seen that its actors are gone.
+            // A node that fails half-way waits for its actor system, which ends on the pool. LookAfter has already seen that its actors are gone.
             if (Environment.CurrentManagedThreadId != World.ThreadId)
             {
                 return;
@@ -455,7 +457,7 @@ internal sealed class SimMachine
     }
 
     /// <param name="process">Which.</param>
-    /// <param name="why">Null when it was told to.</param>
+    /// <param name="why">Null if it was told to stop.</param>
     private void Exited(SimProcess process, string? why)
     {
         if (process.IsGone)
@@ -482,7 +484,7 @@ internal sealed class SimMachine
         End();
     }
 
-    /// <param name="closesConnections">Whether others are told, as by the kernel that outlives a process.</param>
+    /// <param name="closesConnections">Whether peers are notified, as by a kernel that outlives the process.</param>
     private void End(bool closesConnections = true)
     {
         if (Process is not { } process)

@@ -9,7 +9,7 @@ namespace Kv.Simulation.Machines;
 /// <summary>A process's connections to other members: messages are encoded, carried by the world's links, and decoded.</summary>
 internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
 {
-    /// <summary>Tells all others that a machine's process has ended, behind what it had sent; where the link is cut they do not hear of it.</summary>
+    /// <summary>Notifies all other machines that a machine's process has ended, after its last messages. A cut link drops the notification.</summary>
     public static void TellOthersOfEnd(SimMachine machine, NodeId member, ulong incarnation)
     {
         foreach (var other in machine.World.Machines.Where(other => other != machine))
@@ -64,7 +64,7 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
     public void DeliverTo(IActorRef endpoint) => process.Endpoint = endpoint;
 
     /// <param name="from">Who sends.</param>
-    /// <param name="to">Where to; null for a URL that no machine has.</param>
+    /// <param name="to">The destination; null for a URL that no machine has.</param>
     private sealed class Connection(SimProcess from, SimMachine? to) : IPeerConnection
     {
         public bool TrySend(PeerMessage message)
@@ -96,18 +96,18 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
             return true;
         }
 
-        /// <summary>Whether the receiver hears this process, and not another one of the same member; tells this one if not.</summary>
+        /// <summary>Whether the receiver accepts this process and not another process of the same member. If not, this process is notified.</summary>
         private bool Hears(PeerMessage sent)
         {
             var (member, now) = (sent.From, new MonotonicTime(from.Machine.World.Timeline.Now * 100));
             if (member.Value == 0 || from.IsGone || to!.Process is not { } receiver)
             {
-                return true;                                   // one that is gone opens no stream: what is on its way may arrive
+                return true;                                   // a dead process opens no stream, but its messages in flight may arrive
             }
 
             if (sent.To.Value != 0 && receiver.Self.Value != 0 && sent.To != receiver.Self)
             {
-                return true;                                   // for a member that was there before: refused whoever sends it
+                return true;                                   // addressed to a previous member: refused from any sender
             }
 
             if (receiver.Heard.Instead(member, from.Incarnation, now) is not { } other)

@@ -10,9 +10,9 @@ namespace Kv.Simulation.Machines;
 
 /// <summary>A process with one node on a simulated machine, until it stops or is killed. Its pending work is dropped then.</summary>
 /// <remarks>
-/// Everything the node does is a turn in <see cref="Ready"/> or a thing on the world's timeline that becomes one. Which of the
-/// turns that are ready comes next is drawn, so that actors overtake each other as they would on threads. They are drawn by who came
-/// first into being, not by who got ready first: Akka stops an actor's children in the order of their names' hashes, which differs from process to process. A paused process keeps its turns.
+/// All work of the node is a turn in <see cref="Ready"/>, or an event on the world's timeline that becomes a turn. The next turn is drawn at random,
+/// so that actors overtake each other as they would on threads. The draw orders actors by creation, not by readiness, because Akka stops an actor's
+/// children in the order of their names' hashes, which differs between processes. A paused process keeps its turns.
 /// </remarks>
 internal sealed class SimProcess
 {
@@ -71,16 +71,16 @@ internal sealed class SimProcess
     /// <summary>The actor that receives what other members send; null before there is one.</summary>
     public IActorRef? Endpoint { get; set; }
 
-    /// <summary>The member that it is; none before it has told the transport.</summary>
+    /// <summary>Its member id; none before it has told the transport.</summary>
     public NodeId Self { get; set; }
 
     /// <summary>Its incarnation.</summary>
     public ulong Incarnation { get; set; }
 
-    /// <summary>Which processes it hears as the other members.</summary>
+    /// <summary>The processes that it accepts as the other members.</summary>
     public HeardProcesses Heard { get; } = new(TimeSpan.FromSeconds(5));
 
-    /// <summary>The node's Raft, once it has started: checkers look at it, nobody changes it.</summary>
+    /// <summary>The node's Raft, once it has started. Checkers only read it.</summary>
     public RaftCore? Raft { get; set; }
 
     /// <summary>The first error in its log, where logs are kept.</summary>
@@ -106,7 +106,7 @@ internal sealed class SimProcess
     public bool IsStopping { get; set; }
 
     /// <summary>Whether all its actors have ended.</summary>
-#pragma warning disable CS0618                                // Akka would have it watched, but outside the system there is no actor left to watch the last one
+#pragma warning disable CS0618                                // Akka expects it to be watched, but no actor is left to watch the last actor
     public bool HasStopped => Actors is { LookupRoot.IsTerminated: true };
 #pragma warning restore CS0618
 
@@ -120,7 +120,7 @@ internal sealed class SimProcess
     /// <summary>Queues a turn of an actor.</summary>
     public void Queue(IRunnable turn) => Queue(turn, turn);
 
-    /// <summary>Queues a turn of an actor as the work item that its dispatcher made of it.</summary>
+    /// <summary>Queues a turn of an actor as its dispatcher's work item.</summary>
     public void Queue(IRunnable actor, object turn)
     {
         if (IsGone || IsElsewhere)
@@ -197,10 +197,10 @@ internal sealed class SimProcess
     /// <summary>Removes such an action.</summary>
     public void NoLonger(long caller) => _whenGone.Remove(caller);
 
-    /// <summary>The last of an actor system's end comes from the pool, and nothing of it belongs to the history.</summary>
+    /// <summary>The last steps of an actor system's shutdown come from the pool, and are not part of the history.</summary>
     private bool IsElsewhere => Environment.CurrentManagedThreadId != Machine.World.ThreadId;
 
-    /// <summary>Has <see cref="Of"/> not find it any more.</summary>
+    /// <summary>Unregisters the process, so that <see cref="Of"/> no longer finds it.</summary>
     public void Forget() => _running.TryRemove(Id, out _);
 
     /// <summary>Ends the run.</summary>
@@ -216,7 +216,7 @@ internal sealed class SimProcess
         _ready.Clear();
         _keys.Clear();
         (Node, Actors, Endpoint, Raft) = (null, null, null, null);
-        var gone = _whenGone.Values.ToArray();         // removals leave holes that are filled again: the same in every run
+        var gone = _whenGone.Values.ToArray();         // removals leave holes that are refilled in the same way in every run
         _whenGone.Clear();
         foreach (var action in gone)
         {

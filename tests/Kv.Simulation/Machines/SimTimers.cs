@@ -6,12 +6,12 @@ using Akka.Event;
 namespace Kv.Simulation.Machines;
 
 /// <summary>Akka's scheduler on the world's timeline: each timer is an event.</summary>
-/// <remarks>The package's TestScheduler has to be moved on step by step, for each node, whether anything is due or not.</remarks>
+/// <remarks>The package's TestScheduler is not used: it must be advanced step by step for each node, even when nothing is due.</remarks>
 public sealed class SimTimers : SchedulerBase
 {
     private readonly SimProcess _process;
 
-    /// <summary>From the system's whole configuration, whose key <c>akka.scheduler.process</c> says whose it is.</summary>
+    /// <summary>Creates it from the system's configuration, whose key <c>akka.scheduler.process</c> identifies the process.</summary>
     public SimTimers(Config scheduler, ILoggingAdapter log)
         : base(scheduler, log) => _process = SimProcess.Of(scheduler.GetString("akka.scheduler.process"));
 

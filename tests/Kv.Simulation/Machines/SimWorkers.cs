@@ -3,7 +3,7 @@ using Kv.Persistence.Threading;
 namespace Kv.Simulation.Machines;
 
 /// <summary>Runs the product's threads and pool tasks as turns of a process, each after the time that the machine's disk or processor takes.</summary>
-/// <remarks>Promises continue where they are kept: on the world's one thread, in the turn of whoever keeps them.</remarks>
+/// <remarks>Continuations run where their promise is completed: on the world's only thread, in the completing turn.</remarks>
 internal sealed class SimWorkers(SimProcess process) : BackgroundExecutor
 {
     public override bool HasThreads => false;
@@ -28,7 +28,7 @@ internal sealed class SimWorkers(SimProcess process) : BackgroundExecutor
             {
                 result = work();
             }
-#pragma warning disable CA1031 // as a task does, it keeps whatever is thrown for whoever awaits it
+#pragma warning disable CA1031 // like a task, it stores any exception for the awaiter
             catch (Exception e)
 #pragma warning restore CA1031
             {

@@ -5,15 +5,15 @@ namespace Kv.Simulation.Planted;
 /// <summary>A deliberate bug, injected through the node's dependencies and never by a branch in the product's code.</summary>
 /// <param name="Name">What is wrong.</param>
 /// <param name="How">How it is planted.</param>
-/// <param name="Plan">Under which faults it shows.</param>
-/// <param name="Near">The seed from 1 that gave it away when this was written: where a test begins, to be quick.</param>
+/// <param name="Plan">The faults under which it shows.</param>
+/// <param name="Near">The first seed that exposed it when it was added. Tests start there to save time.</param>
 internal sealed record PlantedFault(string Name, string How, SimPlan Plan, ulong Near)
 {
     /// <summary>The start of the message of the check that must find it; empty if any check may.</summary>
     public string Rule { get; init; } = "";
 
-    /// <summary>Runs seeds, and tells of each that a checker did not let pass what it said.</summary>
-    /// <param name="seeds">From seed 1 on, how many.</param>
+    /// <summary>Runs seeds, and prints the checker's message for each seed that fails.</summary>
+    /// <param name="seeds">Number of seeds, starting at 1.</param>
     /// <param name="threads">How many run at once.</param>
     public IReadOnlyDictionary<ulong, string> CatchAll(ulong seeds, int threads)
     {
@@ -28,10 +28,10 @@ internal sealed record PlantedFault(string Name, string How, SimPlan Plan, ulong
         return found;
     }
 
-    /// <summary>The first seed that a checker does not let pass.</summary>
+    /// <summary>Finds the first seed that a checker rejects.</summary>
     /// <param name="first">Where to begin.</param>
     /// <param name="most">Seeds that are tried.</param>
-    /// <returns>The seed and what was found; 0 when none was.</returns>
+    /// <returns>The seed and the finding; seed 0 if there was none.</returns>
     public (ulong Seed, string Found) Catch(ulong first, ulong most)
     {
         for (var seed = first; seed < first + most; seed++)

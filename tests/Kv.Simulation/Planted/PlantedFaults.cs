@@ -102,7 +102,7 @@ internal static class PlantedFaults
 
     private static void CommitsByCounting(SimWorld world)
     {
-        world.PlantedHocon = "kv.raft.max-append-bytes = 1";         // one entry at a time: an old one is held before the new leader's first is
+        world.PlantedHocon = "kv.raft.max-append-bytes = 1";         // one entry at a time: an old entry is replicated before the new leader's first
         (world.Links.Slowest, world.Links.Loss) = (TimeSpan.FromMilliseconds(1), 0);
         var led = new Dictionary<SimProcess, ulong>();
         var serving = false;
@@ -231,7 +231,7 @@ internal static class PlantedFaults
         }
     }
 
-    /// <summary>For each member a second lessor, which nobody demotes.</summary>
+    /// <summary>Gives each member a second lessor, which is never demoted.</summary>
     private static void KeepsOldLessors(SimWorld world)
     {
         var lessors = new Dictionary<SimProcess, (Lessor Lessor, ulong Term)>();

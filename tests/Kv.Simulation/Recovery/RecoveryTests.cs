@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Simulation.Recovery;
 
-/// <summary>Runs clusters with a past: restores, forced new clusters, lost volumes and stale members.</summary>
+/// <summary>Runs clusters through restores, forced new clusters, lost volumes and stale members.</summary>
 public class RecoveryTests(ITestOutputHelper output)
 {
     [Theory]
