@@ -4,18 +4,18 @@ using Kv.Chaos.Recipes;
 using Kv.Chaos.Servers;
 using KvServer = Kv.Testing.Processes.KvServer;
 
-var server = new Option<string>("--server") { Description = "'kv' for this service, 'etcd' to try the harness itself.", DefaultValueFactory = static _ => "kv" };
+var server = new Option<string>("--server") { Description = "'kv' for this service, 'etcd' to test the harness itself.", DefaultValueFactory = static _ => "kv" };
 server.AcceptOnlyFromAmong("kv", "etcd");
-var gateway = new Option<string?>("--gateway") { Description = "Kv.Gateway.dll or native program of another build to try." };
-var minutes = new Option<double>("--minutes") { Description = "How long faults strike, all rounds together.", DefaultValueFactory = static _ => 2 };
-var round = new Option<double>("--round-minutes") { Description = "Faults strike this long before everything is healed and checked.", DefaultValueFactory = static _ => 2 };
-var seed = new Option<int?>("--seed") { Description = "Decides on faults and requests; a new one when left out. Round n has seed + n." };
+var gateway = new Option<string?>("--gateway") { Description = "Kv.Gateway.dll or native program of another build to test." };
+var minutes = new Option<double>("--minutes") { Description = "Total duration of the faults in all rounds.", DefaultValueFactory = static _ => 2 };
+var round = new Option<double>("--round-minutes") { Description = "Duration of one round's faults, before recovery and checks.", DefaultValueFactory = static _ => 2 };
+var seed = new Option<int?>("--seed") { Description = "Determines faults and requests; random by default. Round n uses seed + n." };
 var workers = new Option<int>("--clients") { Description = "Clients that read and write.", DefaultValueFactory = static _ => 8 };
-var pace = new Option<double>("--rest-ms") { Description = "How long each rests between two requests.", DefaultValueFactory = static _ => 25 };
-var calm = new Option<bool>("--no-faults") { Description = "Breaks nothing." };
-var update = new Option<bool>("--update") { Description = "In place of faults, members are updated one by one from the build that --gateway names to this one, and one of them back in between." };
-var peerTls = new Option<bool>("--peer-tls") { Description = "Members speak TLS to each other, with certificates on both sides; on this service a fault renews them." };
-var keep = new Option<string?>("--keep") { Description = "Folder for logs and history when something is found." };
+var pace = new Option<double>("--rest-ms") { Description = "Pause of each client between two requests.", DefaultValueFactory = static _ => 25 };
+var calm = new Option<bool>("--no-faults") { Description = "Injects no faults." };
+var update = new Option<bool>("--update") { Description = "Instead of faults, updates the members in turn from the --gateway build to this build, with one rollback." };
+var peerTls = new Option<bool>("--peer-tls") { Description = "Uses mutual TLS between members. With --server kv, a fault renews the certificates." };
+var keep = new Option<string?>("--keep") { Description = "Folder for logs and history when a check fails." };
 var kills = new Option<int>("--kills") { Description = "How often the leader is killed.", DefaultValueFactory = static _ => 100 };
 foreach (var positive in (Option<double>[])[minutes, round, pace])
 {
@@ -27,7 +27,7 @@ foreach (var positive in (Option<int>[])[workers, kills])
     positive.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1));
 }
 
-var run = new Command("run", "Three members under load and faults; checks everything that clients saw.") { server, gateway, minutes, round, seed, workers, pace, calm, update, peerTls, keep };
+var run = new Command("run", "Runs three members under load and faults, and checks everything that clients saw.") { server, gateway, minutes, round, seed, workers, pace, calm, update, peerTls, keep };
 run.SetAction(async (given, cancellation) =>
 {
     var report = await ChaosRun.RunAsync(new ChaosOptions
@@ -49,7 +49,7 @@ run.SetAction(async (given, cancellation) =>
     return report.Violations.Count == 0 ? 0 : 1;
 });
 
-var failover = new Command("failover", "Kills the leader again and again; prints how soon writes go on.") { server, gateway, kills };
+var failover = new Command("failover", "Kills the leader repeatedly, and prints how soon writes resume.") { server, gateway, kills };
 failover.SetAction(async (given, cancellation) =>
 {
     var kind = ServerKinds.Parse(given.GetRequiredValue(server));
@@ -58,7 +58,7 @@ failover.SetAction(async (given, cancellation) =>
     return times.Count == 0 ? 1 : 0;
 });
 
-var recipes = new Command("recipes", "The client's locks, queues, barriers and groups on three members under faults; checks what each promises.") { server, gateway, minutes, seed };
+var recipes = new Command("recipes", "Checks the client's locks, queues, barriers and groups on three members under faults.") { server, gateway, minutes, seed };
 recipes.SetAction(async (given, cancellation) =>
 {
     var (trials, violations) = await RecipeRun.RunAsync(new ChaosOptions
@@ -79,7 +79,7 @@ if (args is ["@@", ..])
     return await Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args);
 }
 
-return await new RootCommand("Real processes under faults.") { run, failover, recipes }.Parse(args).InvokeAsync();
+return await new RootCommand("Tests real processes under faults.") { run, failover, recipes }.Parse(args).InvokeAsync();
 
 static void Refuse(System.CommandLine.Parsing.OptionResult result, bool refused)
 {

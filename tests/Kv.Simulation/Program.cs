@@ -10,13 +10,13 @@ internal static class Program
     private static int Main(string[] args)
     {
         var seeds = new Option<ulong>("--seeds") { Description = "How many seeds to run.", DefaultValueFactory = static _ => 300 };
-        var first = new Option<ulong>("--first-seed") { Description = "The first of them.", DefaultValueFactory = static _ => 1 };
-        var members = new Option<int>("--members") { Description = "Members that found the cluster: 1, 3 or 5.", DefaultValueFactory = static _ => 3 };
-        var faultTime = new Option<double>("--fault-time") { Description = "Simulated seconds that faults go on in each seed.", DefaultValueFactory = static _ => SimPlan.Cluster.FaultTime.TotalSeconds };
+        var first = new Option<ulong>("--first-seed") { Description = "The first seed.", DefaultValueFactory = static _ => 1 };
+        var members = new Option<int>("--members") { Description = "Number of initial members: 1, 3 or 5.", DefaultValueFactory = static _ => 3 };
+        var faultTime = new Option<double>("--fault-time") { Description = "Simulated seconds of faults in each seed.", DefaultValueFactory = static _ => SimPlan.Cluster.FaultTime.TotalSeconds };
         var faults = new Option<FaultKinds>("--faults")
         {
-            Description = "Kinds of faults, with commas: crashes, disks, network, time, members, stops; all; none. "
-                + "The README describes those that are not among all, such as accidents, users and recovery.",
+            Description = "Comma-separated kinds of faults: crashes, disks, network, time, members, stops; all; none. "
+                + "The README describes the kinds that 'all' omits, such as accidents, users and recovery.",
             DefaultValueFactory = static _ => FaultKinds.All,
         };
         var threads = new Option<int>("--threads") { Description = "Seeds that run at once.", DefaultValueFactory = static _ => Environment.ProcessorCount };
@@ -30,10 +30,10 @@ internal static class Program
             "cannot combine recovery with other kinds"));
         threads.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
 
-        var run = new Command("run", "Runs seeds with progress, and sums up time simulated, events and faults. Exit code 1 if a seed fails.") { seeds, first, members, faultTime, faults, threads };
+        var run = new Command("run", "Runs seeds and prints progress and a summary of simulated time, events and faults. Exit code 1 if a seed fails.") { seeds, first, members, faultTime, faults, threads };
         run.SetAction(parsed => SimBatch.Run(parsed.GetValue(first), parsed.GetValue(seeds), PlanOf(parsed), parsed.GetValue(threads), Console.Out, TimeSpan.MaxValue) ? 0 : 1);
 
-        var replay = new Command("replay", "Runs one seed with a line for each thing of note. The legend is in the README.") { seed, members, faultTime, faults };
+        var replay = new Command("replay", "Runs one seed with a line for each notable event. The legend is in the README.") { seed, members, faultTime, faults };
         replay.SetAction(parsed =>
         {
             try
@@ -53,8 +53,8 @@ internal static class Program
 
         var most = new Option<ulong>("--most") { Description = "Seeds tried for each planted fault.", DefaultValueFactory = static _ => 2000 };
         var only = new Option<string>("--only") { Description = "Only faults whose name contains this.", DefaultValueFactory = static _ => "" };
-        var each = new Option<ulong>("--each") { Description = "Run so many seeds of each, and tell in how many it was noticed, and by what; 0 stops at the first.", DefaultValueFactory = static _ => 0 };
-        var planted = new Command("planted", "Plants faults of the product's own, and tells which seed gives each away. Exit code 1 if one is not noticed.") { most, only, each, threads };
+        var each = new Option<ulong>("--each") { Description = "Runs this many seeds per fault, and prints which checks detect it how often; 0 stops at the first detection.", DefaultValueFactory = static _ => 0 };
+        var planted = new Command("planted", "Injects deliberate bugs, and prints the seed that exposes each. Exit code 1 if a bug is not detected.") { most, only, each, threads };
         planted.SetAction(parsed =>
         {
             var missed = 0;

@@ -157,7 +157,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
             }
 
             Assert.True(!arrived || disk.FileExists(snapshots.PathOf(meta)), $"{what}: Raft was told of a snapshot that the crash took away");
-            Assert.True(arrived || await TakeInAsync(disk, meta, bytes) is not null, $"{what}: it cannot be taken in any more");
+            Assert.True(arrived || await TakeInAsync(disk, meta, bytes) is not null, $"{what}: the snapshot can no longer be received");
 
             var raft = new Recorder(Sys);
             var store = Sys.ActorOf(StoreProps(disk, ActorRefs.Nobody, BackgroundExecutor.Threads));

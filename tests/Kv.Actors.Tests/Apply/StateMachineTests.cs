@@ -159,7 +159,7 @@ public class StateMachineTests
         while (machine.Apply(Put($"k{accepted}", big)).Error == KvError.None)
         {
             accepted++;
-            Assert.True(accepted < 100, "the quota never bit");
+            Assert.True(accepted < 100, "the quota was never exceeded");
         }
 
         Assert.True(machine.TakeSpaceExceeded());

@@ -40,7 +40,7 @@ public sealed class TakeoverApplierTests
             }
         }
 
-        Assert.True(copies > runs * 3 / 2 && refused > runs, $"{copies} copies, {refused} steps that did not fit: the faults were not met");
+        Assert.True(copies > runs * 3 / 2 && refused > runs, $"{copies} copies, {refused} steps that did not fit: too few faults occurred");
     }
 
     [Fact]

@@ -24,7 +24,7 @@ public sealed class SingletonSimulationTests
                 Assert.Fail($"seed {seed}: {broken.Message}");
             }
 
-            Assert.True(cluster.IsWhole && cluster.Singletons.Count == 1, $"seed {seed}: no whole cluster again:\n{cluster.Trace}");
+            Assert.True(cluster.IsWhole && cluster.Singletons.Count == 1, $"seed {seed}: the cluster did not recover:\n{cluster.Trace}");
             moves += cluster.Moves;
         }
 

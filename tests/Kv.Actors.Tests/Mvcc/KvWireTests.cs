@@ -128,7 +128,7 @@ public sealed class KvWireTests
 
             var belongs = expected is not null && !expected.Key.IsEmpty
                 && (version.IsTombstone || (expected.Version > 0 && expected.ModRevision == version.ModRevision));
-            Assert.True(!read || belongs, $"seed {seed}, case {i}: taken, but protobuf does not");
+            Assert.True(!read || belongs, $"seed {seed}, case {i}: accepted, but protobuf refuses it");
             if (read)
             {
                 taken++;

@@ -43,7 +43,7 @@ public class ConfigSourcesTests
     [InlineData("--name=b --name=a")]                // the last one wins, as in Go
     [InlineData("--pre-vote --name a")]              // a boolean takes no following word
     [InlineData("--pre-vote=false --name a --")]
-    public void Flags_are_read_as_go_reads_them(string arguments)
+    public void Flags_are_parsed_as_in_Go(string arguments)
     {
         var options = Configured.Options(arguments);
         Assert.Equal("a", options.Name);
@@ -135,7 +135,7 @@ public class ConfigSourcesTests
     [Theory]
     [InlineData("--experimental-enable-v2v3=/v2", "--experimental-enable-v2v3 is not supported yet by this release: leave it unset")]
     [InlineData("--proxy=on", "--proxy is not supported yet by this release: leave it 'off'")]
-    public void A_flag_that_would_do_nothing_is_refused(string arguments, string text)
+    public void A_flag_without_effect_is_refused(string arguments, string text)
     {
         var refused = Configured.Refused(arguments);
         Assert.Contains(text, refused.Text, StringComparison.Ordinal);
@@ -153,11 +153,11 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void A_flag_that_would_do_nothing_may_have_its_default() =>
+    public void A_flag_without_effect_may_have_its_default_value() =>
         Configured.Options("--max-wals=5 --raft-read-timeout=5000ms --strict-reconfig-check --compact-hash-check-time=60s --auto-tls=false --cors=* --feature-gates=LeaseCheckpoint=false,TxnModeWriteWithSharedBuffer=true");
 
     [Fact]
-    public void A_flag_beats_a_variable_and_a_variable_beats_the_hocon_file()
+    public void A_flag_overrides_a_variable_and_a_variable_overrides_the_hocon_file()
     {
         const string hocon = "kv { name = from-file, limits.max-txn-ops = 7, raft.heartbeat-interval = 50ms }";
         var files = new Dictionary<string, string> { ["x.conf"] = hocon };
@@ -173,7 +173,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void A_variable_that_etcd_does_not_know_is_only_warned_of()
+    public void A_variable_unknown_to_etcd_causes_only_a_warning()
     {
         var run = Configured.Run("", "ETCD_NAMEX=1 ETCD_VERSION=v3.5 PATH=/bin ETCD_NAME=x");
         Assert.Equal("ETCD_NAMEX=1", Assert.Single(run.Warnings).Value);
@@ -185,7 +185,7 @@ public class ConfigSourcesTests
         Assert.Contains("invalid value \"x\" for ETCD_PRE_VOTE: parse error", Configured.Refused("", "ETCD_PRE_VOTE=x").Text, StringComparison.Ordinal);
 
     [Fact]
-    public void A_yaml_file_silences_flags_and_variables()
+    public void A_yaml_file_disables_flags_and_variables()
     {
         var files = new Dictionary<string, string>
         {
@@ -252,7 +252,7 @@ public class ConfigSourcesTests
     }
 
     [Fact]
-    public void An_old_name_works_and_the_new_one_beats_it()
+    public void An_old_flag_name_works_and_the_new_name_overrides_it()
     {
         Assert.Contains("kv.compaction.batch-limit = 5\n", Configured.Options("--experimental-compaction-batch-limit=5").HoconOverlay, StringComparison.Ordinal);
         Assert.Contains("kv.compaction.batch-limit = 6\n", Configured.Options("--compaction-batch-limit=6 --experimental-compaction-batch-limit=6").HoconOverlay, StringComparison.Ordinal);
@@ -337,7 +337,7 @@ public class ConfigSourcesTests
     [InlineData("http://LOCALHOST:1", "expected IP in URL for binding (http://LOCALHOST:1)")]
     [InlineData("http://node-1:1", "expected IP in URL for binding (http://node-1:1)")]
     [InlineData("unix://xyz0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789/a.sock", "more than the 107 bytes")]
-    public void What_cannot_be_listened_on_is_refused_while_flags_are_read(string url, string text)
+    public void Invalid_listen_addresses_are_refused_while_flags_are_read(string url, string text)
     {
         foreach (var flag in (string[])["--advertise-client-urls=http://a:1 --listen-client-urls", "--listen-client-http-urls", "--listen-metrics-urls"])
         {

@@ -62,7 +62,7 @@ public class EtcdFlagsTests
     [InlineData("version", null)]
     public void Variables_are_named_after_flags(string flag, string? variable) => Assert.Equal(variable, EtcdFlags.Find(flag)!.EnvironmentName);
 
-    /// <summary>Durations are compared as lengths, quotes do not matter.</summary>
+    /// <summary>Durations are compared by value, and quotes are ignored.</summary>
     private static string Plain(string value, EtcdFlag flag) =>
         flag.Kind is FlagKind.Duration or FlagKind.Milliseconds
             ? GoDuration.TryParse(value, out var span) ? span.ToString() : $"not a duration: {value}"

@@ -24,7 +24,7 @@ public sealed class YamlConfigReaderTests
             new string(' ', 2 * depth) + group.Key + ":" + (group.First().Length == depth + 1 ? $"{nothing}\n" : $"\n{Write([.. group], depth + 1)}")));
     }
 
-    /// <summary>etcd 3.6 has the client's settings in sections of their own; those beside the token are ours.</summary>
+    /// <summary>etcd 3.6 has the client's settings in separate sections. The settings beside the token are specific to this service.</summary>
     [Fact]
     public void Discovery_is_configured_as_in_etcd_3_6()
     {

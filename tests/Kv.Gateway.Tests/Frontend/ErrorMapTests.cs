@@ -8,7 +8,7 @@ namespace Kv.Gateway.Tests.Grpc;
 public class ErrorMapTests
 {
     [Fact]
-    public void Every_error_has_a_code_and_a_text_of_its_own()
+    public void Every_error_has_a_code_and_a_unique_text()
     {
         var errors = Enum.GetValues<KvError>().Where(e => e != KvError.None).ToList();
         Assert.All(errors, e => Assert.NotEqual(StatusCode.OK, ErrorMap.Code(e)));
@@ -49,7 +49,7 @@ public class ErrorMapTests
     [InlineData(KvError.UnknownMethod, 2, "etcdserver: unknown method")]
     [InlineData(KvError.RangeStreamSort, 12, "RangeStream does not support custom sort orders")]
     [InlineData(KvError.HealthUnknownService, 5, "unknown service")]
-    public void Codes_and_texts_are_etcd_s(KvError error, int code, string text)
+    public void Codes_and_texts_match_etcd(KvError error, int code, string text)
     {
         Assert.Equal(code, (int)ErrorMap.Code(error));
         Assert.Equal(text, ErrorMap.Text(error));
@@ -57,6 +57,6 @@ public class ErrorMapTests
     }
 
     [Fact]
-    public void Inside_a_response_an_error_has_go_s_form() => Assert.Equal(
+    public void An_error_inside_a_response_has_the_format_of_Go() => Assert.Equal(
         "rpc error: code = PermissionDenied desc = etcdserver: permission denied", ErrorMap.GoText(KvError.PermissionDenied));
 }

@@ -15,7 +15,7 @@ public sealed class ProgramFilesTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task A_file_that_is_written_over_ends_the_process()
+    public async Task Overwriting_a_program_file_ends_the_process()
     {
         using var files = Watch();
         await File.WriteAllTextAsync(Program, "new");

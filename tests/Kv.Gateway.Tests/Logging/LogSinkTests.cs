@@ -37,7 +37,7 @@ public class LogSinkTests
     }
 
     [Fact]
-    public void Json_lines_are_etcd_s_byte_for_byte()
+    public void Json_lines_match_etcd_byte_for_byte()
     {
         var (sink, text) = Sink();
         sink.Write(KvLogLevel.Warn, "GatewayHost:7", "it's <odd>", [
@@ -150,7 +150,7 @@ public class LogSinkTests
     }
 
     [Fact]
-    public void Microsoft_s_loggers_write_here_with_constant_messages_and_fields()
+    public void Microsoft_loggers_write_here_with_constant_messages_and_fields()
     {
         var (sink, text) = Sink();
         using var provider = new KvLoggerProvider(sink);

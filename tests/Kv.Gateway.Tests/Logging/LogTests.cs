@@ -5,7 +5,7 @@ namespace Kv.Gateway.Tests.Logging;
 
 public class LogTests
 {
-    /// <summary>Operators filter by event id: an id names one line for ever.</summary>
+    /// <summary>Operators filter by event id, so an id must always identify the same line.</summary>
     [Fact]
     public void Every_log_line_has_an_event_id_of_its_own()
     {

@@ -10,8 +10,8 @@ namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Writes to a real process while it writes a checkpoint to a real disk.</summary>
 /// <remarks>
-/// The measure is the longest put as a share of the checkpoint's time, so that it does not matter how fast the machine is. A checkpoint that
-/// is flushed at once holds up the log's sync for as long as the flush takes, a large part of it.
+/// Measures the longest put as a share of the checkpoint's duration, which is independent of the machine's speed. A checkpoint that is flushed all at
+/// once blocks the log's sync during the flush, which is a large share of that duration.
 /// </remarks>
 public sealed class CheckpointStallTests(ITestOutputHelper output)
 {

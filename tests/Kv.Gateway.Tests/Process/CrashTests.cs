@@ -69,7 +69,7 @@ public sealed class CrashTests
                 }
                 catch (RpcException)
                 {
-                    return;                                    // the kill: this put's fate is unknown
+                    return;                                    // the process was killed: this put's outcome is unknown
                 }
 
                 acknowledged[writer]++;

@@ -27,7 +27,7 @@ public sealed class HandshakeFloodTests
         await using var server = await KvServer.StartAsync($"--cert-file={cert}", $"--key-file={key}");
         using var channel = Connect(server);
         var longest = await Strangers.CrowdAsync(server.Port, 10_000, new Prng(11), () => PutAsync(channel));
-        Assert.True(longest < TimeSpan.FromSeconds(10), $"one was served for {longest}");
+        Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");
         using var later = Connect(server);
         await PutAsync(later);
         Assert.InRange(server.Log.Split('\n').Count(static line => line.Contains("rejected connection", StringComparison.Ordinal)), 1, 100);

@@ -17,7 +17,7 @@ public sealed class IdleStreamTests
     private const int Connections = 10;
     private const int StreamsEach = 1000;
 
-    /// <summary>A stream that holds a buffer of its own would show.</summary>
+    /// <summary>Detects a stream that holds its own buffer.</summary>
     private const double MaxKilobytesEach = 40;
 
     [Fact]

@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
-/// <summary>Tests <c>--try-cluster</c> from its first line to its end.</summary>
+/// <summary>Tests <c>--try-cluster</c> from start to exit.</summary>
 public sealed partial class LocalClusterRunnerTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);

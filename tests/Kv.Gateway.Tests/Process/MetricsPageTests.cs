@@ -44,7 +44,7 @@ public sealed partial class MetricsPageTests : IDisposable
 
     /// <summary>The inputs of etcd's own alerts: members down, no leader, failed proposals, failed calls, failed health checks.</summary>
     [Fact]
-    public async Task Alerts_see_a_member_that_is_down_and_a_quorum_that_is_lost()
+    public async Task Alerts_detect_a_member_that_is_down_and_a_lost_quorum()
     {
         var servers = (await KvServer.StartClusterAsync(3)).ToList();
         try
@@ -65,7 +65,7 @@ public sealed partial class MetricsPageTests : IDisposable
             await servers.First(server => server != leader && server != down).KillAsync();
             await Assert.ThrowsAsync<RpcException>(() => PutAsync(leader));
 
-            // A call is counted once its answer has left, which may be after the client has it.
+            // A call is counted after its response is sent, which may be after the client has received it.
             await UntilAsync(leader, static page => Sum(page, "etcd_server_has_leader") == 0
                 && Sum(page, "etcd_server_proposals_failed_total") >= 1
                 && Sum(page, "grpc_server_handled_total", "grpc_method=\"Put\"", "grpc_code=\"(Unavailable|DeadlineExceeded)\"") >= 1);

@@ -23,7 +23,7 @@ public sealed class ParentTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_service_manager_is_told_once_clients_are_served(bool isAbstract)
+    public async Task A_service_manager_is_notified_once_clients_are_served(bool isAbstract)
     {
         var name = isAbstract ? $"@kv-{Path.GetFileName(_scratch)}" : Path.Combine(_scratch, "notify");
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
@@ -77,7 +77,7 @@ public sealed class ParentTests : IDisposable
 
     /// <summary>There is nothing to close yet, and no leader to wait for.</summary>
     [Fact]
-    public async Task A_signal_during_the_start_ends_it_at_once_and_is_no_failure()
+    public async Task A_signal_during_the_start_ends_the_process_at_once_without_a_failure()
     {
         var (client, peer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
         using var process = Command.Start(KvServer.Host,
@@ -102,7 +102,7 @@ public sealed class ParentTests : IDisposable
 
     /// <summary><c>server 2>&amp;1 | head -1</c> comes to an end.</summary>
     [Fact]
-    public async Task A_log_that_nobody_reads_any_more_ends_it_by_SIGPIPE()
+    public async Task A_log_pipe_without_a_reader_ends_the_process_by_SIGPIPE()
     {
         var result = await Command.RunAsync("bash", ["-c", $"{KvServer.Host} \"$@\" 2>&1 | head -1; echo ${{PIPESTATUS[0]}}", "bash", .. Flags()]);
         var lines = result.Succeeded().TrimEnd().Split('\n');
@@ -173,7 +173,7 @@ public sealed class ParentTests : IDisposable
     [InlineData("--heartbeat-interval=0", "--heartbeat-interval must be >0 (set to 0ms)")]
     [InlineData("--log-outputs=none/x.log", "open sink \"none/x.log\": open none/x.log: no such file or directory")]
     [InlineData("what", "'what' is not a valid flag")]
-    public async Task A_mistake_is_one_json_line_and_exit_code_1(string flag, string error)
+    public async Task An_error_is_one_json_line_and_exit_code_1(string flag, string error)
     {
         var result = await Command.RunAsync(KvServer.Host, [.. Flags(), flag]);
         Assert.Equal((1, ""), (result.ExitCode, result.Output));

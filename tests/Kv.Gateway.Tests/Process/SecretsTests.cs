@@ -8,7 +8,9 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 
 namespace Kv.Gateway.Tests.Process;
 
-/// <summary>Passwords and tokens of a real process: in none of its files, logs at every level, or pages (CVE-2021-28235, GHSA-528j-9r78-wffx).</summary>
+/// <summary>
+/// Tests that passwords and tokens appear in none of a real process's files, pages, or logs at any level (CVE-2021-28235, GHSA-528j-9r78-wffx).
+/// </summary>
 public sealed class SecretsTests
 {
     [Fact]

@@ -215,7 +215,7 @@ public sealed class StartTests : IDisposable
         Assert.Single((await cluster.MemberListAsync(new MemberListRequest())).Members);
     }
 
-    /// <summary>The log's disk may not be mounted at the next boot: the checkpoint alone would be old data with the same identity.</summary>
+    /// <summary>The log's disk may not be mounted at the next boot. The checkpoint alone would be stale data under the same identity.</summary>
     [Fact]
     public async Task A_member_whose_log_directory_is_gone_does_not_start_until_it_is_back()
     {
@@ -384,7 +384,7 @@ public sealed class StartTests : IDisposable
         return ends;
     }
 
-    /// <summary>A full disk: the node stops rather than go on without its log, and comes back with every write it acknowledged.</summary>
+    /// <summary>On a full disk the node stops rather than continue without its log, and restarts with every acknowledged write.</summary>
     [SmallDiskFact]
     public async Task A_full_disk_ends_the_node_and_loses_nothing_acknowledged()
     {

@@ -9,7 +9,9 @@ namespace Kv.Gateway.Tests.Ui;
 
 public sealed class FolderListingTests
 {
-    /// <summary>Short keys of few letters, so that keys and folders share names, with some of them deleted and only some of them readable, in pages of any size.</summary>
+    /// <summary>
+    /// Uses short keys of few letters, so that keys and folders share names. Some keys are deleted, only some are readable, and page sizes vary.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(20261224)]

@@ -24,7 +24,7 @@ public sealed class KeySearchTests
     }
 
     [Fact]
-    public void A_search_that_is_interrupted_goes_on_where_it_stopped_and_misses_nothing()
+    public void An_interrupted_search_resumes_where_it_stopped_and_misses_nothing()
     {
         var (store, random) = (new MvccStore(), new Prng(3));
         var txn = store.BeginTxn();

@@ -26,7 +26,7 @@ public sealed class PrefixSumsTests
 
     /// <summary>With more folders than its capacity, it still finds the heavy ones with their full sums.</summary>
     [Fact]
-    public void Very_many_small_folders_push_no_heavy_one_out()
+    public void Many_small_folders_displace_no_heavy_folder()
     {
         var (sums, random) = (new PrefixSums(), new Prng(5));
         var keys = Enumerable.Range(0, 20_000).Select(i => $"{i:00000}/x").Concat(Enumerable.Range(0, 9000).Select(i => $"{random.NextInt(3) * 7000:00000}/heavy/{i}")).Order(StringComparer.Ordinal).ToList();

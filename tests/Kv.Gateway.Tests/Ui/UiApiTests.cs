@@ -108,7 +108,7 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
     }
 
     [Fact]
-    public async Task A_key_shows_its_lease_and_what_it_was()
+    public async Task A_key_shows_its_lease_and_earlier_versions()
     {
         var lease = (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 100 })).ID;
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("leased"), Value = B("old") })).Header.Revision;

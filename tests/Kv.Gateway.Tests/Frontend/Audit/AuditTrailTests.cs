@@ -18,7 +18,7 @@ public sealed class AuditTrailTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>Calls that change nothing, or the service's own state only. A new call belongs here or among the requests of <see cref="AuditLine"/>.</summary>
+    /// <summary>Calls that change nothing, or only the service's own state. A new call belongs here or among the requests of <see cref="AuditLine"/>.</summary>
     private static readonly string[] _reads =
     [
         "Range", "RangeStream", "Watch", "LeaseKeepAlive", "LeaseTimeToLive", "LeaseLeases", "MemberList", "Status", "Hash", "HashKV", "Snapshot", "Defragment",

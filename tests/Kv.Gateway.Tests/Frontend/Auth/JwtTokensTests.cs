@@ -58,7 +58,7 @@ public sealed class JwtTokensTests : IDisposable
     }
 
     [Fact]
-    public void With_a_public_key_alone_tokens_are_checked_and_not_signed()
+    public void A_public_key_alone_verifies_tokens_but_cannot_sign_them()
     {
         var (key, publicKey) = Keys("RS256");
         var checks = New($"jwt,sign-method=RS256,pub-key={publicKey}");
@@ -85,7 +85,7 @@ public sealed class JwtTokensTests : IDisposable
     [InlineData("jwt,sign-method=RS256,ttl", "not NAME=VALUE")]
     [InlineData("jwt,sign-method=RS256,sign-method=RS256", "given twice")]
     [InlineData("paper", "neither simple nor jwt")]
-    public void Options_that_make_no_sense_are_refused_with_etcds_words(string token, string why)
+    public void Invalid_options_are_refused_with_the_messages_of_etcd(string token, string why)
     {
         var problem = JwtOptions.Problem(token);
         Assert.StartsWith("auth: invalid auth options: ", problem, StringComparison.Ordinal);
@@ -93,7 +93,7 @@ public sealed class JwtTokensTests : IDisposable
     }
 
     [Fact]
-    public void Keys_that_are_missing_or_do_not_fit_are_refused_and_not_quoted()
+    public void Missing_or_mismatched_keys_are_refused_without_being_quoted()
     {
         var (rsa, publicRsa) = Keys("RS256");
         var (ec, _) = Keys("ES256");

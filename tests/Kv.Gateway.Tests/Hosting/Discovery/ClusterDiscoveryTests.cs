@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Hosting.Discovery;
 
-/// <summary>Tests that the members of a new cluster find each other, in whatever order they come and however often the service fails.</summary>
+/// <summary>Tests that the members of a new cluster find each other, in any order of arrival and despite failures of the service.</summary>
 public sealed class ClusterDiscoveryTests
 {
     [Theory]

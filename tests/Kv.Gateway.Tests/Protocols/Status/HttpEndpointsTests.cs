@@ -213,7 +213,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Variables_are_json_as_go_s_expvar()
+    public async Task Variables_are_json_in_the_format_of_Go_expvar()
     {
         var (_, body, _) = await Get("/debug/vars");
         using var json = System.Text.Json.JsonDocument.Parse(body);
@@ -225,7 +225,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     [InlineData("//health", "/health")]
     [InlineData("/livez//serializable_read?verbose", "/livez/serializable_read?verbose")]
     [InlineData("//%C3%A4", "/%C3%A4")]
-    public async Task Doubled_slashes_lead_to_the_path_without_them(string path, string location)
+    public async Task Doubled_slashes_lead_to_the_clean_path(string path, string location)
     {
         using var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
         using var client = new HttpClient(handler) { BaseAddress = _client.BaseAddress };
@@ -247,7 +247,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     [InlineData("/debug/vars/")]
     [InlineData("/livez/")]
     [InlineData("/readyz/")]
-    public async Task An_unknown_path_gets_go_s_404(string path)
+    public async Task An_unknown_path_gets_the_404_of_Go(string path)
     {
         var (status, body, response) = await Get(path);
         Assert.Equal(404, status);

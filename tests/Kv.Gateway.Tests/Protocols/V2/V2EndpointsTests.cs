@@ -13,7 +13,7 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
     public sealed class Host() : NodeHost("", "--enable-v2");
 
     [Fact]
-    public async Task A_directory_expires_with_all_in_it_and_nothing_of_it_comes_back()
+    public async Task A_directory_expires_with_all_its_content_and_none_of_it_returns()
     {
         using var http = new HttpClient { Timeout = ServiceHost.Patience };
         await PutAsync("expires/a?value=1");

@@ -19,7 +19,7 @@ public sealed class V2MembersTests(V2EndpointsTests.Host node) : IClassFixture<V
     [InlineData("PUT", "/5", 404, "No such member: 5", "{\"peerURLs\":[\"http://127.0.0.1:9\"]}")]
     [InlineData("POST", "", 400, "URL scheme must be http, https, unix, or unixs: x", "{\"peerURLs\":[\"x\"]}")]
     [InlineData("POST", "", 415, "Bad Content-Type text/plain, accept application/json", "{}", "text/plain")]
-    public async Task Refusals_have_etcd_s_status_and_text(string method, string path, int status, string message, string body = "", string type = "application/json")
+    public async Task Refusals_have_the_status_and_text_of_etcd(string method, string path, int status, string message, string body = "", string type = "application/json")
     {
         var answer = await SendAsync(method, path, body, type);
         Assert.Equal((status, message), (answer.Status, (string)JsonNode.Parse(answer.Body)!["message"]!));
@@ -33,7 +33,7 @@ public sealed class V2MembersTests(V2EndpointsTests.Host node) : IClassFixture<V
         Assert.True(JsonNode.DeepEquals(self, JsonNode.Parse((await SendAsync("GET", "/")).Body)!["members"]![0]));
         Assert.Equal(409, (await SendAsync("POST", "", $"{{\"peerURLs\":{self["peerURLs"]!.ToJsonString()}}}")).Status);
 
-        // A second voter that never starts would take the quorum, so what follows needs a learner.
+        // A second voter that never starts would break the quorum, so the rest of the test uses a learner.
         var learner = await node.Cluster.MemberAddAsync(new() { PeerURLs = { Url() }, IsLearner = true });
         var (id, moved) = ($"/{learner.Member.ID:x}", Url());
         Assert.Equal((204, ""), await SendAsync("PUT", id, $"{{\"peerURLs\":[\"{moved}\"]}}"));
@@ -42,7 +42,7 @@ public sealed class V2MembersTests(V2EndpointsTests.Host node) : IClassFixture<V
         Assert.Equal(410, (await SendAsync("DELETE", id)).Status);
     }
 
-    /// <summary>The server asks for the body once it has let the request in.</summary>
+    /// <summary>The server asks for the body once it has admitted the request.</summary>
     [Fact]
     public async Task A_change_that_was_begun_before_auth_was_enabled_is_refused()
     {

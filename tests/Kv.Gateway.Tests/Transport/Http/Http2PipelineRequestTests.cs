@@ -36,7 +36,7 @@ public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposa
         await _running.WaitAsync(ServiceHost.Patience);
     }
 
-    /// <summary>Ten thousand pages of metrics, none of them read, used up the memory of all clients.</summary>
+    /// <summary>Regression: ten thousand unread metrics pages used up the memory budget of all clients.</summary>
     [Fact]
     public async Task Pages_of_a_client_that_is_behind_wait_and_are_then_refused()
     {

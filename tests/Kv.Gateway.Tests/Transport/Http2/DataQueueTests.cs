@@ -44,7 +44,7 @@ public sealed class DataQueueTests
         Assert.Equal((0, encoded), (queue.Length, data.Encoded));
     }
 
-    /// <summary>The numbers from 0 on, in parts that are longer than what is enough.</summary>
+    /// <summary>Produces the numbers from 0 upwards, in parts that are longer than requested.</summary>
     private sealed class Counted(int bytes) : IDeferredData
     {
         public int Encoded { get; private set; }

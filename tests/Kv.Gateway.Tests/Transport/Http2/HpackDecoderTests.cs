@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Http2;
 
-/// <summary>The examples of RFC 7541, appendix C, and what a client could send instead.</summary>
+/// <summary>Tests the examples of RFC 7541, appendix C, and malformed input.</summary>
 public sealed class HpackDecoderTests
 {
     /// <summary>Three requests of one connection: C.3 in plain text, C.4 by Huffman's code.</summary>
@@ -45,7 +45,7 @@ public sealed class HpackDecoderTests
     public void Invalid_HPACK_is_detected(string block) => Assert.Equal("broken", Read(new HpackDecoder(), block));
 
     [Fact]
-    public void A_field_that_is_cut_off_is_left_where_it_is()
+    public void A_truncated_field_is_not_consumed()
     {
         byte[] whole = [.. Convert.FromHexString("408825a849e95ba97d7f8925a849e95bb8e8b4bf")];
         for (var length = 0; length < whole.Length; length++)

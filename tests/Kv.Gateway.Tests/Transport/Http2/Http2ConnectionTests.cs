@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Http2;
 
-/// <summary>Frames in, frames out. A request's body says how many bytes its answer has.</summary>
+/// <summary>Tests a connection frame by frame. A request's body gives the size of its response.</summary>
 public sealed class Http2ConnectionTests : IAsyncDisposable
 {
     private const byte Data = 0, Headers = 1, Reset = 3, Settings = 4, Ping = 6, GoAway = 7, WindowUpdate = 8, Continuation = 9;
@@ -94,14 +94,14 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     [InlineData("000004080000000000" + "7fffffff", 3)]      // a window beyond the largest
     [InlineData("000001010400000001" + "80", 9)]            // no HPACK
     [InlineData("000001010400000001" + "40", 9)]            // a field that never ends
-    public async Task A_mistake_ends_the_connection_with_its_code(string hex, int code)
+    public async Task A_protocol_error_ends_the_connection_with_its_code(string hex, int code)
     {
         await SendAsync([.. _preface, .. Convert.FromHexString(hex)]);
         Assert.EndsWith($" {code}", (await ToEndAsync()).Split(" text ")[0], StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_connection_begins_with_settings_or_not_at_all()
+    public async Task A_connection_must_begin_with_settings()
     {
         await SendAsync([.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. Frame(Ping, 0, 0, new byte[8])]);
         Assert.Contains("goaway 0 1", await ToEndAsync(), StringComparison.Ordinal);
@@ -173,7 +173,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Pings_without_a_request_end_in_a_go_away_behind_the_last_answer()
+    public async Task Pings_without_a_request_cause_a_GOAWAY_after_the_last_answer()
     {
         await SendAsync(_preface);
         for (var i = 0; i < 4; i++)
@@ -185,7 +185,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Pings_between_answers_are_welcome()
+    public async Task Pings_between_answers_are_accepted()
     {
         await SendAsync(_preface);
         for (var i = 0; i < 20; i++)
@@ -343,7 +343,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(ServiceHost.Patience, _connection.ConnectionClosed));
     }
 
-    /// <summary>Two hundred thousand unread pages of a line each took half a gigabyte, and counted as sixteen megabytes.</summary>
+    /// <summary>Regression: two hundred thousand unread one-line pages used half a gigabyte, but counted as sixteen megabytes.</summary>
     [Fact]
     public async Task Short_pending_answers_count_with_the_overhead_of_their_streams()
     {
@@ -367,7 +367,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         Assert.Equal(500, frames.Split(", ").Count(static frame => frame.StartsWith("reset ", StringComparison.Ordinal) && frame.EndsWith(" 11", StringComparison.Ordinal)));
     }
 
-    /// <summary>One byte every 20 s kept gigabytes for as long as the client liked.</summary>
+    /// <summary>Regression: a client that read one byte every 20 s could hold gigabytes indefinitely.</summary>
     [Fact]
     public async Task A_client_that_reads_a_byte_now_and_then_while_memory_is_short_is_disconnected()
     {
@@ -420,7 +420,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Whatever_a_client_sends_leaves_nothing_behind()
+    public async Task Arbitrary_client_input_leaks_nothing()
     {
         var seed = Random.Shared.Next();
         var random = new Random(seed);
@@ -481,7 +481,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
 
     private async Task SendAsync(byte[] bytes) => await _toServer.Writer.WriteAsync(bytes);
 
-    /// <summary>The frames that come, up to and including this one.</summary>
+    /// <summary>Returns the frames that arrive, up to and including this frame.</summary>
     private async Task<string> UntilAsync(string last)
     {
         var frames = new List<string>();
@@ -506,7 +506,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         return string.Join(", ", frames);
     }
 
-    /// <summary>Data of one stream in a row as one frame.</summary>
+    /// <summary>Merges consecutive data frames of one stream.</summary>
     private static string Sum(string frames)
     {
         var sums = new List<string>();

@@ -28,7 +28,7 @@ public sealed class KeepAliveTests
     }
 
     [Fact]
-    public void Without_an_interval_nobody_is_pinged()
+    public void Without_an_interval_no_client_is_pinged()
     {
         var keepAlive = new KeepAlive(Timeout.InfiniteTimeSpan, TimeSpan.FromSeconds(20), _clock);
         _clock.Advance(TimeSpan.FromDays(30));

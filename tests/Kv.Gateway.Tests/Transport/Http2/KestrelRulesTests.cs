@@ -21,7 +21,10 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
     /// </summary>
     private const string FarewellRule = "6.8: GOAWAY";
 
-    /// <summary>Rules for which Kestrel ends the connection where the RFC asks for the end of the stream, with the same code. RFC 9113, section 5.4, permits both; here the other calls go on.</summary>
+    /// <summary>
+    /// Rules for which Kestrel ends the connection where the RFC asks to end the stream, with the same code. RFC 9113, section 5.4, permits both;
+    /// this server continues the other calls.
+    /// </summary>
     private static readonly HashSet<string> _endsConnection =
     [
         "5.1: DATA behind the end of a request", "5.1: HEADERS behind the end of a request", "5.1: DATA behind the client's reset", "5.1: DATA and trailers that crossed the server's reset",
@@ -30,7 +33,7 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
         "8.3: a response's pseudo-header field", "8.3: a pseudo-header field behind others", "8.3.1: two methods", "8.3.1: two paths", "8.3.1: two schemes", "8.3.1: two authorities",
     ];
 
-    /// <summary>Rules that Kestrel judges otherwise, with its answer and what the RFC says.</summary>
+    /// <summary>Rules on which Kestrel differs, with its response and the RFC's text.</summary>
     private static readonly Dictionary<string, string> _otherwise = new()
     {
         ["5.1: WINDOW_UPDATE, PRIORITY and RST_STREAM behind the client's reset"] = "reset 1 5",       // either may be: such frames "MAY" be errors

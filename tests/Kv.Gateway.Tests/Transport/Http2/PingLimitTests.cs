@@ -5,7 +5,7 @@ namespace Kv.Gateway.Tests.Http2;
 
 public sealed class PingLimitTests
 {
-    /// <summary>Seconds at which pings come, and which of them ends the connection; 0 is none.</summary>
+    /// <summary>The seconds at which pings arrive, and which ping ends the connection; 0 for none.</summary>
     [Theory]
     [InlineData(true, false, "0 1 2 3", 4)]
     [InlineData(true, false, "0 5 10 15 20 25", 0)]

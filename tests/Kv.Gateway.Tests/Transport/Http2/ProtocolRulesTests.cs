@@ -29,7 +29,7 @@ public sealed class ProtocolRulesTests(NodeHost node) : IClassFixture<NodeHost>
         }
     }
 
-    /// <summary>RFC 9113, section 3.4: what only begins like the preface is no HTTP/2.</summary>
+    /// <summary>RFC 9113, section 3.4: input that only starts like the preface is not HTTP/2.</summary>
     [Fact]
     public async Task A_wrong_preface_ends_the_connection()
     {

@@ -26,7 +26,7 @@ internal sealed class RawHttp2 : IDisposable
 
     private Stream Stream { get; set; } = Stream.Null;
 
-    /// <summary>Connects, with TLS if a certificate is to be shown.</summary>
+    /// <summary>Connects, with TLS if a client certificate is given.</summary>
     /// <param name="endpoint">HOST:PORT.</param>
     /// <param name="certificate">The client's.</param>
     /// <param name="first">Sent in place of the client's preface and settings.</param>
@@ -68,7 +68,7 @@ internal sealed class RawHttp2 : IDisposable
         return await AnswerAsync();
     }
 
-    /// <summary>Sends frames and tells what they have ended: <c>reset 1 5</c>, <c>goaway 1</c>, both in a row, or nothing.</summary>
+    /// <summary>Sends frames and returns their effect: <c>reset 1 5</c>, <c>goaway 1</c>, both in a row, or nothing.</summary>
     /// <remarks>The server sends the reset or GOAWAY for a frame before it answers the following ping.</remarks>
     public async Task<string> SendAsync(byte[] frames)
     {
@@ -115,13 +115,13 @@ internal sealed class RawHttp2 : IDisposable
         }
     }
 
-    /// <summary>A field in plain text, which the client's table keeps or not.</summary>
+    /// <summary>Encodes a literal field, with or without indexing.</summary>
     public static byte[] Field(string name, ReadOnlySpan<byte> value, bool isIndexed = false) =>
         [isIndexed ? (byte)0x40 : (byte)0, .. Text(Encoding.Latin1.GetBytes(name)), .. Text(value)];
 
     public static byte[] Field(string name, string value, bool isIndexed = false) => Field(name, Encoding.UTF8.GetBytes(value), isIndexed);
 
-    /// <summary>An integer behind a prefix of so many bits.</summary>
+    /// <summary>Encodes an integer with a prefix of the given number of bits.</summary>
     public static byte[] Integer(int pattern, int bits, int number)
     {
         var all = (1 << bits) - 1;

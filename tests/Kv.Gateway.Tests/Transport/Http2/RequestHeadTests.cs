@@ -34,7 +34,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task An_authority_may_hold_any_byte_that_is_no_control()
+    public async Task An_authority_may_hold_any_byte_except_control_characters()
     {
         using var connection = await ConnectAsync(node.Endpoint);
         for (var b = 0; b < 256; b++)
@@ -48,7 +48,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     [Theory]
     [InlineData("081702e05c3704cbaffd040b81702e2b8265d7ff")]
     [InlineData("9d29aee30c044eae05c0b86e09975f")]
-    public async Task An_authority_may_be_coded(string coded)
+    public async Task An_authority_may_be_Huffman_coded(string coded)
     {
         var bytes = Convert.FromHexString(coded);
         using var connection = await ConnectAsync(node.Endpoint);
@@ -164,7 +164,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     [InlineData("POST", "//etcdserverpb.KV/Range", "200 12 unknown service /etcdserverpb.KV")]
     [InlineData("GET", "/etcdserverpb.KV/Range", "405 13 Received a HEADERS frame with :method \"GET\" which should be POST")]
     [InlineData("A B", "/etcdserverpb.KV/Range", "405 13 Received a HEADERS frame with :method \"A B\" which should be POST")]
-    public async Task A_request_that_is_no_gRPC_call_is_told_why(string method, string path, string answer)
+    public async Task A_request_that_is_not_a_gRPC_call_gets_the_reason(string method, string path, string answer)
     {
         using var connection = await ConnectAsync(node.Endpoint);
         Assert.Equal(answer, await connection.CallAsync(Head([], method, path)));
@@ -172,7 +172,7 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Two_hosts_are_one_too_many()
+    public async Task Two_host_headers_are_refused()
     {
         using var connection = await ConnectAsync(node.Endpoint);
         Assert.Equal(

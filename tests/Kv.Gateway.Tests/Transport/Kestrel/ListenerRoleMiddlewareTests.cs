@@ -9,7 +9,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Kestrel;
 
-/// <summary>Each kind of listener serves what it is for, and nothing else.</summary>
+/// <summary>Tests that each kind of listener serves only its own purpose.</summary>
 public sealed class ListenerRoleMiddlewareTests(ListenerRoleMiddlewareTests.Host node) : IClassFixture<ListenerRoleMiddlewareTests.Host>
 {
     /// <summary>A node with metrics on a port of their own, and pages apart from calls.</summary>

@@ -133,7 +133,7 @@ public sealed class PeerNetworkTests : IDisposable
             var request = new StreamReader(proxy.GetStream());
             while (await request.ReadLineAsync().WaitAsync(PatientTestKit.Patience) is { Length: > 0 })
             {
-                // up to its end: a connection that is closed with something unread is reset
+                // read to the end: closing with unread data resets the connection
             }
 
             await proxy.GetStream().WriteAsync("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 100\r\n\r\nno mem"u8.ToArray());
@@ -225,7 +225,7 @@ public sealed class PeerNetworkTests : IDisposable
         }
         catch (Exception refused) when (refused is IOException or System.Security.Authentication.AuthenticationException)
         {
-            // It wants a certificate of us; we have seen its own.
+            // The server requires a client certificate; its own has been seen by now.
         }
 
         return shown;

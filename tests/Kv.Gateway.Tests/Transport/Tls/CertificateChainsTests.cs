@@ -89,7 +89,7 @@ public sealed class CertificateChainsTests : IDisposable
         using var odd = new Certificates(_root, new X509Extension("1.2.3.4.5", [5, 0], critical: true));
         Assert.Equal("x509: unhandled critical extension", WhyNotFrom(odd));
 
-        // A member is no authority.
+        // A member is not a CA.
         var (cert, key) = _root.Make("member");
         using var member = Load(cert);
         using var secret = ECDsa.Create();

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Tls;
 
-/// <summary>Files with certificates and keys as people and tools write them.</summary>
+/// <summary>Tests certificate and key files in the forms that people and tools write.</summary>
 public sealed class CertificateFileTests : IDisposable
 {
     private readonly Certificates _known = new();
@@ -83,9 +83,9 @@ public sealed class CertificateFileTests : IDisposable
         Assert.Contains("it has no certificate", Assert.Throws<CryptographicException>(() => Read("nothing", File.ReadAllText(ownKey))).Message, StringComparison.Ordinal);
     }
 
-    /// <summary>The authorities above it may be there in any order, and with the root.</summary>
+    /// <summary>The file may list the CAs in any order, and may include the root.</summary>
     [Fact]
-    public void A_certificate_is_shown_with_the_authorities_below_the_root()
+    public void A_certificate_is_presented_with_its_intermediate_CAs()
     {
         using var between = new Certificates(_known);
         var (cert, key) = between.Make("member");

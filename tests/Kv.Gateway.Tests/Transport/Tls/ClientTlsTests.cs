@@ -67,7 +67,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         Assert.Equal(["CN=authority"], told);
     }
 
-    /// <summary>Kestrel would end the connection for each of these: over TLS, too, they are answered before it sees them.</summary>
+    /// <summary>Kestrel would close the connection for each of these. Over TLS, too, they are answered before Kestrel sees them.</summary>
     [Fact]
     public async Task Unusual_headers_are_answered_as_without_TLS()
     {
@@ -186,7 +186,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     /// JSON calls are refused: they come from the gateway, not from the certificate's owner (CVE-2018-16886). Calls of the web UI come from its user.
     /// </summary>
     [Fact]
-    public async Task The_certificate_s_common_name_is_the_user()
+    public async Task The_common_name_of_the_certificate_is_the_user()
     {
         using var root = host.Connect(host.Known.Make("root"));
         using var alice = host.Connect(host.Known.Make("alice"));
@@ -224,7 +224,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
 
     /// <summary>A browser presents its user's certificate for any page that calls the server (CVE-2018-1098), whether auth is on or off.</summary>
     [Fact]
-    public async Task A_foreign_page_cannot_use_the_certificate_of_its_reader()
+    public async Task A_foreign_page_cannot_use_the_certificate_of_its_visitor()
     {
         var reader = host.Known.Make("reader");
         foreach (var (origin, status) in new[] { ("https://elsewhere.example", HttpStatusCode.Forbidden), ("null", HttpStatusCode.Forbidden), ($"https://{host.Endpoint}", HttpStatusCode.OK) })

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Tls;
 
-/// <summary>Thousands of connections that say nothing, something else, or half a handshake.</summary>
+/// <summary>Opens thousands of connections that send nothing, garbage, or half a handshake.</summary>
 internal static class Strangers
 {
     private const int Count = 2000, Crowds = 5;
@@ -26,7 +26,7 @@ internal static class Strangers
         {
             var before = GC.GetTotalMemory(forceFullCollection: true);
             var longest = await CrowdAsync(port, Count, random, serve);
-            Assert.True(longest < TimeSpan.FromSeconds(10), $"one was served for {longest}");
+            Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");
             await serve();
             grown.Add(GC.GetTotalMemory(forceFullCollection: true) - before);
         }

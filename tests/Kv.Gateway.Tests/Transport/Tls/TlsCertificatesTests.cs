@@ -45,7 +45,7 @@ public sealed class TlsCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void Names_and_addresses_can_be_asked_for()
+    public void Required_names_and_addresses_are_enforced()
     {
         using var shown = Shown(_known.Make("kv-1", "10.0.0.1"));
         using var named = Shown(_known.Make("kv-2", "kv-2.example.test"));
@@ -58,7 +58,7 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.Null(Of(any).WhyNotServer(shown, [], "10.0.0.1"));
         Assert.Equal("tls: failed to verify certificate: x509: certificate is valid for 10.0.0.1, not 10.0.0.2", Of(any).WhyNotServer(shown, [], "10.0.0.2"));
         using var legacy = Shown(_known.Make("kv-3.example.test"));
-        Assert.Null(Of(any).WhyNotServer(legacy, [], "kv-3.example.test"));        // the first release takes it, and Go does not
+        Assert.Null(Of(any).WhyNotServer(legacy, [], "kv-3.example.test"));        // the first release accepts it, but Go does not
         Assert.Equal("x509: certificate is valid for 10.0.0.1, not 10.0.0.2", WhyNot(Of(any), shown, "10.0.0.2"));
         Assert.Null(WhyNot(Of(any), shown, "::ffff:10.0.0.1"));
         Assert.Null(WhyNot(Of(any with { SkipClientSanVerification = true }), shown, "10.0.0.2"));
@@ -74,7 +74,7 @@ public sealed class TlsCertificatesTests : IDisposable
     [InlineData("OU=nobody", "")]
     [InlineData("CN=*.example.org", "*.example.org", UniversalTagNumber.PrintableString)]
     [InlineData("CN=a&b", "a&b", UniversalTagNumber.PrintableString)]
-    public void The_common_name_is_the_one_that_go_takes(string subject, string expected, UniversalTagNumber type = UniversalTagNumber.UTF8String)
+    public void The_common_name_is_chosen_as_in_Go(string subject, string expected, UniversalTagNumber type = UniversalTagNumber.UTF8String)
     {
         var name = new AsnWriter(AsnEncodingRules.DER);
         using (name.PushSequence())
@@ -98,7 +98,7 @@ public sealed class TlsCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void An_outdated_certificate_and_one_for_other_uses_are_refused_in_go_s_words()
+    public void Expired_certificates_and_those_for_other_uses_are_refused_with_the_messages_of_Go()
     {
         var certificates = Of(Settings() with { TrustedCaFile = _known.AuthorityFile });
         using var old = Shown(_known.Make("old", DateTimeOffset.UnixEpoch.AddYears(40), "127.0.0.1"));
@@ -121,7 +121,7 @@ public sealed class TlsCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void An_intermediate_authority_has_to_come_with_its_certificates_and_can_be_revoked()
+    public void An_intermediate_CA_must_be_sent_with_its_certificates_and_can_be_revoked()
     {
         using var between = new Certificates(_known);
         using var authority = X509CertificateLoader.LoadCertificateFromFile(between.AuthorityFile);
@@ -164,7 +164,7 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.Equal(expected, (Settings() with { CertFile = cert, KeyFile = key, AutoTls = auto, SelfSignedYears = years }).WhyNotListen("https://h:1"));
 
     [Fact]
-    public void A_renewed_certificate_is_used_from_the_next_connection_on_once_it_fits_its_key()
+    public void A_renewed_certificate_applies_to_new_connections_once_it_matches_its_key()
     {
         var (cert, key) = _known.Make("member", "127.0.0.1");
         var certificates = Of(Settings() with { CertFile = cert, KeyFile = key });
@@ -215,7 +215,7 @@ public sealed class TlsCertificatesTests : IDisposable
 
     /// <summary>Without a client CA, a self-signed certificate identifies no user.</summary>
     [Fact]
-    public void Certificates_say_who_a_client_is_only_where_they_are_verified()
+    public void Certificates_identify_a_client_only_if_they_are_verified()
     {
         var (cert, key) = _known.Make("member", "127.0.0.1");
         var settings = Settings() with { ClientCertAuth = true, AutoTls = true };

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Tls;
 
-/// <summary>A node whose clients and metrics are served with TLS on free loopback ports, and an authority whose certificates it takes.</summary>
+/// <summary>A node that serves clients and metrics with TLS on free loopback ports, and a CA that it trusts.</summary>
 public sealed class TlsHost : ILoggerProvider, ILogger, IAsyncLifetime
 {
     private readonly NodeHost _node = new();

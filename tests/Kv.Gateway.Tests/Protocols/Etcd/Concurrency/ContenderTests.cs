@@ -23,7 +23,7 @@ public sealed class ContenderTests
         Assert.Equal(key, new Contender(ByteString.CopyFromUtf8("m"), lease).Key.ToStringUtf8());
 
     [Fact]
-    public void The_same_lease_finds_its_place_again_with_what_it_held()
+    public void The_same_lease_finds_its_position_and_value_again()
     {
         Grant(1);
         var (first, again) = (Of("m", 1), Of("m", 1));
@@ -109,14 +109,14 @@ public sealed class ContenderTests
         var observed = new ObservedLeader(null);
         Assert.False(observed.IsProclamation(Change("e/9", isDeleted: true)));      // of an earlier leader
         Assert.False(observed.IsGone);
-        Assert.True(observed.IsProclamation(Change("e/1")));                        // the first to come leads
+        Assert.True(observed.IsProclamation(Change("e/1")));                        // the first to arrive leads
         Assert.False(observed.IsProclamation(Change("e/2")));                       // a candidate
         Assert.True(observed.IsProclamation(Change("e/1")));
         Assert.False(observed.IsProclamation(Change("e/2", isDeleted: true)));
         Assert.False(observed.IsGone);
         Assert.False(observed.IsProclamation(Change("e/1", isDeleted: true)));
         Assert.True(observed.IsGone);
-        Assert.False(observed.IsProclamation(Change("e/1")));                       // it may be behind others now: to be looked up
+        Assert.False(observed.IsProclamation(Change("e/1")));                       // it may be behind others now, so it must be looked up
     }
 
     private static Contender Of(string name, long lease) => new(ByteString.CopyFromUtf8(name), lease);

@@ -9,7 +9,7 @@ public class ClientVersionsTests
     private readonly MetricFamily<Counter> _family = new MetricsRegistry().Counters("a_total", "A.", "type", "client_api_version");
 
     [Fact]
-    public void Each_version_has_a_count_and_none_is_unknown()
+    public void Each_version_is_counted_and_a_missing_version_counts_as_unknown()
     {
         var clients = new ClientVersions(_family, "unary");
         clients.Count("3.6");

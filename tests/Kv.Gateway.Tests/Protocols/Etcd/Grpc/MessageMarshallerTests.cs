@@ -26,7 +26,7 @@ public sealed class MessageMarshallerTests
     [Theory]
     [InlineData("0f", true)]                                   // field 1 of wire type 7
     [InlineData("12040a020e0a", true)]                         // the same two messages deep, of wire type 6
-    [InlineData("fb07fc07", false)]                            // a group that nobody knows
+    [InlineData("fb07fc07", false)]                            // an unknown group
     [InlineData("120012001200", false)]
     public void A_wire_type_that_does_not_exist_is_refused(string txn, bool isRefused)
     {

@@ -21,7 +21,7 @@ public sealed class RequestDurationTests(NodeHost node) : IClassFixture<NodeHost
         await new Api.Auth.AuthClient(node.Channel).UserListAsync(new AuthUserListRequest());
         await Assert.ThrowsAsync<RpcException>(() => node.Kv.CompactAsync(new CompactionRequest { Revision = 1000 }).ResponseAsync);
 
-        // A call is counted once its answer has left, which may be after the client has it.
+        // A call is counted after its response is sent, which may be after the client has received it.
         var counts = await NodeHost.UntilAsync(CountsAsync, static found => found.Length >= 6);
         Assert.Equal(
             [

@@ -91,7 +91,7 @@ public sealed class JsonMessageTests
     [InlineData("{\"limit\":\"x\"} rest")]
     [InlineData("[] rest")]
     [InlineData("{\"key\":\"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")]
-    public async Task What_is_left_of_a_refused_request_can_be_read(string body)
+    public async Task The_rest_of_a_refused_request_can_be_read(string body)
     {
         var pipe = new Pipe();
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(body));
@@ -175,7 +175,7 @@ public sealed class JsonMessageTests
         }
     }
 
-    /// <summary>The message as JSON, its bytes lying in pieces.</summary>
+    /// <summary>Formats the message as JSON, with its bytes split into segments.</summary>
     private static string Write(IMessage message, int pieceBytes)
     {
         var output = new ArrayBufferWriter<byte>();

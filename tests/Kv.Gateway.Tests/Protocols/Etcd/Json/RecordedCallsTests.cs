@@ -14,7 +14,7 @@ namespace Kv.Gateway.Tests.Json;
 /// </remarks>
 public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<NodeHost>, IDisposable
 {
-    /// <summary>Time without data after which a stream counts as silent. On a slow machine that proves less, but no test fails by it.</summary>
+    /// <summary>Time without data after which a stream counts as silent. On a slow machine this proves less, but fails no test.</summary>
     private static readonly TimeSpan _silence = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Fields that this service returns as etcd 3.6 does but 3.5 did not, and the fields that older error formats add.</summary>
@@ -128,7 +128,7 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
         }
     }
 
-    /// <summary>Whether the answer ends; one that should not has to be silent or go on.</summary>
+    /// <summary>Whether the response ends. A response that should stay open must be silent or continue.</summary>
     private static async Task<bool> EndsAsync(StreamReader body, bool isExpected)
     {
         if (isExpected)
@@ -165,7 +165,7 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
 
     private static string? Shorten(string? text) => text is { Length: > 500 } ? text[..500] : text;
 
-    /// <summary>Seconds left of a lease: a slow test finds fewer.</summary>
+    /// <summary>The remaining TTL of a lease is lower in a slow test.</summary>
     private static bool IsLeft(JsonNode? expected, JsonNode? actual) =>
         JsonNode.DeepEquals(expected, actual) || (expected?.ToString() == "59" && int.TryParse(actual?.ToString(), out var seconds) && seconds is > 0 and < 59);
 

@@ -33,7 +33,7 @@ public sealed class AuthLoadTests
 
     /// <summary>Logins that arrive faster than they can be checked are refused at once. Nothing queues up, and other clients keep writing.</summary>
     [Fact]
-    public async Task Thousands_of_wrong_passwords_let_nobody_in_and_hold_up_no_write()
+    public async Task Thousands_of_wrong_passwords_are_all_refused_and_delay_no_write()
     {
         var count = TestLength.Of(2000, 10_000);
         using var log = new LineCount();

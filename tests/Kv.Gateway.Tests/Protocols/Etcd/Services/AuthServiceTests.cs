@@ -199,7 +199,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     }
 
     [Fact]
-    public async Task A_user_sees_itself_and_its_roles_and_no_others()
+    public async Task A_user_sees_only_itself_and_its_own_roles()
     {
         var carl = await node.AddUserAsync("carl", "carl/");
         Assert.Equal(["carl"], (await node.Auth.UserGetAsync(new AuthUserGetRequest { Name = "carl" }, carl)).Roles);

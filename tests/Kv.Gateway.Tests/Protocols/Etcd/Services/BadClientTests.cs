@@ -20,7 +20,7 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
     public sealed class Host() : NodeHost("kv.raft.catch-up-entries = 1");
 
     [Fact]
-    public async Task A_watch_that_is_never_read_holds_little_and_stops_nobody_else()
+    public async Task An_unread_watch_holds_little_memory_and_blocks_no_other_client()
     {
         const int Writes = 200;
         var value = new byte[256 * 1024];
@@ -42,7 +42,7 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
         stalled.Dispose();
         await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
         var released = held - GC.GetTotalMemory(forceFullCollection: true);
-        // 50 MiB of events went by. What may wait is one MiB of events, one batch being written, and the connection's buffers.
+        // 50 MiB of events were written. The server may hold one MiB of events, one batch being written, and the connection's buffers.
         Assert.True(released < 8 * 1024 * 1024, $"a watch that nobody reads held {released} bytes");
     }
 

@@ -73,7 +73,7 @@ public sealed class BreakInTests(AuthHost node) : IClassFixture<AuthHost>
     ];
 
     [Fact]
-    public async Task No_call_shows_or_changes_what_its_caller_has_no_right_to()
+    public async Task No_call_shows_or_changes_data_without_permission()
     {
         var root = await node.RootAsync();
         await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { ID = 77, TTL = 1000 }, root);

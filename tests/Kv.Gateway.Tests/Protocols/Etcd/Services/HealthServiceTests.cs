@@ -33,7 +33,7 @@ public sealed class HealthServiceTests
     }
 
     [Fact]
-    public async Task A_watcher_hears_of_every_lasting_change_and_of_the_shutdown()
+    public async Task A_watcher_is_notified_of_every_lasting_change_and_of_the_shutdown()
     {
         var health = new HealthService();
         await using var host = await StartAsync(health);
@@ -45,7 +45,7 @@ public sealed class HealthServiceTests
         health.Set("other", serving: true);      // no news for this watcher
         health.Shutdown();
         Assert.Equal(ServingStatus.NotServing, await NextAsync(watch));
-        var end = await Assert.ThrowsAsync<RpcException>(() => NextAsync(watch));      // a call that stayed would hold the process up
+        var end = await Assert.ThrowsAsync<RpcException>(() => NextAsync(watch));      // an open call would delay the process's exit
         Assert.Equal((StatusCode.Unavailable, "etcdserver: server stopped"), (end.StatusCode, end.Status.Detail));
         health.Set("kv", serving: true);         // too late
         Assert.Equal(ServingStatus.NotServing, (await new Health.HealthClient(host.Channel).CheckAsync(new HealthCheckRequest { Service = "kv" })).Status);

@@ -90,7 +90,7 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task An_answer_may_be_larger_than_any_request()
+    public async Task A_response_may_be_larger_than_any_request()
     {
         for (var i = 0; i < 8; i++)
         {
@@ -173,7 +173,7 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
         Assert.Equal("bd", Sorted((await Keys(static r => (r.SortTarget, r.SortOrder) = (Target.Version, Order.Descend)))[..2]));
         Assert.Equal("bd", Sorted((await Keys(static r => (r.SortTarget, r.SortOrder) = (Target.Version, Order.Ascend)))[3..]));
 
-        // With a real order the limit is applied last; with a target and no order it is applied first.
+        // With an explicit order the limit is applied last; with a target and no order it is applied first.
         Assert.Equal("ed", await Keys(static r => (r.SortOrder, r.Limit) = (Order.Descend, 2)));
         Assert.Equal("cb", await Keys(static r => (r.SortTarget, r.Limit) = (Target.Value, 2)));
         Assert.Equal("abcde", await Keys(static r => r.Limit = -1));
@@ -272,7 +272,7 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Every_header_names_cluster_member_term_and_the_revision_its_call_has()
+    public async Task Every_header_has_cluster_member_term_and_the_revision_of_its_call()
     {
         var self = (await node.Maintenance.StatusAsync(new StatusRequest())).Header;
         Assert.True(self.ClusterId != 0 && self.MemberId != 0 && self.RaftTerm != 0 && self.Revision != 0);

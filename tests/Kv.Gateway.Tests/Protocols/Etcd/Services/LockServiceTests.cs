@@ -80,7 +80,7 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
     }
 
     [Fact]
-    public async Task Observers_hear_each_leader_and_what_it_proclaims()
+    public async Task Observers_see_each_leader_and_its_proclamations()
     {
         using var observed = Elections.Observe(new LeaderRequest { Name = B("led") });
         var (a, b) = (await Grant(), await Grant());
@@ -110,7 +110,7 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
 
     private async Task<long> Grant() => (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })).ID;
 
-    /// <summary>Waits until so many keys are in a queue.</summary>
+    /// <summary>Waits until a queue has the given number of keys.</summary>
     private Task<long> Queued(string name, long count) => UntilAsync(
         async () => (await node.Kv.RangeAsync(new RangeRequest { Key = B($"{name}/"), RangeEnd = B($"{name}0"), CountOnly = true })).Count, found => found == count);
 }

@@ -124,7 +124,7 @@ public sealed class MaintenanceServiceTests(NodeHost node) : IClassFixture<NodeH
     }
 
     [Fact]
-    public async Task A_downgrade_is_validated_enabled_told_and_cancelled()
+    public async Task A_downgrade_is_validated_enabled_reported_and_cancelled()
     {
         await FailsAsync(StatusCode.InvalidArgument, "etcdserver: wrong downgrade target version format", Ask(DowngradeRequest.Types.DowngradeAction.Validate, ""));
         await FailsAsync(StatusCode.InvalidArgument, "etcdserver: invalid downgrade target version", Ask(DowngradeRequest.Types.DowngradeAction.Enable, "3.4"));

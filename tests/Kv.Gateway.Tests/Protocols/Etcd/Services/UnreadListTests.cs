@@ -33,7 +33,7 @@ public sealed class UnreadListTests(NodeHost node) : IClassFixture<NodeHost>
             }
 
             var held = GC.GetTotalMemory(forceFullCollection: true) - before;
-            var all = (long)Lists * Keys * ValueBytes;         // Grpc.AspNetCore holds each answer as a whole, but once
+            var all = (long)Lists * Keys * ValueBytes;         // Grpc.AspNetCore buffers each whole response, but only once
             Assert.True(held < (NodeHost.IsBuiltIn ? all / 4 : all * 5 / 4), $"{held} bytes are held for {Lists} lists of {Keys * ValueBytes} bytes");
         }
         finally

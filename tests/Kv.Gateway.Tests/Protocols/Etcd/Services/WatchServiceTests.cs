@@ -73,7 +73,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     }
 
     [Fact]
-    public async Task Ids_are_given_in_order_or_taken_from_the_client_and_are_used_once()
+    public async Task Ids_are_assigned_in_order_or_chosen_by_the_client_and_are_unique()
     {
         using var watch = new WatchCall(node);
         Assert.Equal(7, (await watch.CreateAsync(new WatchCreateRequest { Key = B("id"), WatchId = 7 })).WatchId);
@@ -101,7 +101,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     }
 
     [Fact]
-    public async Task Ranges_without_keys_and_negative_starts_are_refused_in_the_stream_which_goes_on()
+    public async Task Empty_ranges_and_negative_starts_are_refused_without_ending_the_stream()
     {
         using var watch = new WatchCall(node);
         await Refused(new WatchCreateRequest { Key = B("b"), RangeEnd = B("a") }, "mvcc: watcher range is empty");
@@ -145,7 +145,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_watch_from_the_future_hears_nothing_before_it()
+    public async Task A_watch_from_a_future_revision_gets_no_earlier_events()
     {
         var now = await Put("future", "0");
         using var watch = new WatchCall(node);
@@ -227,7 +227,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_half_closed_stream_goes_on_delivering_and_a_cancelled_one_is_forgotten()
+    public async Task A_half_closed_stream_keeps_delivering_and_a_cancelled_stream_is_released()
     {
         using (var watch = new WatchCall(node))
         {

@@ -16,7 +16,7 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
     /// <inheritdoc/>
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>Whatever a test sent, the next call is served.</summary>
+    /// <summary>After any input from a test, the next call must be served.</summary>
     public async ValueTask DisposeAsync()
     {
         await node.Kv.PutAsync(new PutRequest { Key = B("alive"), Value = B("v") });
@@ -38,7 +38,7 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
         }
     }
 
-    /// <summary>Nobody has to log in to have a request parsed: this one took more than a minute of CPU time.</summary>
+    /// <summary>Requests are parsed before authentication. Regression: this request took more than a minute of CPU time.</summary>
     [Theory]
     [InlineData("/etcdserverpb.Watch/Watch", 1, "2801")]
     [InlineData("/etcdserverpb.KV/Txn", 4, "0a00")]
@@ -104,7 +104,7 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
     [InlineData("/etcdserverpb.kv/Range", "unknown service etcdserverpb.kv")]
     [InlineData("/grpc.health.v1.health/Check", "unknown service grpc.health.v1.health")]
     [InlineData("/etcdserverpb.KV/Range/", "unknown service etcdserverpb.KV/Range")]
-    public async Task Unknown_methods_and_services_are_unimplemented_with_grpcs_words(string path, string text)
+    public async Task Unknown_methods_and_services_are_unimplemented_with_the_messages_of_gRPC(string path, string text)
     {
         var (http, status, message, _) = await node.PostAsync(path, ServiceHost.Frame([]));
         Assert.Equal((200, "12", text), (http, status, Uri.UnescapeDataString(message ?? "")));

@@ -5,7 +5,7 @@ namespace Kv.Gateway.Tests.Http2.Calls;
 
 public sealed class GrpcTextTests
 {
-    /// <summary>An unknown path may have sixteen megabytes, and its refusal names it.</summary>
+    /// <summary>An unknown path may be sixteen megabytes long, and the error quotes it.</summary>
     [Fact]
     public void Client_input_in_an_error_text_is_truncated() => Assert.Equal(GrpcText.MaxLength, GrpcText.Encode(new string('a', 16 << 20)).Length);
 
