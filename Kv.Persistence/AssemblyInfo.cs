@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
 
+[assembly: InternalsVisibleTo("Kv.Actors")]
+[assembly: InternalsVisibleTo("Kv.Gateway")]
 [assembly: InternalsVisibleTo("Kv.Persistence.Tests")]
 [assembly: InternalsVisibleTo("Kv.Testing")]

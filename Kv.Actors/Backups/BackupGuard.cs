@@ -25,22 +25,12 @@ internal static class BackupGuard
             : catalog.Entries.Where(entry => entry.BelongsTo(owner)).MaxBy(static entry => entry.Name.Revision)?.Name;
     }
 
-    /// <summary>Refuses a bootstrap if the member has backups.</summary>
-    /// <param name="disk">The disk.</param>
-    /// <param name="settings">The backup settings. Without a directory, nothing is refused.</param>
-    /// <param name="owner">The member, with the id of the cluster that it would bootstrap.</param>
-    /// <exception cref="InvalidDataException">It has backups; the message names the newest and says what to do.</exception>
-    public static void Check(IDisk disk, BackupSettings settings, BackupOwner owner)
-    {
-        if (Find(disk, settings, owner) is { } backup)
-        {
-            throw new InvalidDataException(string.Create(
-                CultureInfo.InvariantCulture,
-                $"this cluster has run before, but this member has no data: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, "
-                + $"revision {backup.Revision}. If the data is on a volume that is not mounted, mount it. "
-                + $"If another member still has its data, which may be newer, start that member or run \"kvactors recover\" there. "
-                + $"To restore the backup, add --restore-from={settings.Directory} on every member. "
-                + $"To start an empty cluster instead, give it a new --initial-cluster-token or another --backup-dir"));
-        }
-    }
+    /// <summary>Returns the reason to refuse a bootstrap, given the backup that <see cref="Find"/> has found.</summary>
+    public static string Explain(BackupSettings settings, BackupFile backup) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"this cluster has run before, but this member has no data: {settings.Directory} has a backup of {backup.Taken:yyyy-MM-dd HH:mm} UTC, "
+        + $"revision {backup.Revision}. If the data is on a volume that is not mounted, mount it. "
+        + $"If another member still has its data, which may be newer, start that member or run \"kvactors recover\" there. "
+        + $"To restore the backup, add --restore-from={settings.Directory} on every member. "
+        + $"To start an empty cluster instead, give it a new --initial-cluster-token or another --backup-dir");
 }

@@ -61,7 +61,11 @@ internal static class EtcdDataMigration
                 throw Refused(path, $"its log belongs to member {founder.Member}, which is not among its members");
             }
 
-            ForeignData.RefuseOtherMember(founder, settings);
+            if (ForeignData.WhyOtherMember(founder, settings) is { } otherMember)
+            {
+                throw Refused(path, otherMember);
+            }
+
             var last = wal.Entries.Count > 0 ? wal.Entries[^1] : new EtcdEntry(wal.SnapshotIndex, wal.SnapshotTerm, false, false);
             var index = Math.Max(1, Math.Max(last.Index, metadata.ConsistentIndex));
             var term = Math.Max(1, last.Term);

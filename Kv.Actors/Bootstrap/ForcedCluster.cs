@@ -14,9 +14,7 @@ namespace Kv.Actors.Bootstrap;
 public static class ForcedCluster
 {
     /// <summary>Name of the file.</summary>
-    public const string FileName = "kvactors-forced";
-
-    private const string OrderName = "kvactors-force";
+    public const string FileName = DataLayout.ForceDone;
 
     /// <summary>Has the next start of a stopped member force a new cluster.</summary>
     /// <param name="disk">The disk.</param>
@@ -50,7 +48,7 @@ public static class ForcedCluster
     /// <param name="disk">The disk.</param>
     /// <param name="settings">As configured.</param>
     /// <param name="warning">What to tell the operator; null for nothing.</param>
-    internal static KvSettings Settle(IDisk disk, KvSettings settings, out string? warning)
+    internal static KvSettings Resolve(IDisk disk, KvSettings settings, out string? warning)
     {
         var path = PathIn(settings);
         warning = null;
@@ -80,11 +78,7 @@ public static class ForcedCluster
         UnusableData.Unmark(disk, settings.DataDir);
         SplitMarker.Clear(disk, settings.DataDir);
         SmallFile.Write(disk, PathIn(settings), "done\n"u8.ToArray());
-        if (disk.FileExists(OrderIn(settings)))
-        {
-            disk.Delete(OrderIn(settings));
-            disk.SyncDirectory($"{settings.DataDir}/member");
-        }
+        DataLayout.DeleteDurably(disk, settings.DataDir, DataLayout.ForceOrdered);
     }
 
     private static Lineage Ordered(IDisk disk, KvSettings settings)
@@ -100,7 +94,7 @@ public static class ForcedCluster
         }
     }
 
-    private static string OrderIn(KvSettings settings) => $"{settings.DataDir}/member/{OrderName}";
+    private static string OrderIn(KvSettings settings) => DataLayout.PathOf(settings.DataDir, DataLayout.ForceOrdered);
 
-    private static string PathIn(KvSettings settings) => $"{settings.DataDir}/member/{FileName}";
+    private static string PathIn(KvSettings settings) => DataLayout.PathOf(settings.DataDir, DataLayout.ForceDone);
 }

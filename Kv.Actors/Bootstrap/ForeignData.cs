@@ -1,48 +1,40 @@
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Refuses data of another member or another cluster, as a volume that is mounted in the wrong place has them, before anything is written there.</summary>
+/// <summary>Recognizes the data of another member or another cluster, for example on a volume that is mounted in the wrong place.</summary>
 internal static class ForeignData
 {
-    /// <summary>Refuses the data of a member that knows this one as another.</summary>
-    /// <remarks>An address or a name alone proves nothing: both may have been changed since.</remarks>
-    /// <exception cref="InvalidDataException">They are another member's.</exception>
-    public static void RefuseOtherMember(MemberIdentity identity, KvSettings settings)
-    {
-        if (Known(identity).FirstOrDefault(member => member.Id != identity.Member && member.Name == settings.Name && IsHere(member, settings)) is { } self)
-        {
-            throw new InvalidDataException(
-                $"{settings.DataDir} holds the data of member {identity.Member}{NameOf(identity)}, and {settings.Name} is member {self.Id}: mount the volume of {settings.Name} there. {Way(settings)}");
-        }
-    }
+    /// <summary>Returns the reason to refuse data that lists this member under a different id than its owner's; null for any other data.</summary>
+    /// <remarks>Both the name and the address must match. Either alone proves nothing, because both can be changed.</remarks>
+    public static string? WhyOtherMember(MemberIdentity identity, KvSettings settings) =>
+        Known(identity).FirstOrDefault(member => member.Id != identity.Member && member.Name == settings.Name && IsHere(member, settings)) is { } self
+            ? $"{Holds(identity, settings)}, and {settings.Name} is member {self.Id}: {Remedy(settings)}"
+            : null;
 
-    /// <summary>Refuses the data of a cluster that does not know this member's address, if the others that the settings name are of another one.</summary>
-    /// <exception cref="InvalidDataException">They are another cluster's.</exception>
-    public static async Task RefuseOtherClusterAsync(MemberIdentity identity, KvSettings settings, PeerQuestions peers)
-    {
-        if (!settings.ManagesMembers || settings.InitialMembers.All(member => member.Name == settings.Name) || Known(identity).Any(member => IsHere(member, settings)))
-        {
-            return;
-        }
+    /// <summary>Whether a managed member has to ask the members in its settings for their cluster id, because its data does not list its address.</summary>
+    public static bool MayBeOtherCluster(MemberIdentity identity, KvSettings settings) =>
+        settings.ManagesMembers
+        && settings.InitialMembers.Any(member => member.Name != settings.Name)
+        && !Known(identity).Any(member => IsHere(member, settings));
 
-        var answer = await peers.AskAsync(settings.ElectionTimeout).ConfigureAwait(false);
-        if (answer is not null && answer.Cluster != identity.Cluster)
-        {
-            throw new InvalidDataException(
-                $"{settings.DataDir} holds the data of member {identity.Member}{NameOf(identity)} of cluster {identity.Cluster}, and the other members that the settings name are of cluster {answer.Cluster}: "
-                + $"mount the volume of {settings.Name} there. {Way(settings)}");
-        }
-    }
+    /// <summary>The reason to refuse data of a different cluster than that of the members in the settings.</summary>
+    public static string OtherCluster(MemberIdentity identity, ClusterId configured, KvSettings settings) =>
+        $"{Holds(identity, settings)} of cluster {identity.Cluster}, and the other members that the settings name are of cluster {configured}: "
+        + Remedy(settings);
 
     private static IEnumerable<ClusterMember> Known(MemberIdentity identity) => identity.Founders.Concat(identity.Known);
 
     private static bool IsHere(ClusterMember member, KvSettings settings) => member.PeerUrls.Intersect(settings.AdvertisePeerUrls).Any();
 
-    private static string NameOf(MemberIdentity identity) => Known(identity).FirstOrDefault(member => member.Id == identity.Member) is { Name: { Length: > 0 } name } ? $" ({name})" : "";
+    private static string Holds(MemberIdentity identity, KvSettings settings) =>
+        $"{settings.DataDir} holds the data of member {identity.Member}"
+        + (Known(identity).FirstOrDefault(member => member.Id == identity.Member) is { Name: { Length: > 0 } name } ? $" ({name})" : "");
 
-    private static string Way(KvSettings settings) =>
-        $"Nothing was changed. If {settings.Name} is to begin without data: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "foreign")}";
+    private static string Remedy(KvSettings settings) =>
+        $"mount the volume of {settings.Name} there. Nothing was changed. "
+        + $"If {settings.Name} is to begin without data: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "foreign")}";
 }

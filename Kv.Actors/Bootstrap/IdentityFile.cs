@@ -7,11 +7,8 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>The file <c>member/kvactors-member</c>, which holds the identity of the member that owns a data directory.</summary>
 internal static class IdentityFile
 {
-    /// <summary>Name of the file.</summary>
-    public const string Name = "kvactors-member";
-
     /// <summary>Path of the file in a data directory.</summary>
-    public static string PathIn(string dataDir) => $"{dataDir}/member/{Name}";
+    public static string PathIn(string dataDir) => DataLayout.PathOf(dataDir, DataLayout.Identity);
 
     /// <summary>Reads the identity; null when there is no file, which makes this a first start.</summary>
     /// <exception cref="DamagedFileException">It is not what was written.</exception>
@@ -30,6 +27,19 @@ internal static class IdentityFile
         catch (JsonException bad)
         {
             throw new DamagedFileException(path, 0, bad.Message);
+        }
+    }
+
+    /// <summary>Reads the identity; null if the file is missing or damaged.</summary>
+    public static MemberIdentity? TryRead(IDisk disk, string dataDir)
+    {
+        try
+        {
+            return Read(disk, dataDir);
+        }
+        catch (DamagedFileException)
+        {
+            return null;
         }
     }
 

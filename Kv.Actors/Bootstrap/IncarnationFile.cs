@@ -40,8 +40,8 @@ internal sealed class IncarnationFile : IDisposable
     /// <param name="record">The record of this incarnation.</param>
     public static IncarnationFile Begin(IDisk disk, DataDirectory directory, bool isFirst, TimeProvider clock, BackgroundExecutor executor, out IncarnationRecord record)
     {
-        var path = $"{directory.Root}/member/kvactors-run";
-        var besideLog = $"{directory.WalPath}/kvactors-run";
+        var path = DataLayout.PathOf(directory.Root, DataLayout.Incarnations);
+        var besideLog = $"{directory.WalPath}/{DataLayout.Incarnations}";
         var previous = Read(disk, path, out var isCopied);
         record = IncarnationRecord.Next(previous, Incarnation.From(clock), directory.MadeAt, isFirst, ReadIncarnation(disk, besideLog), IdentityOf(disk, besideLog), isCopied);
         // In this order, so that a crash between any two of them is not taken for a disk that went back in time: see IncarnationRecord.LogIncarnation.

@@ -51,9 +51,9 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
                 + $"To continue with it, stop that cluster and run kvactors recover here. To give it up: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}");
         }
 
-        var self = MemberBootstrap.FindHere(answer, settings)!;
+        var self = MemberLists.FindSelf(answer, settings)!;
         log.Info("the cluster has admitted this member: its new id is {0}", self.Id);
-        return MemberBootstrap.Joined(self, answer) with { Rejoined = true, StaysLearner = !settings.Size.IsGiven && UnusableData.WasLearner(host.Disk, settings.DataDir) };
+        return NewIdentity.FromAnswer(self, answer) with { Rejoined = true, StaysLearner = !settings.Size.IsGiven && ReadmissionMarkers.WasLearner(host.Disk, settings.DataDir) };
     }
 
     private static bool IsUnrelated(PeerMessage.MemberListResponse answer, MemberIdentity? old) =>
@@ -79,10 +79,10 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
             log.Warning("this member waits to be admitted: {0}", _wait);
         }
 
-        var here = MemberBootstrap.FindHere(answer, settings);
+        var here = MemberLists.FindSelf(answer, settings);
         if (here is { IsLearner: true } && InitialCluster.IsBootstrapped(here))
         {
-            UnusableData.NoteLearner(host.Disk, settings.DataDir);                 // its new id is a learner in any case
+            ReadmissionMarkers.MarkLearner(host.Disk, settings.DataDir);                 // its new id is a learner in any case
         }
 
         return here is not null && !InitialCluster.IsBootstrapped(here);

@@ -12,13 +12,11 @@ namespace Kv.Actors.Bootstrap;
 /// </remarks>
 internal static class ReleaseFile
 {
-    private const string Name = "kvactors-release";
-
     /// <summary>Refuses data that only later releases can read. It only looks, and changes nothing.</summary>
     /// <exception cref="InvalidDataException">They are such data; the message names the oldest release that reads them.</exception>
     public static void Check(IDisk disk, string dataDir)
     {
-        var path = $"{dataDir}/member/{Name}";
+        var path = DataLayout.PathOf(dataDir, DataLayout.Release);
         if (!disk.FileExists(path))
         {
             return;
@@ -34,7 +32,7 @@ internal static class ReleaseFile
     /// <summary>Writes the version in force, unless it is there already.</summary>
     public static void Write(IDisk disk, string dataDir, int version)
     {
-        var path = $"{dataDir}/member/{Name}";
+        var path = DataLayout.PathOf(dataDir, DataLayout.Release);
         var line = Encoding.UTF8.GetBytes($"{version} {DataVersion.FirstReleaseOf(version)}\n");
         if (!disk.FileExists(path) || !SmallFile.Read(disk, path).AsSpan().SequenceEqual(line))
         {

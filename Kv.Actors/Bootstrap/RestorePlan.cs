@@ -48,6 +48,13 @@ internal sealed record RestorePlan
     /// <summary>Names the first of <see cref="Newer"/>, and says how it relates to the backup; null without any.</summary>
     public string? LaterBackup => Newer is [var later, ..] ? Describe(later, Backup.Lineage) : null;
 
+    /// <summary>The reason to refuse this backup at a start, as there is a newer one: the setting may be a leftover. Null if there is none.</summary>
+    public string? WhyOutdated => LaterBackup is not { } later ? null : string.Create(
+        CultureInfo.InvariantCulture,
+        $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is {later}. Nothing was restored. "
+        + $"To restore that one, name it in --restore-from. "
+        + $"To restore {Backup.FileName} on purpose, run on every member: kvactors recover --restore-from={Backup.Path}");
+
     /// <summary>Names a backup that has later data than a lineage, and says how the two relate.</summary>
     public static string Describe(StoredBackup later, Lineage earlier) =>
         (BackupHistory.AreOne(later.Lineage, earlier) || later.Lineage.Replaces(earlier) ? "a newer backup" : "a backup of another history of this cluster")
@@ -95,19 +102,6 @@ internal sealed record RestorePlan
 
     /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
     public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.Founders };
-
-    /// <summary>Refuses a backup that a setting names if there is a newer one: the setting may have been left in place long ago.</summary>
-    /// <exception cref="InvalidDataException">There is a newer one; the message names it.</exception>
-    public void RefuseIfOutdated()
-    {
-        if (LaterBackup is { } later)
-        {
-            throw new InvalidDataException(string.Create(
-                CultureInfo.InvariantCulture,
-                $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is {later}. Nothing was restored. To restore that one, name it in --restore-from. "
-                + $"To restore {Backup.FileName} on purpose, run on every member: kvactors recover --restore-from={Backup.Path}"));
-        }
-    }
 
     /// <summary>Why the flags cannot be trusted to be the same on every member; null if nothing says so.</summary>
     private static string? WhyNotByFlags(KvSettings settings, List<InitialMember> present) =>

@@ -28,22 +28,15 @@ internal sealed class RestoredBackup
     public long Keys => Root.Kv.Stats.Keys;
 
     /// <summary>Notes that a restore begins. Without an identity, its checkpoint could not be told from the data of a member that has lost its identity.</summary>
-    public static void Begin(IDisk disk, DataDirectory directory) => SmallFile.Write(disk, NoteIn(directory), "until there is an identity\n"u8.ToArray());
+    public static void Begin(IDisk disk, DataDirectory directory) => SmallFile.Write(disk, MarkerIn(directory), "until there is an identity\n"u8.ToArray());
 
     /// <summary>Removes that note, as the member has its identity.</summary>
-    public static void End(IDisk disk, DataDirectory directory)
-    {
-        if (disk.FileExists(NoteIn(directory)))
-        {
-            disk.Delete(NoteIn(directory));
-            disk.SyncDirectory($"{directory.Root}/member");
-        }
-    }
+    public static void End(IDisk disk, DataDirectory directory) => DataLayout.DeleteDurably(disk, directory.Root, DataLayout.Restoring);
 
     /// <summary>Sets aside the checkpoint of a restore that a crash interrupted before the member had an identity: this start restores again.</summary>
     public static void SetUnfinishedAside(IDisk disk, KvSettings settings, DataDirectory directory)
     {
-        if (settings.RestoreFrom.Length > 0 && disk.FileExists(NoteIn(directory))
+        if (settings.RestoreFrom.Length > 0 && disk.FileExists(MarkerIn(directory))
             && CheckpointFile.List(disk, directory.SnapPath, RaftActor.Id) is [{ SequenceNr: FoundingCheckpoint.SequenceNr } only])
         {
             CheckpointFile.SetAside(disk, directory.SnapPath, RaftActor.Id, only);
@@ -87,5 +80,5 @@ internal sealed class RestoredBackup
     /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) => _checkpoint.Save(disk, directory, clock);
 
-    private static string NoteIn(DataDirectory directory) => $"{directory.Root}/member/kvactors-restoring";
+    private static string MarkerIn(DataDirectory directory) => DataLayout.PathOf(directory.Root, DataLayout.Restoring);
 }

@@ -16,7 +16,7 @@ namespace Kv.Actors.Bootstrap;
 /// </code></remarks>
 internal static class SetAsideData
 {
-    private const string Suffix = WalDirectory.AsideSuffix, PutBackNote = "kvactors-putting-back", SetAsideNote = "kvactors-setting-aside", CommandNote = "kvactors-recovering";
+    private const string Suffix = WalDirectory.AsideSuffix;
 
     /// <summary>Returns the suffix of a set's files.</summary>
     public static string SuffixOf(int set) => set == 1 ? Suffix : string.Create(CultureInfo.InvariantCulture, $"{Suffix}-{set}");
@@ -57,13 +57,13 @@ internal static class SetAsideData
     /// <returns>The number of the new set; 0 if there was nothing to set aside.</returns>
     public static int SetAside(IDisk disk, DataDirectory directory)
     {
-        var (paths, note) = (Current(disk, directory), NoteIn(directory, SetAsideNote));
-        var set = NumberIn(disk, note) ?? BeginSet(disk, directory, paths);        // after a crash, the rest joins the same set
+        var (paths, marker) = (Current(disk, directory), MarkerIn(directory, DataLayout.SettingAside));
+        var set = NumberIn(disk, marker) ?? BeginSet(disk, directory, paths);        // after a crash, the rest joins the same set
         if (set > 0)
         {
-            SmallFile.Write(disk, note, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
+            SmallFile.Write(disk, marker, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
             Rename(disk, directory, paths, set);
-            Delete(disk, directory, SetAsideNote);
+            Delete(disk, directory, DataLayout.SettingAside);
         }
 
         return set;
@@ -72,28 +72,35 @@ internal static class SetAsideData
     /// <summary>Completes a set that a crash has left half set aside.</summary>
     public static void Complete(IDisk disk, DataDirectory directory)
     {
-        if (disk.FileExists(NoteIn(directory, SetAsideNote)))
+        if (disk.FileExists(MarkerIn(directory, DataLayout.SettingAside)))
         {
             SetAside(disk, directory);
         }
     }
 
-    /// <summary>Runs a command's changes. If a crash interrupts them, <see cref="RefuseInterrupted"/> keeps the member from starting on what they leave.</summary>
+    /// <summary>Runs a command's changes. If a crash interrupts them, a marker keeps the member from starting on the partial result.</summary>
     public static void Exchange(IDisk disk, DataDirectory directory, string command, Action change)
     {
-        SmallFile.Write(disk, NoteIn(directory, CommandNote), Encoding.UTF8.GetBytes(command));
+        SmallFile.Write(disk, MarkerIn(directory, DataLayout.Recovering), Encoding.UTF8.GetBytes(command));
         change();
-        Delete(disk, directory, CommandNote);
+        Delete(disk, directory, DataLayout.Recovering);
     }
 
+    /// <summary>Returns the command whose changes a crash has interrupted; null if there is none.</summary>
+    public static string? InterruptedCommand(IDisk disk, DataDirectory directory) =>
+        MarkerIn(directory, DataLayout.Recovering) is var marker && disk.FileExists(marker) ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)) : null;
+
+    /// <summary>The reason to refuse a directory in which a command was interrupted.</summary>
+    public static string Interrupted(string command, string dataDir) =>
+        $"{command} was interrupted in {DataDirectory.RootOf(dataDir)}: run it again. No data is lost: kvactors recover --put-back lists what was set aside";
+
     /// <summary>Refuses a directory in which a command was interrupted.</summary>
-    /// <exception cref="InvalidDataException">It is one; the message names the command.</exception>
+    /// <exception cref="InvalidDataException">A command was interrupted; the message names it.</exception>
     public static void RefuseInterrupted(IDisk disk, DataDirectory directory)
     {
-        if (NoteIn(directory, CommandNote) is var note && disk.FileExists(note))
+        if (InterruptedCommand(disk, directory) is { } command)
         {
-            throw new InvalidDataException(
-                $"{Encoding.UTF8.GetString(SmallFile.Read(disk, note))} was interrupted in {directory.Root}: run it again. No data is lost: kvactors recover --put-back lists what was set aside");
+            throw new InvalidDataException(Interrupted(command, directory.Root));
         }
     }
 
@@ -122,7 +129,7 @@ internal static class SetAsideData
     /// <returns>The number of the new set; 0 for none.</returns>
     public static int PutBack(IDisk disk, DataDirectory directory, int set)
     {
-        var (note, identity, replaced) = (NoteIn(directory, PutBackNote), IdentityFile.PathIn(directory.Root), 0);
+        var (marker, identity, replaced) = (MarkerIn(directory, DataLayout.PuttingBack), IdentityFile.PathIn(directory.Root), 0);
         if (Unfinished(disk, directory) is null)
         {
             if (!disk.FileExists(identity + SuffixOf(set)))
@@ -131,7 +138,7 @@ internal static class SetAsideData
             }
 
             replaced = SetAside(disk, directory);
-            SmallFile.Write(disk, note, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
+            SmallFile.Write(disk, marker, Encoding.ASCII.GetBytes(set.ToString(CultureInfo.InvariantCulture)));
         }
 
         foreach (var path in FilesOf(disk, directory, set))
@@ -145,12 +152,12 @@ internal static class SetAsideData
             disk.Delete(identity);                             // the set had none
         }
 
-        Delete(disk, directory, PutBackNote);
+        Delete(disk, directory, DataLayout.PuttingBack);
         return replaced;
     }
 
     /// <summary>Returns the set that a crash has left half put back; null for none.</summary>
-    public static int? Unfinished(IDisk disk, DataDirectory directory) => NumberIn(disk, NoteIn(directory, PutBackNote));
+    public static int? Unfinished(IDisk disk, DataDirectory directory) => NumberIn(disk, MarkerIn(directory, DataLayout.PuttingBack));
 
     /// <summary>Makes the names in all of a member's folders durable.</summary>
     public static void Sync(IDisk disk, DataDirectory directory)
@@ -197,9 +204,10 @@ internal static class SetAsideData
         {
             foreach (var name in disk.List(folder))
             {
-                var isOwn = folder == directory.SnapPath || name.StartsWith("kvactors-", StringComparison.Ordinal) || name.Contains(".kvwal", StringComparison.Ordinal);
-                var stays = name is DataDirectory.FormatName or IdentityFile.Name or ForcedCluster.FileName or WalDirectory.LockName
-                    or PutBackNote or SetAsideNote or CommandNote || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
+                var isOwn = folder == directory.SnapPath || name.StartsWith(DataLayout.Prefix, StringComparison.Ordinal) || name.Contains(".kvwal", StringComparison.Ordinal);
+                var stays = name is DataLayout.Format or DataLayout.Identity or DataLayout.ForceDone or DataLayout.LogLock
+                    or DataLayout.PuttingBack or DataLayout.SettingAside or DataLayout.Recovering
+                    || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
                 if (isOwn && !stays && !name.EndsWith(".tmp", StringComparison.Ordinal) && disk.FileExists($"{folder}/{name}"))
                 {
                     yield return $"{folder}/{name}";
@@ -217,16 +225,16 @@ internal static class SetAsideData
         _ => 0,
     };
 
-    private static bool IsIdentity(string path) => Path.GetFileNameWithoutExtension(path) == IdentityFile.Name;
+    private static bool IsIdentity(string path) => Path.GetFileNameWithoutExtension(path) == DataLayout.Identity;
 
-    private static string NoteIn(DataDirectory directory, string name) => $"{directory.Root}/member/{name}";
+    private static string MarkerIn(DataDirectory directory, string name) => DataLayout.PathOf(directory.Root, name);
 
-    private static int? NumberIn(IDisk disk, string note) =>
-        disk.FileExists(note) && int.TryParse(SmallFile.Read(disk, note), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;
+    private static int? NumberIn(IDisk disk, string marker) =>
+        disk.FileExists(marker) && int.TryParse(SmallFile.Read(disk, marker), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;
 
-    private static void Delete(IDisk disk, DataDirectory directory, string note)
+    private static void Delete(IDisk disk, DataDirectory directory, string marker)
     {
-        disk.Delete(NoteIn(directory, note));
+        disk.Delete(MarkerIn(directory, marker));
         disk.SyncDirectory($"{directory.Root}/member");
     }
 

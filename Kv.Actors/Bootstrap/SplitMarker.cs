@@ -34,25 +34,12 @@ internal static class SplitMarker
     /// <summary>Refuses later starts on the data in use, or on the set with this suffix once it is put back.</summary>
     public static void Write(IDisk disk, string dataDir, string reason, string suffix = "") => SmallFile.Write(disk, PathIn(dataDir) + suffix, Encoding.UTF8.GetBytes($"{reason}\n"));
 
-    /// <summary>Refuses a start if the file is there.</summary>
-    /// <exception cref="InvalidDataException">It is; the message is its content.</exception>
-    public static void Check(IDisk disk, string dataDir)
-    {
-        if (disk.FileExists(PathIn(dataDir)))
-        {
-            throw new InvalidDataException(Encoding.UTF8.GetString(SmallFile.Read(disk, PathIn(dataDir))).TrimEnd());
-        }
-    }
+    /// <summary>Reads the reason; null if there is no marker.</summary>
+    public static string? Read(IDisk disk, string dataDir) =>
+        disk.FileExists(PathIn(dataDir)) ? Encoding.UTF8.GetString(SmallFile.Read(disk, PathIn(dataDir))).TrimEnd() : null;
 
-    /// <summary>Deletes the file, as an operator has chosen this member's data.</summary>
-    public static void Clear(IDisk disk, string dataDir)
-    {
-        if (disk.FileExists(PathIn(dataDir)))
-        {
-            disk.Delete(PathIn(dataDir));
-            disk.SyncDirectory($"{dataDir}/member");
-        }
-    }
+    /// <summary>Deletes the marker, because an operator has chosen this member's data.</summary>
+    public static void Clear(IDisk disk, string dataDir) => DataLayout.DeleteDurably(disk, dataDir, DataLayout.Split);
 
-    private static string PathIn(string dataDir) => $"{dataDir}/member/kvactors-split";
+    private static string PathIn(string dataDir) => DataLayout.PathOf(dataDir, DataLayout.Split);
 }

@@ -30,12 +30,9 @@ internal static class StorageVerifier
     /// <param name="settings">Say whether a new cluster is forced, for which missing data is accepted.</param>
     /// <param name="directory">The data directory, open.</param>
     /// <param name="identity">The content of the identity file; null without one.</param>
-    /// <returns>
-    /// The last event that the log may lack, as a checkpoint holds it; and whether there is state without an identity, so that the flags have to name the member.
-    /// </returns>
     /// <exception cref="StorageException">Something is missing or damaged; the message names it and the way out.</exception>
     /// <exception cref="InvalidDataException">So much is missing that nothing can go on from it.</exception>
-    public static (long LogAfter, bool IsNameless) Open(ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity)
+    public static DiskFacts.OpenedLog Open(ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity)
     {
         var storage = StorageExtension.For(system);
         var config = system.Settings.Config.GetConfig("kv.persistence.journal");
@@ -50,7 +47,7 @@ internal static class StorageVerifier
                 throw new LostStateException(reason, directory.Root, directory.WalPath);
             }
 
-            return (identity?.Log is null ? newest : identity.LogAfter, false);
+            return new DiskFacts.OpenedLog(identity?.Log is null ? newest : identity.LogAfter);
         }
         catch (StorageException lost) when (lost is LostStateException or MissingLogException or DamagedFileException)
         {
@@ -63,7 +60,7 @@ internal static class StorageVerifier
             if (identity is null && storage.Log is { } log && newest >= log.DeletedTo(RaftActor.Id))
             {
                 Warn(system, lost, "the flags name the member, and nothing else seems to be missing");
-                return (0, true);
+                return new DiskFacts.OpenedLog(0, LacksIdentity: true);
             }
 
             storage.TakeLog()?.Dispose();
@@ -77,7 +74,7 @@ internal static class StorageVerifier
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member goes on from its newest checkpoint, of event {newest}, and what was written after it is gone");
-            return (newest, identity is null);
+            return new DiskFacts.OpenedLog(newest, LacksIdentity: identity is null);
         }
     }
 

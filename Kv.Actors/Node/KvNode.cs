@@ -182,7 +182,7 @@ public sealed partial class KvNode : IAsyncDisposable
         NodeExtension.For(system).Node ?? throw new InvalidOperationException($"no node has started in the actor system {system.Name}");
 
     /// <summary>Whether a member has started on this data directory before, so that it needs no member list. The start itself finds out if the identity is damaged.</summary>
-    public static bool HasIdentity(string dataDir) => PhysicalDisk.Instance.FileExists(IdentityFile.PathIn(dataDir)) && !UnusableData.HasFounded(PhysicalDisk.Instance, dataDir);
+    public static bool HasIdentity(string dataDir) => PhysicalDisk.Instance.FileExists(IdentityFile.PathIn(dataDir)) && !MistakenBootstrap.IsIn(PhysicalDisk.Instance, dataDir);
 
     /// <summary>Compares this member's data with the others', where <c>kv.corruption.initial-check</c> asks for it. To be done when it is published, and before it serves.</summary>
     /// <returns>Null, or etcd's words when they differ: the member must not serve then.</returns>

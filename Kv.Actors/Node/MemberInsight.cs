@@ -6,6 +6,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
+using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
 
@@ -32,7 +33,8 @@ public sealed class MemberInsight
     {
         ArgumentNullException.ThrowIfNull(node);
         _node = node;
-        _file = new RevisionTimesFile(node.Setup.Host.Disk, $"{node.Settings.DataDir.TrimEnd('/')}/member/kvactors-times", node.Status.Cluster, _keptNotes);
+        var path = DataLayout.PathOf(node.Settings.DataDir.TrimEnd('/'), DataLayout.RevisionTimes);
+        _file = new RevisionTimesFile(node.Setup.Host.Disk, path, node.Status.Cluster, _keptNotes);
     }
 
     /// <summary>The revisions of the last day with their times. There are none before <see cref="NoteAsync"/>.</summary>

@@ -118,7 +118,7 @@ public sealed class MemberRecovery
             throw new InvalidDataException(why);
         }
 
-        Lineage[] replaced = [UnusableData.IdentityIn(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, _current?.Lineage ?? Lineage.None];
+        Lineage[] replaced = [IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, _current?.Lineage ?? Lineage.None];
         _backup = RestoredBackup.Read(_disk, plan, LineageOrigin.Restore, replaced, BumpsRevision ? _current?.Kv.CurrentRevision ?? 0 : null, _clock);
         string?[] warnings =
         [
@@ -185,7 +185,7 @@ public sealed class MemberRecovery
 
         using var directory = Open();
         HasBegun = true;
-        var (displaced, back) = (UnusableData.IdentityIn(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, SetAsideData.LineageOf(_disk, directory, number));
+        var (displaced, back) = (IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, SetAsideData.LineageOf(_disk, directory, number));
         var canStart = displaced.Id == 0 || back.Matches(displaced.Tag) || back.Replaces(displaced);
         SetAsideData.Exchange(_disk, directory, "kvactors recover --put-back", () =>
         {
@@ -206,7 +206,7 @@ public sealed class MemberRecovery
 
     private IEnumerable<ClusterMember> OtherMembers()
     {
-        var identity = UnusableData.IdentityIn(_disk, _settings.DataDir);
+        var identity = IdentityFile.TryRead(_disk, _settings.DataDir);
         var members = _current?.Members.All ?? identity?.Members ?? InitialCluster.CreateMembers(_settings.InitialMembers, _settings.ClusterToken);
         return members.Where(member => member.Id != identity?.Member && member.Name != _settings.Name);
     }

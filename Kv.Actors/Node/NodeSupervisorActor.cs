@@ -238,7 +238,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
     {
         try
         {
-            UnusableData.MarkFounding(_setup.Host.Disk, _setup.Settings.DataDir, _setup.Identity.Log!.Value);
+            MistakenBootstrap.Mark(_setup.Host.Disk, _setup.Settings.DataDir, _setup.Identity.Log!.Value);
         }
         catch (IOException failure)
         {

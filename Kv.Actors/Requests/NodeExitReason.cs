@@ -15,7 +15,7 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     public bool IsRepairedByRestart { get; init; }
 
     /// <summary>The member was removed from the cluster; etcd's text.</summary>
-    public static NodeExitReason Removed { get; } = new("the member has been permanently removed from the cluster", IsRemoved: true);
+    public static NodeExitReason Removed { get; } = new(StartMessages.PermanentlyRemoved, IsRemoved: true);
 
     /// <summary>A majority of the members has a different history.</summary>
     /// <param name="reason">With whom it differs, and where.</param>
@@ -35,7 +35,7 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     /// <summary>The member has served before and has lost its data. What follows is the same as for one whose start finds that out.</summary>
     internal static NodeExitReason LostData(NodeId member, KvSettings settings) => settings.ManagesMembers
         ? Repaired($"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold the data of {settings.Name}")
-        : new(MemberBootstrap.HasServed(member, settings));
+        : new(StartMessages.HasServed(member, settings));
 
     /// <summary>The member ends as a normal step of its repair.</summary>
     internal static NodeExitReason Repaired(string reason) => new($"{reason}. Its next start asks the cluster to repair it") { IsRepairedByRestart = true };

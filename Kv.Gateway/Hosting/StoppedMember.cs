@@ -79,7 +79,7 @@ internal static class StoppedMember
         Directory.CreateDirectory(Path.Combine(target, "snap"));
         Directory.CreateDirectory(Path.Combine(target, "wal"));
         var records = Files(member, copy.Suffix).Concat(Files(member, "").Where(static file => file.Name == DataDirectory.FormatName)).Distinct();
-        foreach (var (path, name) in records.Where(static file => file.Name is DataDirectory.FormatName or "kvactors-member" or "kvactors-release"))
+        foreach (var (path, name) in records.Where(static file => file.Name is DataLayout.Format or DataLayout.Identity or DataLayout.Release))
         {
             File.Copy(path, Path.Combine(target, name));
         }

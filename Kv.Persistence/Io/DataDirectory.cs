@@ -4,17 +4,12 @@ namespace Kv.Persistence.Io;
 
 /// <summary>A node's data directory, locked against other processes, with a checked format.</summary>
 /// <remarks><code>
-///  member/kvactors-format   "kvactors-data 1\n": written last when the directory is created
-///  member/kvactors-member   the member's identity; written once the node knows it
-///  member/kvactors-run      the node's runs so far, and those of the other members that it heard of; written at each start
-///  member/kvactors-forced   present once a new cluster was forced, so that this is not repeated
-///  member/kvactors-force    present if the next start must force a new cluster
-///  member/kvactors-unusable present if the next start must fetch the other members' data; holds the reason
+///  member/kvactors-*        the format, the identity and marker files: see <see cref="DataLayout"/>
 ///  member/lock              locked while the node runs
 ///  member/wal/              the log, unless it has a directory of its own
 ///  member/snap/             checkpoints
 /// </code>
-/// etcd's own directory has the same layout without the first file; it has <c>member/snap/db</c> and <c>member/wal/*.wal</c>. After such a directory is taken
+/// etcd's own directory has the same layout without <c>kvactors-*</c>; it has <c>member/snap/db</c> and <c>member/wal/*.wal</c>. After such a directory is taken
 /// over (<see cref="Claim"/>), etcd's files stay in place unchanged, with the suffix <c>.etcd-taken-over</c>.
 /// </remarks>
 public sealed class DataDirectory : IDisposable
@@ -23,7 +18,7 @@ public sealed class DataDirectory : IDisposable
     public const int CurrentFormat = 1;
 
     /// <summary>Name of the file that says which format the directory has.</summary>
-    public const string FormatName = "kvactors-format";
+    public const string FormatName = DataLayout.Format;
 
     /// <summary>Suffix of the names of etcd's files in a directory that was taken over.</summary>
     public const string AsideSuffix = ".etcd-taken-over";
@@ -67,7 +62,7 @@ public sealed class DataDirectory : IDisposable
     public static DataDirectory Open(IDisk disk, string path, string? walPath = null, bool isForced = false)
     {
         ArgumentNullException.ThrowIfNull(disk);
-        path = path.Length > 1 ? path.TrimEnd('/') : path;
+        path = RootOf(path);
         var member = $"{path}/member";
         var wal = walPath ?? $"{member}/wal";
         var format = $"{member}/{FormatName}";
@@ -117,6 +112,9 @@ public sealed class DataDirectory : IDisposable
 
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _lock.Dispose();
+
+    /// <summary>Returns the <see cref="Root"/> of the directory at a path: the path without trailing slashes.</summary>
+    internal static string RootOf(string path) => path.Length > 1 ? path.TrimEnd('/') : path;
 
     private static void RefuseForeign(IDisk disk, string path, string wal, string format, bool isForced)
     {

@@ -16,7 +16,7 @@ public static class WalDirectory
     /// <summary>
     /// The name of the lock file. It has the suffix of etcd's segments, so that an etcd started here stops instead of deleting a directory without segments.
     /// </summary>
-    public const string LockName = "kvactors-lock.wal";
+    public const string LockName = DataLayout.LogLock;
 
     /// <summary>Suffix of the names of files that were set aside.</summary>
     public const string AsideSuffix = ".set-aside";

@@ -1,7 +1,6 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Akka.Event;
 using Kv.Actors.Apply;
+using Kv.Actors.Bootstrap;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
@@ -19,15 +18,6 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
     public bool IsDone => Own.Id != 0;
 
     private Lineage Own => setup.Member.Status.Lineage;
-
-    /// <summary>Draws a number that no other lineage has. A simulation's seed makes it repeatable.</summary>
-    public static ulong Draw(ulong? seed, NodeId member, Incarnation run)
-    {
-        var number = seed is { } fixedSeed
-            ? new Prng(fixedSeed ^ new Prng(member.Value).NextULong() ^ run.RequestIdBase).NextULong()
-            : BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        return Math.Max(number, LineageTag.EmptyBasis + 1);
-    }
 
     /// <summary>Whether a member with this lineage may serve from a state: the state has the member, and is of that lineage.</summary>
     public static bool IsCurrent(StoreRoot root, Lineage own, NodeId self) =>
@@ -74,7 +64,7 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
             : null;
         return next is null ? null : next.Replacing(root.Lineage) with
         {
-            Id = Draw(~setup.Host.Seed, setup.Identity.Member, setup.Incarnations.Current),
+            Id = NewIdentity.DrawLineageNumber(~setup.Host.Seed, setup.Identity.Member, setup.Incarnations.Current),
             CreatedAt = Math.Max(0, setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
             Cluster = setup.Identity.Cluster,
             Token = next.Token.Length > 0 ? next.Token : HasOriginalToken ? setup.Settings.ClusterToken : "",

@@ -132,14 +132,14 @@ public sealed class BackupSearchTests
     [Fact]
     public void A_lost_cluster_is_not_bootstrapped_again_by_mistake()
     {
-        BackupGuard.Check(_bench.Disk, _settings, Owner);
+        Assert.Null(BackupGuard.Find(_bench.Disk, _settings, Owner));
         var backup = _bench.Start(Bootstrapped(1) with { Token = "first" }).Days(1);
-        BackupGuard.Check(_bench.Disk, _settings, new BackupOwner(new ClusterId(8), ["http://b:2380"]));
-        BackupGuard.Check(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8), Token = "second" });
-        BackupGuard.Check(_bench.Disk, BackupSettings.None, Owner);
-        var refused = Assert.Throws<InvalidDataException>(() => BackupGuard.Check(_bench.Disk, _settings, Owner));
-        Assert.Contains("has a backup of 2026-12-25 12:00 UTC, revision 2", refused.Message, StringComparison.Ordinal);
-        Assert.Contains("--restore-from=/backup", refused.Message, StringComparison.Ordinal);
+        Assert.Null(BackupGuard.Find(_bench.Disk, _settings, new BackupOwner(new ClusterId(8), ["http://b:2380"])));
+        Assert.Null(BackupGuard.Find(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8), Token = "second" }));
+        Assert.Null(BackupGuard.Find(_bench.Disk, BackupSettings.None, Owner));
+        var reason = BackupGuard.Explain(_settings, Assert.NotNull(BackupGuard.Find(_bench.Disk, _settings, Owner)));
+        Assert.Contains("has a backup of 2026-12-25 12:00 UTC, revision 2", reason, StringComparison.Ordinal);
+        Assert.Contains("--restore-from=/backup", reason, StringComparison.Ordinal);
         Assert.Equal(backup.Name, BackupGuard.Find(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8) }));
         Assert.Equal(backup.Name, BackupGuard.Find(_bench.Disk, _settings, Owner with { Cluster = new ClusterId(8), Token = "first" }));
         _bench.Disk.Overwrite(backup.Path, [1]);

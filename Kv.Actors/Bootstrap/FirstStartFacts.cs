@@ -1,0 +1,76 @@
+using Akka.Event;
+using Kv.Actors.Backups;
+using Kv.Actors.Membership;
+using Kv.Actors.Peers;
+using Kv.Actors.Settings;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>Gathers the facts that only a member without data needs, from the backups and the other members. One method for each <see cref="StartStep"/>.</summary>
+internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, HostServices host, ILoggingAdapter log)
+{
+    /// <summary>Asks the other members. It remembers the members that backups and answers have named.</summary>
+    public PeerQuestions Peers => peers;
+
+    /// <summary>Waits while the backup directory is missing: only its backups distinguish a first start from the loss of all data.</summary>
+    /// <returns>The answer of a running cluster, which needs no backup; no answer once the directory exists.</returns>
+    public async Task<PeerAnswers.Reply> WaitForBackupDirectoryAsync()
+    {
+        var directory = settings.Backup.Directory;
+        for (var round = 0; directory.Length > 0 && !host.Disk.DirectoryExists(directory); round++)
+        {
+            if (round % 10 == 0)
+            {
+                log.Warning("this member has no data, and waits for the backup directory before it starts a new cluster: mount or create {0}", directory);
+            }
+
+            if (await peers.AskAsync(peers.Question, IsOfRunningCluster, peers.ListenTime).ConfigureAwait(false) is { } answer)
+            {
+                return new PeerAnswers.Reply(answer);
+            }
+
+            host.Stopping.ThrowIfCancellationRequested();
+        }
+
+        return new PeerAnswers.Reply(null);
+
+        static bool IsOfRunningCluster(PeerMessage message) => message is PeerMessage.MemberListResponse list && MemberLists.IsRunning(list);
+    }
+
+    /// <summary>Finds the backup to restore. Later questions also go to its members.</summary>
+    public DiskFacts.NamedBackup ReadBackup()
+    {
+        RestorePlan plan;
+        try
+        {
+            plan = RestorePlan.Create(host.Disk, settings, current: null);
+        }
+        catch (Exception unusable) when (unusable is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            return new DiskFacts.NamedBackup(null, unusable.Message);
+        }
+
+        peers.Add(plan.Members);
+        return new DiskFacts.NamedBackup(plan, plan.WhyNotHere);
+    }
+
+    /// <summary>Waits until another member answers or this one may bootstrap. The wait is longer if there are signs that the cluster has run before.</summary>
+    public async Task<PeerAnswers.BootstrapReply> WaitForOtherMembersAsync(MemberIdentity initial, bool hasServed)
+    {
+        var hasBackups = settings.RestoreFrom.Length == 0 && FindEarlierBackups(initial).Newest is not null;
+        var wait = new BootstrapWait(settings, peers, new ClusterSize(settings.Size, host, log), log);
+        var (answer, identity) = await wait.RunAsync(initial, hasServed, hasBackups).ConfigureAwait(false);
+        return new PeerAnswers.BootstrapReply(answer, identity);
+    }
+
+    /// <summary>Asks for the member list of the cluster to join.</summary>
+    public async Task<PeerAnswers.JoinReply> AskToJoinAsync()
+    {
+        var answer = await peers.AskAsync(PeerQuestions.JoinTimeout).ConfigureAwait(false);
+        return new PeerAnswers.JoinReply(answer, [.. peers.Others.SelectMany(static other => other.PeerUrls)]);
+    }
+
+    /// <summary>Looks for backups of the cluster that this member would bootstrap.</summary>
+    public DiskFacts.FoundBackups FindEarlierBackups(MemberIdentity initial) =>
+        new(BackupGuard.Find(host.Disk, settings.Backup, BackupOwner.Of(settings, initial.Cluster)));
+}

@@ -1,0 +1,279 @@
+using Akka.Actor;
+using Akka.Event;
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Remoting;
+using Kv.Actors.Settings;
+using Kv.Persistence.Io;
+using Kv.Persistence.Plugins;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>The result of a start: the member's identity is durable, and its log is open.</summary>
+/// <param name="Settings">The settings that the member runs with.</param>
+/// <param name="Identity">The stored identity.</param>
+/// <param name="Incarnations">The record of this run.</param>
+/// <param name="IncarnationFile">Saves that record. The node disposes it.</param>
+internal sealed record StartedMember(KvSettings Settings, MemberIdentity Identity, IncarnationRecord Incarnations, IncarnationFile IncarnationFile);
+
+/// <summary>The second half of a start: gathers the remaining facts for <see cref="StartPlan.Decide"/>, and carries out the plan.</summary>
+/// <remarks>The order of the writes matters: after a crash between any two of them, the next start must neither lose data nor begin a second cluster.</remarks>
+internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSystem system, IPeerTransport transport, HostServices host)
+{
+    private readonly KvSettings _settings = locked.Settings;
+    private readonly DataDirectory _directory = locked.Directory;
+    private readonly ILoggingAdapter _log = Logging.GetLogger(system, nameof(MemberStart));
+    private DiskFacts _facts = locked.Facts;
+    private PeerAnswers _answers = PeerAnswers.None;
+    private (IncarnationFile File, IncarnationRecord Record)? _run;
+    private FirstStartFacts? _firstStart;
+
+    private FirstStartFacts FirstStart => _firstStart ?? throw new InvalidOperationException($"{nameof(StartStep.BeginWithoutData)} has not run");
+
+    /// <summary>Gathers facts until there is a decision.</summary>
+    public async Task<StartPlan> DecideAsync()
+    {
+        LogDirectory();
+        while (true)
+        {
+            var plan = StartPlan.Decide(_facts, _settings, _answers);
+            if (plan is not StartPlan.Gather gather)
+            {
+                return plan;
+            }
+
+            await GatherAsync(gather.Step, gather.Member).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Carries out the decision, and stores the member's identity.</summary>
+    /// <exception cref="InvalidDataException">The start is refused, or the cluster does not admit the member; the message says why.</exception>
+    /// <exception cref="StorageException">The start is refused because data is missing or damaged.</exception>
+    public async Task<StartedMember> CarryOutAsync(StartPlan plan)
+    {
+        var outcome = plan switch
+        {
+            StartPlan.Resume resume => Resume(resume),
+            StartPlan.Bootstrap bootstrap => new Outcome(bootstrap.Identity, _facts.Log!.After) { Doubt = bootstrap.Doubt },
+            StartPlan.Restore restore => Restore(restore.Plan) with { Doubt = restore.Doubt },
+            StartPlan.Join join => Join(join),
+            StartPlan.Rejoin { Old: { } old } rejoin => await ReplaceDataAsync(rejoin.Reason, old).ConfigureAwait(false),
+            StartPlan.Rejoin rejoin => await RejoinWithoutDataAsync(rejoin.Reason).ConfigureAwait(false),
+            StartPlan.Refuse refuse => throw refuse.Error,
+            _ => throw new ArgumentException($"{plan} is not a final decision", nameof(plan)),
+        };
+        return await StoreAsync(outcome).ConfigureAwait(false);
+    }
+
+    /// <summary>Releases the incarnation file after a start that has failed.</summary>
+    public void Abandon() => _run?.File.Dispose();
+
+    private async Task GatherAsync(StartStep step, MemberIdentity? member)
+    {
+        switch (step)
+        {
+            case StartStep.AskClusterId:
+                var answer = await Questions(Incarnation.From(host.Clock)).AskAsync(_settings.ElectionTimeout).ConfigureAwait(false);
+                _answers = _answers with { ConfiguredCluster = new PeerAnswers.Reply(answer) };
+                break;
+            case StartStep.OpenLog:
+                _facts = _facts with { Log = TryOpenLog(member) };
+                break;
+            case StartStep.BeginWithoutData:
+                BeginWithoutData();
+                _facts = _facts with { IsRejoining = ReadmissionMarkers.IsRejoining(host.Disk, _settings.DataDir) };
+                break;
+            case StartStep.WaitForBackupDirectory:
+                _answers = _answers with { WhileWaitingForBackups = await FirstStart.WaitForBackupDirectoryAsync().ConfigureAwait(false) };
+                break;
+            case StartStep.ReadBackup:
+                _facts = _facts with { Backup = FirstStart.ReadBackup() };
+                break;
+            case StartStep.WaitForOtherMembers:
+                var reply = await FirstStart.WaitForOtherMembersAsync(member!, _facts.Stored!.HasServed).ConfigureAwait(false);
+                _answers = _answers with { BeforeBootstrap = reply };
+                break;
+            case StartStep.AskToJoin:
+                _answers = _answers with { ForJoin = await FirstStart.AskToJoinAsync().ConfigureAwait(false) };
+                break;
+            case StartStep.FindEarlierBackups:
+                _facts = _facts with { EarlierBackups = FirstStart.FindEarlierBackups(member!) };
+                break;
+            default:
+                throw new ArgumentException($"{step} belongs to {nameof(LockedDirectory)}", nameof(step));
+        }
+    }
+
+    private DiskFacts.OpenedLog TryOpenLog(MemberIdentity? identity)
+    {
+        if (host.SalvagesLog)
+        {
+            StorageVerifier.Salvage(system, _directory);
+        }
+
+        try
+        {
+            return StorageVerifier.Open(system, _settings, _directory, identity);
+        }
+        catch (StorageException lost) when (lost is LostStateException or MissingLogException or DamagedFileException)
+        {
+            return new DiskFacts.OpenedLog(Failure: lost);
+        }
+    }
+
+    /// <summary>Begins the incarnation that the questions to other members carry, and cancels <c>--force-new-cluster</c>.</summary>
+    private void BeginWithoutData()
+    {
+        var run = BeginIncarnation(isFirst: true);
+        if (_settings.ForceNewCluster && !host.IsCopy)
+        {
+            ForcedCluster.Done(disk, _settings);               // a flag that was left in place must not act on the data that the member is about to get
+        }
+
+        _firstStart = new FirstStartFacts(_settings, Questions(run), host, _log);
+    }
+
+    private Outcome Resume(StartPlan.Resume plan)
+    {
+        var log = _facts.Log!;
+        BeginIncarnation(isFirst: plan.Identity?.Log is null && !log.LacksIdentity);
+        return new Outcome(plan.ForcesNewCluster ? Force(plan.Identity) : plan.Identity!, log.After) { Stored = plan.Identity };
+    }
+
+    /// <summary>Returns the identity of a forced start. Without a stored identity the flags name the member; a read-only copy needs no real id.</summary>
+    private MemberIdentity Force(MemberIdentity? identity)
+    {
+        if (host.IsCopy)
+        {
+            return identity ?? new MemberIdentity(new NodeId(1), new ClusterId(1), [], []);
+        }
+
+        identity ??= NewIdentity.FromFlags(_settings) with { Lineage = Lineage.None };
+        var basis = NewIdentity.DrawLineageNumber(host.Seed, identity.Member, Incarnation.From(host.Clock));
+        return ForcedCluster.Begin(disk, _settings, identity, basis, host.Clock.GetUtcNow());
+    }
+
+    private Outcome Restore(RestorePlan plan)
+    {
+        var restored = RestoredBackup.Read(disk, plan, LineageOrigin.RestoreAtStart, [], _settings.RestoreBumpsRevision ? 0 : null, host.Clock);
+        RestoredBackup.Begin(disk, _directory);
+        restored.Save(disk, _directory.SnapPath, host.Clock);
+        if (plan.Damaged.Count > 0)
+        {
+            _log.Warning("newer backups are damaged and were passed over: {0}", string.Join(", ", plan.Damaged));
+        }
+
+        _log.Info("restored a backup: {0} revision {1} keys {2}", plan.Backup.Path, restored.Revision, restored.Keys);
+        _log.Info("the restored cluster has these members: {0}", string.Join(", ", plan.Members.Select(static member => member.Label)));
+        if (plan.Note is { } note)
+        {
+            _log.Warning("{0}", note);
+        }
+
+        return new Outcome(restored.Identity, FoundingCheckpoint.SequenceNr);
+    }
+
+    private Outcome Join(StartPlan.Join plan)
+    {
+        if (plan.SkipsRestore)
+        {
+            _log.Info("the cluster runs already: this member gets its data from the others, and restores no backup");
+        }
+
+        return new Outcome(plan.Identity, _facts.Log!.After);
+    }
+
+    private async Task<Outcome> RejoinWithoutDataAsync(string reason)
+    {
+        ReadmissionMarkers.MarkRejoining(host.Disk, _settings.DataDir);
+        var identity = await new Readmission(_settings, FirstStart.Peers, host, _log).RunAsync(reason).ConfigureAwait(false);
+        return new Outcome(identity, _facts.Log!.After);
+    }
+
+    /// <summary>Has the cluster readmit this member. Only then are the old files set aside, and a new log is opened.</summary>
+    private async Task<Outcome> ReplaceDataAsync(string reason, StartPlan.OldData old)
+    {
+        var peers = Questions(Incarnation.From(host.Clock));
+        SetAsideData.RequireRoom(disk, _directory, old.Identity?.Lineage ?? Lineage.None);
+        peers.Add(old.Identity?.Members ?? []);
+        var identity = await new Readmission(_settings, peers, host, _log).RunAsync(reason, old.MayBeLastCopy ? old.Identity : null).ConfigureAwait(false);
+        SetAsideData.DeleteReplicated(disk, _directory, identity.Lineage);
+        SetAsideData.SetAside(disk, _directory);
+        IdentityFile.Write(disk, _directory.Root, identity);
+        var log = StorageVerifier.Open(system, _settings, _directory, identity);
+        BeginIncarnation(isFirst: true);
+        return new Outcome(identity, log.After) { Stored = identity };
+    }
+
+    /// <summary>Saves the doubt before the identity, so that a crash in between cannot leave a member that votes too early.</summary>
+    private async Task<StartedMember> StoreAsync(Outcome outcome)
+    {
+        var (file, incarnations) = _run!.Value;
+        var identity = outcome.Identity;
+        var doubt = outcome.Doubt ?? (identity is { Log: null, MayHaveServed: true } ? IncarnationRecord.LateStart : null);
+        if (doubt is not null && incarnations.Doubt is null)
+        {
+            incarnations = incarnations with { Doubt = doubt };
+            await file.SaveAsync(incarnations).ConfigureAwait(false);
+        }
+
+        var logId = StorageExtension.For(system).Log!.Wal.LogId;
+        identity = identity.Log == logId ? identity : identity with { Log = logId, LogAfter = outcome.LogAfter };
+        if (identity != outcome.Stored)
+        {
+            IdentityFile.Write(disk, _directory.Root, identity);
+            RestoredBackup.End(disk, _directory);
+        }
+
+        return new StartedMember(_firstStart is null ? _settings : _settings with { ForceNewCluster = false }, identity, incarnations, file);
+    }
+
+    private Incarnation BeginIncarnation(bool isFirst)
+    {
+        var file = IncarnationFile.Begin(disk, _directory, isFirst, host.Clock, host.Executor, out var record);
+        _run = (file, record);
+        if (record.Doubt is not null && !host.IsCopy)
+        {
+            _log.Warning("this member may have forgotten what it voted for and acknowledged: {0}: run {1}", record.Doubt, record.Current.Value);
+        }
+
+        if (!file.NoticesCopies && !host.IsCopy)
+        {
+            _log.Warning(
+                "the file system does not tell when a file was made, so this member cannot notice by itself that its directory was restored from a copy of its files; "
+                + "the other members do if they have heard of a later run or mark of it: {0}", _directory.Root);
+        }
+
+        return record.Current;
+    }
+
+    /// <summary>Logs the events of the first half of the start, which ran before there was a logger.</summary>
+    private void LogDirectory()
+    {
+        if (locked.ForceWarning is { } warning)
+        {
+            _log.Warning("{0}", warning);
+        }
+
+        if (locked.Migrated is { } data)
+        {
+            _log.Info(
+                "took over a data directory of etcd's, whose files keep their places with {0} behind their names: index {1} term {2} revision {3} keys {4} leases {5}",
+                DataDirectory.AsideSuffix, data.Index, data.Term, data.Revision, data.Keys, data.Leases);
+        }
+    }
+
+    private PeerQuestions Questions(Incarnation run) => new(_settings, system, transport, run, host);
+
+    /// <summary>The member that a plan has produced.</summary>
+    /// <param name="Identity">Its identity, which may not name the log yet.</param>
+    /// <param name="LogAfter">The last event before its log begins.</param>
+    private sealed record Outcome(MemberIdentity Identity, long LogAfter)
+    {
+        /// <summary>The content of the identity file; null if there is no usable one.</summary>
+        public MemberIdentity? Stored { get; init; }
+
+        /// <summary>Why the member must hear from the others before it votes; null if it need not.</summary>
+        public string? Doubt { get; init; }
+    }
+}

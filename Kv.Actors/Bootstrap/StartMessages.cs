@@ -1,0 +1,71 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+using Kv.Actors.Peers;
+using Kv.Actors.Settings;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Bootstrap;
+
+/// <summary>The reasons for refusing a start, each with its remedy. Where etcd has a message for the same case, the text begins with it.</summary>
+internal static class StartMessages
+{
+    /// <summary>etcd's message for a removed member.</summary>
+    public const string PermanentlyRemoved = "the member has been permanently removed from the cluster";
+
+    /// <summary>Why a removed member asks to be readmitted.</summary>
+    public static string HoldsRemovedMember(KvSettings settings) =>
+        $"{DataDirectory.RootOf(settings.DataDir)} holds the data of a member that was removed from the cluster";
+
+    /// <summary>The directory belongs to a removed member.</summary>
+    public static string Removed(KvSettings settings)
+    {
+        var root = DataDirectory.RootOf(settings.DataDir);
+        return $"{PermanentlyRemoved}; the data-dir used by this member must be removed: {root}. Set it aside, as it may hold what the others lack: "
+            + $"{RecoveryAdvice.SetAside(root, settings.WalDir, "removed")}. To have the member join again: {Join(settings)}. "
+            + "If the other members are lost and this is the last copy, run kvactors recover here";
+    }
+
+    /// <summary>The member has served before, and has no data now.</summary>
+    public static string HasServed(NodeId member, KvSettings settings) =>
+        $"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold its data: mount the volume of {settings.Name}. "
+        + $"If the data is lost: etcdctl member remove {member}; {Join(settings)}";
+
+    /// <summary>The member was added to a running cluster, but has the flags of an initial member.</summary>
+    public static string WasAdded(NodeId member) =>
+        $"the cluster runs already, and this member cannot bootstrap it again. It was added as {member}: "
+        + "start it with the flags that etcdctl member add printed, --initial-cluster-state=existing among them";
+
+    /// <summary>The cluster has no member with this member's peer URLs.</summary>
+    public static string NotAMember(KvSettings settings, string? whyNotRestored) =>
+        $"the cluster runs already, and this member cannot bootstrap it again. It is not one of it, or no longer: {Join(settings)}{NotRestored(whyNotRestored)}";
+
+    /// <summary>No member has answered a member that joins.</summary>
+    public static string NoAnswer(IEnumerable<string> urls, string? whyNotRestored) =>
+        "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
+        + string.Join(',', urls) + NotRestored(whyNotRestored);
+
+    /// <summary>The flags of a member that joins do not match the cluster's member list.</summary>
+    public static string InvalidPeerUrls(PeerMessage.MemberListResponse answer, string why)
+    {
+        var members = string.Join(' ', answer.Members.Select(static member => string.Join(',', member.PeerUrls)));
+        return $"error validating peerURLs {{ClusterID:{answer.Cluster} Members:[{members}]}}: {why}";
+    }
+
+    /// <summary>How to correct those flags.</summary>
+    /// <param name="self">The member with this member's peer URLs; null if the cluster has none.</param>
+    public static string JoinAdvice(ClusterMember? self, PeerMessage.MemberListResponse answer, KvSettings settings)
+    {
+        if (self is null)
+        {
+            return $"the cluster has no member at this one's peer URL: {Join(settings)}";
+        }
+
+        var members = answer.Members.Select(member =>
+            new InitialMember(member == self ? settings.Name : member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls));
+        return $"the flags have to be those that etcdctl member add printed: use --initial-cluster={InitialCluster.Text(members)}";
+    }
+
+    private static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls);
+
+    private static string NotRestored(string? why) => why is null ? "" : $". This member restores no backup: {why}";
+}
