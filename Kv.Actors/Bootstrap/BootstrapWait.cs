@@ -7,24 +7,24 @@ namespace Kv.Actors.Bootstrap;
 
 /// <summary>The wait of an initial member without data, until another member answers or it may bootstrap the cluster.</summary>
 /// <remarks>
-/// The pods of a StatefulSet are all started alike, those too that are to join a cluster of one. So only the first of them bootstraps, and only when each of the
-/// others has said that it has no data. Any other member bootstraps after a short silence, and learns from its handshakes whether that was right.
+/// All pods of a StatefulSet have the same flags, including those that should join a cluster of one. So only the first pod bootstraps, and only when each
+/// other pod has reported that it has no data. Any other member bootstraps after a short silence; its handshakes later reveal a mistake.
 /// </remarks>
 /// <param name="settings">The settings, with the member list of the first start.</param>
 /// <param name="peers">Asks the other members.</param>
 /// <param name="size">Reads the StatefulSet.</param>
-/// <param name="log">Says what the member waits for.</param>
+/// <param name="log">Gets the reason for each wait.</param>
 internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, ClusterSize size, ILoggingAdapter log)
 {
-    /// <summary>Time within which all pods have to say that they have no data; each does so twice a second.</summary>
+    /// <summary>Time within which all pods must report that they have no data. Each reports twice a second.</summary>
     private static readonly TimeSpan _rollCall = TimeSpan.FromSeconds(3);
 
     private volatile string? _caller;
 
-    /// <summary>Waits.</summary>
+    /// <summary>Waits until another member answers or this one may bootstrap.</summary>
     /// <param name="initial">The identity to bootstrap with.</param>
     /// <param name="hasServed">The last start found out that the member has served before.</param>
-    /// <param name="hasBackups">Backups show that the cluster has run before, and will refuse an empty one.</param>
+    /// <param name="hasBackups">Backups show that the cluster has run before, so a bootstrap will be refused.</param>
     /// <returns>Another member's answer, or else the identity to bootstrap with.</returns>
     public async Task<(PeerMessage.MemberListResponse? Answer, MemberIdentity Initial)> RunAsync(MemberIdentity initial, bool hasServed, bool hasBackups)
     {
@@ -95,13 +95,13 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
             wanted = await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
             if (wanted is null || wanted.Count == 0 || (wanted.Count == 1 && (wanted.Pods > 1 || hasServed)))
             {
-                continue;                                      // pods that are about to end may have the data
+                continue;                                      // pods that are terminating may have the data
             }
 
             var silent = string.Join(' ', roll.Silent(wanted));
             if (silent.Length == 0)
             {
-                // One pod leaves out the other initial members. The cluster's id stays that of all.
+                // A single pod leaves out the other initial members, but keeps the cluster id that the full list gives.
                 return (null, wanted.Count > 1 ? initial : initial with { Founders = [initial.Founders.First(member => member.Id == initial.Member)] });
             }
 
@@ -112,7 +112,7 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
         }
     }
 
-    /// <summary>Asks until a member answers, the time is over, or the question of another member that starts is enough.</summary>
+    /// <summary>Asks until a member answers, the timeout expires, or a question from another starting member ends the wait.</summary>
     private Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout, Predicate<PeerMessage.MemberListRequest> isEnough) =>
         peers.AskAsync(peers.Question with { Name = settings.Name }, message =>
         {

@@ -4,7 +4,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Says which members the cluster shall have: the number in the settings, or what a StatefulSet says, which is asked only when somebody needs to know. Thread-safe.</summary>
+/// <summary>Provides the desired members: the number in the settings, or the pods of a StatefulSet, which is read on demand. Thread-safe.</summary>
 internal sealed class ClusterSize
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
@@ -15,7 +15,7 @@ internal sealed class ClusterSize
     private volatile Reading? _last;
     private volatile string? _failure;
 
-    /// <summary>Reads nothing yet.</summary>
+    /// <summary>Checks the setting without reading the StatefulSet.</summary>
     /// <exception cref="InvalidDataException">The settings name a StatefulSet, and this program cannot read any.</exception>
     public ClusterSize(SizeSetting setting, HostServices host, ILoggingAdapter log)
     {
@@ -29,8 +29,8 @@ internal sealed class ClusterSize
     /// <summary>Whether the members are a StatefulSet's pods.</summary>
     public bool HasNames => _setting.StatefulSet is { Length: > 0 };
 
-    /// <summary>Returns them; null where the settings do not say, or the StatefulSet cannot be read, which is logged.</summary>
-    /// <param name="maxAge">Age up to which an earlier answer will do.</param>
+    /// <summary>Returns the desired members; null if no size is set, or if the StatefulSet cannot be read, which is logged.</summary>
+    /// <param name="maxAge">Maximum age of a cached answer.</param>
     public async Task<WantedMembers?> ReadAsync(TimeSpan maxAge)
     {
         if (!HasNames)
@@ -55,7 +55,7 @@ internal sealed class ClusterSize
             var why = failure is OperationCanceledException ? $"no answer within {_timeout.TotalSeconds:0} s" : failure.Message;
             if (why != _failure)
             {
-                _log.Warning("{0} cannot be read, so no member joins, leaves or founds a cluster for now: {1}", _setting, why);
+                _log.Warning("{0} cannot be read, so no member joins, leaves or bootstraps a cluster for now: {1}", _setting, why);
                 _failure = why;
             }
 

@@ -10,7 +10,7 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Bootstrap;
 
 /// <summary>Summary of the data taken over from etcd, for the log.</summary>
-/// <param name="Index">Raft's index that this member goes on from.</param>
+/// <param name="Index">The Raft index that this member continues from.</param>
 /// <param name="Term">Term of that entry.</param>
 /// <param name="Revision">The store's revision.</param>
 /// <param name="Keys">Live keys.</param>
@@ -18,22 +18,22 @@ namespace Kv.Actors.Bootstrap;
 internal sealed record MigratedEtcdData(ulong Index, ulong Term, long Revision, long Keys, int Leases);
 
 /// <summary>
-/// Converts a data directory of etcd's, made by <c>etcdctl snapshot restore</c> or left by a lone etcd that was stopped, into this
-/// member's own.
+/// Converts an etcd data directory, created by <c>etcdctl snapshot restore</c> or left by a stopped single-member etcd, into this
+/// service's format.
 /// </summary>
 /// <remarks>
-/// The database becomes a first checkpoint, written beside etcd's files, which are then set aside as they were. Only the database is
-/// read: a log with requests that are not in it is refused, for they could not be applied here. Ids and members are the directory's,
-/// whatever the flags say, as in etcd.
+/// The database becomes the first checkpoint. It is written beside etcd's files, which are then renamed but not changed. Only the database is
+/// read, so a log with requests that the database lacks is refused. As in etcd, the ids and members come from the directory,
+/// regardless of the flags.
 /// </remarks>
 internal static class EtcdDataMigration
 {
     /// <summary>Converts the directory if etcd made it; null if it did not.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">The settings, with the directory and the members of the cluster.</param>
-    /// <param name="clock">Dates the checkpoint.</param>
+    /// <param name="clock">Provides the checkpoint's timestamp.</param>
     /// <returns>A summary of the data taken over; null if there was none.</returns>
-    /// <exception cref="ForeignDirectoryException">It cannot be; the message says why, and nothing was changed.</exception>
+    /// <exception cref="ForeignDirectoryException">The directory cannot be converted; the message says why. Nothing was changed.</exception>
     /// <exception cref="DiskLockedException">An etcd is running on it.</exception>
     public static MigratedEtcdData? Run(IDisk disk, KvSettings settings, TimeProvider clock)
     {
@@ -44,24 +44,24 @@ internal static class EtcdDataMigration
         }
 
         var database = $"{path}/member/snap/db";
-        disk.Lock(database).Dispose();                         // etcd holds the same lock while it runs; reading keeps it from starting
+        disk.Lock(database).Dispose();                         // etcd holds the same lock while it runs
         try
         {
             var wal = EtcdWal.Read(disk, settings.WalDir);
             using var reader = new BoltReader(BoltSource.From(disk.Open(database, DiskOpen.Read)));
             IBucketSource source = new BoltBucketSource(reader);
             var metadata = EtcdSchema.ReadMetadata(source);
-            // A log with nothing but membership entries was written by `etcdctl snapshot restore`; the members in the database are then those of the saved cluster.
+            // `etcdctl snapshot restore` writes a log with only membership entries. The database then still lists the members of the saved cluster.
             var isRestored = wal.Entries.All(static entry => entry.IsConfChange);
             Check(path, wal, metadata, isRestored);
             var members = isRestored ? wal.AddedMembers.Select(static json => ClusterMember.FromJson(json.Span)) : EtcdMetadataMapper.MembersOf(metadata).All;
-            var founder = new MemberIdentity(new NodeId(wal.NodeId), new ClusterId(wal.ClusterId), [.. members.OrderBy(static member => member.Id.Value)], []);
-            if (!founder.Founders.Any(member => member.Id == founder.Member))
+            var identity = new MemberIdentity(new NodeId(wal.NodeId), new ClusterId(wal.ClusterId), [.. members.OrderBy(static member => member.Id.Value)], []);
+            if (!identity.Founders.Any(member => member.Id == identity.Member))
             {
-                throw Refused(path, $"its log belongs to member {founder.Member}, which is not among its members");
+                throw Refused(path, $"its log belongs to member {identity.Member}, which is not among its members");
             }
 
-            if (ForeignData.WhyOtherMember(founder, settings) is { } otherMember)
+            if (ForeignData.WhyOtherMember(identity, settings) is { } otherMember)
             {
                 throw Refused(path, otherMember);
             }
@@ -69,7 +69,7 @@ internal static class EtcdDataMigration
             var last = wal.Entries.Count > 0 ? wal.Entries[^1] : new EtcdEntry(wal.SnapshotIndex, wal.SnapshotTerm, false, false);
             var index = Math.Max(1, Math.Max(last.Index, metadata.ConsistentIndex));
             var term = Math.Max(1, last.Term);
-            var checkpoint = FoundingCheckpoint.Create(source, founder, isRestored, index, term, wal.Term);
+            var checkpoint = InitialCheckpoint.Create(source, identity, isRestored, index, term, wal.Term);
             using var held = disk.Lock($"{path}/member/lock");     // another start of this service may have been faster
             if (!DataDirectory.IsEtcds(disk, path))
             {
@@ -77,7 +77,7 @@ internal static class EtcdDataMigration
             }
 
             checkpoint.Save(disk, $"{path}/member/snap", clock);
-            IdentityFile.Write(disk, path, founder with { Lineage = new Lineage(0, LineageOrigin.Restore, checkpoint.Basis).Replacing(metadata.Lineage) });
+            IdentityFile.Write(disk, path, identity with { Lineage = new Lineage(0, LineageOrigin.Restore, checkpoint.Basis).Replacing(metadata.Lineage) });
             DataDirectory.Claim(disk, path);
             var root = checkpoint.Root;
             return new MigratedEtcdData(index, term, root.Kv.CurrentRevision, root.Kv.Stats.Keys, root.Leases.Count);
@@ -92,14 +92,15 @@ internal static class EtcdDataMigration
     {
         if (!isRestored && metadata.Members.Count > 1)
         {
-            throw Refused(path, $"it is one of a cluster of {metadata.Members.Count} that has run: save a snapshot with \"etcdctl snapshot save\" and restore it for each member");
+            throw Refused(path, $"it belongs to a cluster of {metadata.Members.Count} members that has run: "
+                + "save a snapshot with \"etcdctl snapshot save\" and restore it for each member");
         }
 
         var lost = wal.Entries.Where(entry => entry.Index > metadata.ConsistentIndex && entry.IsRequest).ToList();
         if (lost.Count > 0)
         {
-            throw Refused(path, $"its log holds {lost.Count} requests, from index {lost[0].Index}, that its database (index {metadata.ConsistentIndex}) has not: start etcd "
-                + "on it once more and stop it with SIGTERM, or save a snapshot with \"etcdctl snapshot save\" and restore it");
+            throw Refused(path, $"its log holds {lost.Count} requests, from index {lost[0].Index}, that its database (index {metadata.ConsistentIndex}) lacks: "
+                + "start etcd on it once more and stop it with SIGTERM, or save a snapshot with \"etcdctl snapshot save\" and restore it");
         }
     }
 

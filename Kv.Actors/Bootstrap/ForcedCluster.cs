@@ -6,33 +6,32 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Has <c>--force-new-cluster</c> act once: left in the flags, it would throw out at the next start whoever has joined since.</summary>
+/// <summary>Makes <c>--force-new-cluster</c> take effect only once. Otherwise the next start would remove the members that have joined since.</summary>
 /// <remarks>
-/// The file <c>member/kvactors-forced</c> says that it is done. A start without the flag removes it, and the flag counts again. The file <c>member/kvactors-force</c> stands for the flag at
-/// the next start alone.
+/// <c>member/kvactors-forced</c> records that the flag has taken effect. A start without the flag deletes that file, so that the flag works again.
+/// <c>member/kvactors-force</c> replaces the flag for the next start only.
 /// </remarks>
 public static class ForcedCluster
 {
-    /// <summary>Name of the file.</summary>
+    /// <summary>Name of the file which records that the flag has taken effect.</summary>
     public const string FileName = DataLayout.ForceDone;
 
-    /// <summary>Has the next start of a stopped member force a new cluster.</summary>
+    /// <summary>Makes the next start of a stopped member force a new cluster.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="settings">Name the directory.</param>
     /// <param name="lineage">Its first revision and the lineages that it replaces. etcd's flag sets neither.</param>
     internal static void Order(IDisk disk, KvSettings settings, Lineage lineage) =>
         SmallFile.Write(disk, OrderIn(settings), Encoding.UTF8.GetBytes($"next start\n{lineage.ToJson()}"));
 
-    /// <summary>Returns the identity of a forced start: with a new lineage, and for a removed member with a new id, as its old one can never return.</summary>
+    /// <summary>Returns the identity of a forced start. It has a new lineage, and a removed member gets a new id, because ids are never reused.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">The settings.</param>
-    /// <param name="identity">The identity until now.</param>
+    /// <param name="identity">The stored identity.</param>
     /// <param name="basis">A random number.</param>
     /// <param name="now">The time.</param>
     internal static MemberIdentity Begin(IDisk disk, KvSettings settings, MemberIdentity identity, ulong basis, DateTimeOffset now)
     {
         var ordered = Ordered(disk, settings);
-        Order(disk, settings, ordered);                        // a start that a crash interrupts has to be forced again, with the flag or without
+        Order(disk, settings, ordered);                        // after a crash, the next start must be forced too, even without the flag
         var old = identity.Lineage;
         identity = identity with { Lineage = (ordered with { Origin = LineageOrigin.Forced, Basis = basis, Token = old.Token }).Replacing(old) };
         if (!identity.Removed)
@@ -44,10 +43,10 @@ public static class ForcedCluster
         return identity with { Member = self.Id, Removed = false, Founders = [], Known = [self] };
     }
 
-    /// <summary>Returns the settings that hold for this start: without the force if it is done.</summary>
+    /// <summary>Returns the settings for this start, in which <c>--force-new-cluster</c> is set only if it takes effect.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">As configured.</param>
-    /// <param name="warning">What to tell the operator; null for nothing.</param>
+    /// <param name="warning">The warning that the flag is ignored; null if it is not.</param>
     internal static KvSettings Resolve(IDisk disk, KvSettings settings, out string? warning)
     {
         var path = PathIn(settings);
@@ -68,11 +67,12 @@ public static class ForcedCluster
             return settings;
         }
 
-        warning = $"--force-new-cluster is ignored, for it was done at an earlier start, and would remove the members that have joined since: take it out of the flags. To force a new cluster once more, delete {path}";
+        warning = "--force-new-cluster is ignored, because it took effect at an earlier start and would remove the members that have joined since. "
+            + $"Remove it from the flags. To force a new cluster once more, delete {path}";
         return settings with { ForceNewCluster = false };
     }
 
-    /// <summary>Records that a forced member serves as a cluster of one. Its data are all that is left, so they count even if they differed from the others' before.</summary>
+    /// <summary>Records that a forced start is complete. Its data is the only copy left, so the markers against that data are deleted.</summary>
     internal static void Done(IDisk disk, KvSettings settings)
     {
         UnusableData.Unmark(disk, settings.DataDir);

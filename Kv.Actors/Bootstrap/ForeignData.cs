@@ -23,7 +23,7 @@ internal static class ForeignData
 
     /// <summary>The reason to refuse data of a different cluster than that of the members in the settings.</summary>
     public static string OtherCluster(MemberIdentity identity, ClusterId configured, KvSettings settings) =>
-        $"{Holds(identity, settings)} of cluster {identity.Cluster}, and the other members that the settings name are of cluster {configured}: "
+        $"{Holds(identity, settings)} of cluster {identity.Cluster}, and the other members in the settings belong to cluster {configured}: "
         + Remedy(settings);
 
     private static IEnumerable<ClusterMember> Known(MemberIdentity identity) => identity.Founders.Concat(identity.Known);
@@ -36,5 +36,5 @@ internal static class ForeignData
 
     private static string Remedy(KvSettings settings) =>
         $"mount the volume of {settings.Name} there. Nothing was changed. "
-        + $"If {settings.Name} is to begin without data: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "foreign")}";
+        + $"To start {settings.Name} without data: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "foreign")}";
 }

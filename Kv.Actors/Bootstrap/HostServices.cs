@@ -23,13 +23,13 @@ public sealed record HostServices
     /// <summary>Called when the start waits for another process to release the data directory, with the maximum waiting time.</summary>
     public Action<DiskLockedException, TimeSpan>? WaitsForDirectory { get; init; }
 
-    /// <summary>Ends that wait, as the process is told to stop.</summary>
+    /// <summary>Cancelled when the process is told to stop; ends the waits of a start.</summary>
     internal CancellationToken Stopping { get; init; }
 
-    /// <summary>Creates the network that listens on the peer URLs of the settings and connects to other members. Required for a node with peer URLs.</summary>
+    /// <summary>Creates the network that listens on the peer URLs and connects to other members. Required for a node with peer URLs.</summary>
     public Func<KvSettings, IPeerNetwork>? Network { get; init; }
 
-    /// <summary>Reads from Kubernetes which pods a StatefulSet has, by its name; an <see cref="IOException"/> says why it cannot. Required where <c>kv.cluster.size</c> names one.</summary>
+    /// <summary>Reads a StatefulSet from Kubernetes by name, or throws <see cref="IOException"/>. Required if <c>kv.cluster.size</c> names one.</summary>
     public Func<string, CancellationToken, Task<WantedMembers>>? ReadStatefulSet { get; init; }
 
     /// <summary>Replaces <see cref="Network"/> in simulations: carries messages between members.</summary>
@@ -38,10 +38,10 @@ public sealed record HostServices
     /// <summary>The application's actor system that is in the Akka cluster, with the node beside it.</summary>
     internal AkkaSide? Akka { get; init; }
 
-    /// <summary>Whether the node only reads a copy of a stopped member's directory: it accepts incomplete data, applies the whole log and takes no writes.</summary>
+    /// <summary>Whether the node only reads a copy of a stopped member's directory. It then accepts incomplete data and applies the whole log.</summary>
     internal bool IsCopy { get; init; }
 
-    /// <summary>Whether such a copy's damaged log is cut at the damage, instead of given up.</summary>
+    /// <summary>Whether the damaged log of such a copy is truncated at the damage, instead of being ignored.</summary>
     internal bool SalvagesLog { get; init; }
 
     /// <summary>Runs work outside actors: on threads, or on the single thread of a simulation.</summary>

@@ -11,7 +11,7 @@ internal static class IdentityFile
     public static string PathIn(string dataDir) => DataLayout.PathOf(dataDir, DataLayout.Identity);
 
     /// <summary>Reads the identity; null when there is no file, which makes this a first start.</summary>
-    /// <exception cref="DamagedFileException">It is not what was written.</exception>
+    /// <exception cref="DamagedFileException">The file is damaged.</exception>
     public static MemberIdentity? Read(IDisk disk, string dataDir)
     {
         var path = PathIn(dataDir);

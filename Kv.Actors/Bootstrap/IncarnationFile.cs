@@ -28,10 +28,10 @@ internal sealed class IncarnationFile : IDisposable
         _watch = disk.WatchOpens(path);
     }
 
-    /// <summary>Whether the file system tells a directory from a copy of its files.</summary>
+    /// <summary>Whether the file system can distinguish a directory from a copy of its files.</summary>
     public bool NoticesCopies { get; }
 
-    /// <summary>Begins an incarnation: reads the record of the previous one and writes that of this one, which is durable when this returns.</summary>
+    /// <summary>Begins an incarnation: reads the previous record and writes the new one, which is durable when this returns.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">The data directory, open.</param>
     /// <param name="isFirst">The member has no identity yet.</param>
@@ -44,7 +44,7 @@ internal sealed class IncarnationFile : IDisposable
         var besideLog = $"{directory.WalPath}/{DataLayout.Incarnations}";
         var previous = Read(disk, path, out var isCopied);
         record = IncarnationRecord.Next(previous, Incarnation.From(clock), directory.MadeAt, isFirst, ReadIncarnation(disk, besideLog), IdentityOf(disk, besideLog), isCopied);
-        // In this order, so that a crash between any two of them is not taken for a disk that went back in time: see IncarnationRecord.LogIncarnation.
+        // In this order, a crash between any two writes is not mistaken for a rolled-back disk: see IncarnationRecord.LogIncarnation.
         SmallFile.Write(disk, path, record.ToJson);
         SmallFile.Write(disk, besideLog, Encoding.ASCII.GetBytes(record.Current.Value.ToString(CultureInfo.InvariantCulture)));
         record = record with { LogIncarnation = record.Current.Value, LogFile = IdentityOf(disk, besideLog) };
@@ -52,14 +52,14 @@ internal sealed class IncarnationFile : IDisposable
         return new IncarnationFile(disk, path, executor);
     }
 
-    /// <summary>Whether somebody has opened the file since the last call: the directory may have been copied.</summary>
+    /// <summary>Whether another program has opened the file since the last call, so that the directory may have been copied.</summary>
     public bool WasOpened() => _watch?.WasOpened() == true;
 
     /// <inheritdoc/>
     public void Dispose() => _watch?.Dispose();
 
     /// <summary>Replaces the record by a newer one, in the order of the calls. Safe from any thread, and does not block.</summary>
-    /// <returns>Completes once it is durable, which takes as long as the disk does; fails with what the disk reported.</returns>
+    /// <returns>Completes when the record is durable, or fails with the disk's error. There is no timeout.</returns>
     public Task SaveAsync(IncarnationRecord record)
     {
         lock (_lock)
@@ -68,7 +68,7 @@ internal sealed class IncarnationFile : IDisposable
         }
     }
 
-    /// <summary>Waits until the records that were given are written or have failed, for a second at most: the disk may hang.</summary>
+    /// <summary>Waits for the pending writes, but at most a second, because the disk may hang.</summary>
     public async Task DrainAsync(TimeProvider clock)
     {
         Task last;
@@ -77,7 +77,7 @@ internal sealed class IncarnationFile : IDisposable
             last = _lastSave;
         }
 
-        if (_executor.HasThreads)                              // a simulation ends a process's writes with it
+        if (_executor.HasThreads)                              // a simulation cancels the writes of a process that ends
         {
             await last.WaitAsync(TimeSpan.FromSeconds(1), clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -94,7 +94,7 @@ internal sealed class IncarnationFile : IDisposable
     private static ulong ReadIncarnation(IDisk disk, string path) =>
         disk.FileExists(path) && ulong.TryParse(Encoding.ASCII.GetString(SmallFile.Read(disk, path)), NumberStyles.None, CultureInfo.InvariantCulture, out var incarnation) ? incarnation : 0;
 
-    /// <summary>Reads a record. One that cannot be read counts as missing: the member is in doubt and learns from the others how far it was.</summary>
+    /// <summary>Reads a record. A damaged record counts as missing, so the member asks the others how far its log had been.</summary>
     private static IncarnationRecord? Read(IDisk disk, string path, out bool isCopied)
     {
         isCopied = false;

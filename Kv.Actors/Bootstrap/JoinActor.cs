@@ -10,21 +10,21 @@ namespace Kv.Actors.Bootstrap;
 /// <param name="Others">The members to ask.</param>
 /// <param name="Ask">The question, with the URLs for the answer.</param>
 /// <param name="Transport">Connects to them.</param>
-/// <param name="IsEnough">Whether a message ends the asking.</param>
-/// <param name="Answered">Gets the first answer that does; null for another message.</param>
+/// <param name="IsEnough">Whether a message ends the wait.</param>
+/// <param name="Answered">Receives the answer that ends the wait; null if another kind of message ends it.</param>
 /// <param name="Stopped">Completes when the actor has stopped and its connections are closed.</param>
 internal sealed record JoinActorSetup(
     IReadOnlyList<InitialMember> Others, PeerMessage.MemberListRequest Ask, IPeerTransport Transport, Predicate<PeerMessage> IsEnough,
     TaskCompletionSource<PeerMessage.MemberListResponse?> Answered, TaskCompletionSource Stopped)
 {
-    /// <summary>Number of further members that are asked because they ping this one.</summary>
+    /// <summary>Maximum number of additional members that are asked because they ping this one.</summary>
     public int MaxCallers { get; init; }
 }
 
 /// <summary>Asks the members of a cluster for the member list, on behalf of a joining member that does not know its own id yet.</summary>
 /// <remarks>
-/// Until the node starts it is the endpoint of the transport. A late answer to an earlier incarnation is dropped, as it may predate the removal of the member that
-/// was here before.
+/// Until the node starts, this actor is the transport's endpoint. It drops late answers to an earlier incarnation, because they may predate the removal of
+/// the previous member at this URL.
 /// </remarks>
 internal sealed class JoinActor : HandlerActor, IWithTimers
 {

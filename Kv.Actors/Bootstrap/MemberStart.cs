@@ -160,7 +160,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         restored.Save(disk, _directory.SnapPath, host.Clock);
         if (plan.Damaged.Count > 0)
         {
-            _log.Warning("newer backups are damaged and were passed over: {0}", string.Join(", ", plan.Damaged));
+            _log.Warning("newer backups are damaged and were skipped: {0}", string.Join(", ", plan.Damaged));
         }
 
         _log.Info("restored a backup: {0} revision {1} keys {2}", plan.Backup.Path, restored.Revision, restored.Keys);
@@ -170,14 +170,14 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
             _log.Warning("{0}", note);
         }
 
-        return new Outcome(restored.Identity, FoundingCheckpoint.SequenceNr);
+        return new Outcome(restored.Identity, InitialCheckpoint.SequenceNr);
     }
 
     private Outcome Join(StartPlan.Join plan)
     {
         if (plan.SkipsRestore)
         {
-            _log.Info("the cluster runs already: this member gets its data from the others, and restores no backup");
+            _log.Info("the cluster is already running: this member gets its data from the others, and restores no backup");
         }
 
         return new Outcome(plan.Identity, _facts.Log!.After);
@@ -240,8 +240,8 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         if (!file.NoticesCopies && !host.IsCopy)
         {
             _log.Warning(
-                "the file system does not tell when a file was made, so this member cannot notice by itself that its directory was restored from a copy of its files; "
-                + "the other members do if they have heard of a later run or mark of it: {0}", _directory.Root);
+                "the file system does not record creation times, so this member cannot detect that its directory was restored from a copy of its files; "
+                + "the other members detect it if they know a later run or rollback marker: {0}", _directory.Root);
         }
 
         return record.Current;
@@ -258,7 +258,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         if (locked.Migrated is { } data)
         {
             _log.Info(
-                "took over a data directory of etcd's, whose files keep their places with {0} behind their names: index {1} term {2} revision {3} keys {4} leases {5}",
+                "took over an etcd data directory, whose files are kept with the suffix {0}: index {1} term {2} revision {3} keys {4} leases {5}",
                 DataDirectory.AsideSuffix, data.Index, data.Term, data.Revision, data.Keys, data.Leases);
         }
     }

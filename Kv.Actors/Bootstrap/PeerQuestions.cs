@@ -8,8 +8,8 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Asks for the member list before the node has started: the members in the settings, those that become known on the way, and those that call.</summary>
-/// <remarks>The settings of a cluster that has grown or shrunk are outdated, and may name no other member at all. Not thread-safe: one question at a time.</remarks>
+/// <summary>Requests the member list before the node has started. Asks the members in the settings, in earlier answers, and those that call.</summary>
+/// <remarks>The settings of a cluster that has been resized are outdated, and may name no other member. Ask one question at a time.</remarks>
 internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPeerTransport transport, Incarnation incarnation, HostServices host)
 {
     /// <summary>Time after which joining is given up if no member has answered.</summary>
@@ -23,13 +23,13 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     /// <summary>Whether other members can call this one.</summary>
     public bool CanBeCalled => transport is not NoPeerTransport;
 
-    /// <summary>Time within which a running cluster calls each of its members: a ping interval, after a second to reconnect, and as much again to spare.</summary>
+    /// <summary>Time within which a running cluster calls each member: a ping interval, a second to reconnect, and a second of margin.</summary>
     public TimeSpan ListenTime => settings.Peers.PingInterval + TimeSpan.FromSeconds(2);
 
     /// <summary>Whether a member that pings this one is asked too.</summary>
     public bool AsksCallers { get; set; } = settings.ManagesMembers;
 
-    /// <summary>The plain question.</summary>
+    /// <summary>The request for the member list, without options.</summary>
     public PeerMessage.MemberListRequest Question => new([.. settings.AdvertisePeerUrls], incarnation.Value);
 
     /// <summary>Asks these members too from now on.</summary>
@@ -44,21 +44,21 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
         }
     }
 
-    /// <summary>Asks the plain question; null when no member answers in time.</summary>
+    /// <summary>Requests the member list; null if no member answers in time.</summary>
     public Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout) => AskAsync(Question, static message => message is PeerMessage.MemberListResponse, timeout);
 
-    /// <summary>Asks until a message is enough or the time is over.</summary>
+    /// <summary>Repeats a request until a message ends the wait or the timeout expires.</summary>
     /// <param name="ask">The question.</param>
-    /// <param name="isEnough">Sees every answer and every other message that arrives, on an actor's thread.</param>
+    /// <param name="isEnough">Whether a message ends the wait. Called for every message, on an actor's thread.</param>
     /// <param name="timeout">The time limit.</param>
-    /// <returns>The answer that was enough; null for any other message, and after the time limit.</returns>
+    /// <returns>The member list that ended the wait; null if another kind of message did, or after the timeout.</returns>
     public async Task<PeerMessage.MemberListResponse?> AskAsync(PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout)
     {
         var setup = new JoinActorSetup([.. _others], ask, transport, isEnough, host.Executor.Promise<PeerMessage.MemberListResponse?>(), host.Executor.Promise())
         {
             MaxCallers = AsksCallers ? settings.Peers.MaxUnknownMembers : 0,
         };
-        var asking = system.ActorOf(ActorProps.Of(() => new JoinActor(setup)));        // without a name: Akka frees that of the one before a little later
+        var asking = system.ActorOf(ActorProps.Of(() => new JoinActor(setup)));        // unnamed: Akka frees the previous actor's name only later
         try
         {
             var answer = await setup.Answered.Task.WaitAsync(timeout, host.Clock).ConfigureAwait(false);

@@ -7,13 +7,13 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Bootstrap;
 
 /// <summary>
-/// Has the cluster admit a member that has no usable data: waits until the leader has put a learner with a new id in its place, or added one. The old id is gone
-/// then, with all that it has voted and acknowledged.
+/// Asks the cluster to admit a member without usable data, and waits until the leader has added a learner with a new id at its URL. The old id is
+/// removed, so its votes and acknowledgements no longer count.
 /// </summary>
 /// <param name="settings">The settings.</param>
 /// <param name="peers">Asks the other members.</param>
 /// <param name="host">The clock and the disk.</param>
-/// <param name="log">Says what the member waits for.</param>
+/// <param name="log">Gets the reason for each wait.</param>
 internal sealed class Readmission(KvSettings settings, PeerQuestions peers, HostServices host, ILoggingAdapter log)
 {
     private const string Silence = "no other member answers";
@@ -39,7 +39,7 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         log.Warning("this member asks the cluster to admit it without data: {0}", reason);
         _leaderSeen = host.Clock.GetTimestamp();
         var ask = peers.Question with { Rejoins = true, Name = settings.Name, Cluster = old?.Cluster ?? default };
-        var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : _timeout;        // members join one at a time, which may take as long as their data does
+        var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : _timeout;        // members join one at a time, and each first copies the data
         var answer = await peers.AskAsync(ask, message => message is PeerMessage.MemberListResponse list && (IsUnrelated(list, old) || IsAdmitted(list)), patience)
             .ConfigureAwait(false) ?? throw new InvalidDataException(
                 $"{reason}. The cluster has not admitted this member within {_timeout.TotalMinutes:0} minutes: {_wait}. To replace it by hand: "
@@ -82,7 +82,7 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         var here = MemberLists.FindSelf(answer, settings);
         if (here is { IsLearner: true } && InitialCluster.IsBootstrapped(here))
         {
-            ReadmissionMarkers.MarkLearner(host.Disk, settings.DataDir);                 // its new id is a learner in any case
+            ReadmissionMarkers.MarkLearner(host.Disk, settings.DataDir);                 // the new id is always a learner, so only the marker preserves this
         }
 
         return here is not null && !InitialCluster.IsBootstrapped(here);

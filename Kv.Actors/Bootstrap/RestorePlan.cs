@@ -24,7 +24,7 @@ internal sealed record RestorePlan
     /// <summary>The backup.</summary>
     public required StoredBackup Backup { get; init; }
 
-    /// <summary>Newer backups that were passed over, as they are damaged.</summary>
+    /// <summary>Newer backups that were skipped because they are damaged.</summary>
     public required IReadOnlyList<string> Damaged { get; init; }
 
     /// <summary>Backups in the member's backup directory that have later data, newest first.</summary>
@@ -36,13 +36,13 @@ internal sealed record RestorePlan
     /// <summary>The token that their ids are computed with.</summary>
     public required string Token { get; init; }
 
-    /// <summary>The identity of this member in it; null if it is none of them.</summary>
+    /// <summary>This member's identity in the new cluster; null if it is not among the members.</summary>
     public MemberIdentity? Initial { get; init; }
 
     /// <summary>Why this member does not restore the backup; null if it does.</summary>
     public string? WhyNotHere { get; init; }
 
-    /// <summary>For the operator, if the members are not those in the flags; otherwise null.</summary>
+    /// <summary>A warning that the members differ from those in the flags; null if they do not.</summary>
     public string? Note { get; init; }
 
     /// <summary>Names the first of <see cref="Newer"/>, and says how it relates to the backup; null without any.</summary>
@@ -103,7 +103,7 @@ internal sealed record RestorePlan
     /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
     public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.Founders };
 
-    /// <summary>Why the flags cannot be trusted to be the same on every member; null if nothing says so.</summary>
+    /// <summary>Why the flags may differ between the members; null if there is no sign of that.</summary>
     private static string? WhyNotByFlags(KvSettings settings, List<InitialMember> present) =>
         settings.Size.StatefulSet is { Length: > 0 } ? null
         : present.Count > 0 && !HaveSameUrls(present, settings.InitialMembers)

@@ -11,9 +11,9 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>A backup, loaded as the first state of a new cluster.</summary>
 internal sealed class RestoredBackup
 {
-    private readonly FoundingCheckpoint _checkpoint;
+    private readonly InitialCheckpoint _checkpoint;
 
-    private RestoredBackup(MemberIdentity identity, FoundingCheckpoint checkpoint) => (Identity, _checkpoint) = (identity, checkpoint);
+    private RestoredBackup(MemberIdentity identity, InitialCheckpoint checkpoint) => (Identity, _checkpoint) = (identity, checkpoint);
 
     /// <summary>This member's identity in the new cluster, with its pending lineage.</summary>
     public MemberIdentity Identity { get; }
@@ -27,17 +27,17 @@ internal sealed class RestoredBackup
     /// <summary>Number of live keys in it.</summary>
     public long Keys => Root.Kv.Stats.Keys;
 
-    /// <summary>Notes that a restore begins. Without an identity, its checkpoint could not be told from the data of a member that has lost its identity.</summary>
+    /// <summary>Writes the marker of a running restore. Without it, the checkpoint would look like the data of a member that lost its identity.</summary>
     public static void Begin(IDisk disk, DataDirectory directory) => SmallFile.Write(disk, MarkerIn(directory), "until there is an identity\n"u8.ToArray());
 
-    /// <summary>Removes that note, as the member has its identity.</summary>
+    /// <summary>Deletes that marker, once the member has its identity.</summary>
     public static void End(IDisk disk, DataDirectory directory) => DataLayout.DeleteDurably(disk, directory.Root, DataLayout.Restoring);
 
-    /// <summary>Sets aside the checkpoint of a restore that a crash interrupted before the member had an identity: this start restores again.</summary>
+    /// <summary>Sets aside the checkpoint of a restore that crashed before it wrote the identity, so that this start can restore again.</summary>
     public static void SetUnfinishedAside(IDisk disk, KvSettings settings, DataDirectory directory)
     {
         if (settings.RestoreFrom.Length > 0 && disk.FileExists(MarkerIn(directory))
-            && CheckpointFile.List(disk, directory.SnapPath, RaftActor.Id) is [{ SequenceNr: FoundingCheckpoint.SequenceNr } only])
+            && CheckpointFile.List(disk, directory.SnapPath, RaftActor.Id) is [{ SequenceNr: InitialCheckpoint.SequenceNr } only])
         {
             CheckpointFile.SetAside(disk, directory.SnapPath, RaftActor.Id, only);
         }
@@ -46,21 +46,21 @@ internal sealed class RestoredBackup
     /// <summary>Loads the backup of a plan that includes this member.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="plan">The backup and the members.</param>
-    /// <param name="origin">Who asks for the restore.</param>
+    /// <param name="origin">Whether a start or an operator has requested the restore.</param>
     /// <param name="replaced">Lineages that this member had.</param>
-    /// <param name="seenRevision">The highest revision that this member had, which the new one stays above; null keeps the backup's revision.</param>
+    /// <param name="seenRevision">The highest revision that this member has had; the new revision is higher. Null keeps the backup's revision.</param>
     /// <param name="clock">For the revision bump.</param>
     /// <exception cref="InvalidDataException">The backup cannot be read; the message says why.</exception>
     public static RestoredBackup Read(IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock)
     {
         var (path, initial) = (plan.Backup.Path, plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan)));
-        FoundingCheckpoint checkpoint;
+        InitialCheckpoint checkpoint;
         try
         {
             using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
-            checkpoint = FoundingCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1);
+            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1);
         }
         catch (DamagedFileException unreadable)
         {

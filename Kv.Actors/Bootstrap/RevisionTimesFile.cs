@@ -16,24 +16,24 @@ namespace Kv.Actors.Bootstrap;
 ///      36     4  crc        ┘ CRC-32C of these 16 bytes, seeded with the crc before
 ///      40        the next note
 /// </code>
-/// Little-endian. Notes are appended without a sync: a crash of the machine may cost the last ones. Once there are twice as many as are kept, the file is written anew.
+/// Little-endian. Records are appended without a sync, so a power failure may lose the last ones. The file is rewritten when it has twice the kept number.
 /// </remarks>
 internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId cluster, int keeps)
 {
-    /// <summary>Suffix of a file that was put aside.</summary>
+    /// <summary>Suffix of a file that was set aside.</summary>
     public const string AsideSuffix = ".set-aside";
 
     private const int HeaderBytes = 20, NoteBytes = 20;
 
-    /// <summary>Notes that a crash may have cut off or left blank, as the system writes them to disk after half a minute.</summary>
+    /// <summary>Number of records that a crash may have truncated or zeroed, because the system flushes them only after half a minute.</summary>
     private const int MaxTorn = 10;
 
     private static readonly byte[] _magic = [.. "kvtimes"u8, 1];
-    private int _notes = -1;                                   // in the file; -1 when it has to be written anew
+    private int _notes = -1;                                   // records in the file; -1 if it has to be rewritten
     private uint _crc;
 
-    /// <summary>Reads the notes that are whole. A damaged file, or one of something else, is put aside.</summary>
-    /// <param name="problem">What was wrong with it; null for nothing.</param>
+    /// <summary>Reads the complete records. A damaged or foreign file is set aside.</summary>
+    /// <param name="problem">Why the file was set aside; null if it was not.</param>
     /// <exception cref="IOException">The disk fails.</exception>
     public IReadOnlyList<RevisionNote> Read(out string? problem)
     {
@@ -110,18 +110,18 @@ internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId clust
         return content;
     }
 
-    /// <summary>Reads the notes up to the first that is not whole.</summary>
+    /// <summary>Reads the records up to the first incomplete one.</summary>
     /// <param name="content">The file's bytes.</param>
-    /// <param name="cluster">The cluster that it has to be of.</param>
+    /// <param name="cluster">The cluster that the file must belong to.</param>
     /// <param name="notes">Gets the notes.</param>
     /// <param name="crc">Seed for the next note.</param>
-    /// <returns>What is wrong beyond what a crash leaves; null for nothing.</returns>
+    /// <returns>The damage, unless a crash explains it; null for none.</returns>
     internal static string? Parse(ReadOnlySpan<byte> content, ClusterId cluster, List<RevisionNote> notes, out uint crc)
     {
         crc = 0;
         if (content.Length < HeaderBytes || !content[..7].SequenceEqual(_magic.AsSpan(0, 7)) || BinaryPrimitives.ReadUInt32LittleEndian(content[16..]) != Crc32C.Compute(content[..16]))
         {
-            return "it does not begin as such a file does";
+            return "its header is invalid";
         }
 
         if (content[7] != _magic[7])
@@ -131,7 +131,7 @@ internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId clust
 
         if (BinaryPrimitives.ReadUInt64LittleEndian(content[8..]) != cluster.Value)
         {
-            return "it is of another cluster";
+            return "it belongs to another cluster";
         }
 
         crc = BinaryPrimitives.ReadUInt32LittleEndian(content[16..]);

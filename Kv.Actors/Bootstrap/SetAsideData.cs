@@ -7,7 +7,7 @@ using Kv.Persistence.Wal;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Keeps a member's data under other names when it is replaced, and puts it back. The files that are set aside together form a numbered set.</summary>
+/// <summary>Renames a member's data when it is replaced, and puts it back. The files that are set aside together form a numbered set.</summary>
 /// <remarks><code>
 ///  member/snap/….db                   member/snap/….db.set-aside            set 1; set 2 ends in .set-aside-2
 ///  member/wal/0000000000000001.kvwal  member/wal/0000000000000001.kvwal.set-aside
@@ -43,7 +43,7 @@ internal static class SetAsideData
     /// <summary>Deletes the sets of a lineage that runs on other members. A set of any other lineage may be its last copy, and stays.</summary>
     public static void DeleteReplicated(IDisk disk, DataDirectory directory, Lineage running)
     {
-        foreach (var path in Replicated(disk, directory, running).OrderBy(IsIdentity))     // the identity last: it says whose the rest is
+        foreach (var path in Replicated(disk, directory, running).OrderBy(IsIdentity))     // the identity last, because it names the lineage of the other files
         {
             disk.Delete(path);
         }
@@ -52,7 +52,7 @@ internal static class SetAsideData
     /// <summary>Renames all files but the identity, which the caller has to replace.</summary>
     /// <remarks>
     /// Without an identity, a start after a crash might bootstrap a new cluster. With the old one it finds that the log is missing. The newest files are renamed
-    /// first, so that what a crash leaves is known to be incomplete.
+    /// first, so that the files left by a crash are recognised as incomplete.
     /// </remarks>
     /// <returns>The number of the new set; 0 if there was nothing to set aside.</returns>
     public static int SetAside(IDisk disk, DataDirectory directory)
@@ -197,7 +197,7 @@ internal static class SetAsideData
 
     private static List<string> FilesOf(IDisk disk, DataDirectory directory, int set) => [.. Paths(disk, directory).Where(path => SetOf(path) == set)];
 
-    /// <summary>The member's files, set aside or not. The directory for the log may be any, with files of others in it.</summary>
+    /// <summary>The member's files, including those set aside. The log's directory may also contain unrelated files.</summary>
     private static IEnumerable<string> Paths(IDisk disk, DataDirectory directory)
     {
         foreach (var folder in Folders(directory))

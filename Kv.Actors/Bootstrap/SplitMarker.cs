@@ -5,7 +5,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>The file <c>member/kvactors-split</c>: the member's lineage has lost to another one. It holds the reason, with which later starts are refused.</summary>
+/// <summary>The marker file <c>member/kvactors-split</c>: the member's lineage has lost to another one. It contains the reason to refuse a start.</summary>
 /// <remarks>Without it, a restarted member would serve again until it next meets the other lineage.</remarks>
 internal static class SplitMarker
 {
@@ -26,7 +26,7 @@ internal static class SplitMarker
             + $"then delete {PathIn(data)} and start {settings.Name} again";
     }
 
-    /// <summary>Explains why data that was put back does not simply start: clients and backups have seen the lineage that came after it.</summary>
+    /// <summary>Explains why data that was put back cannot simply start: clients and backups have seen a later lineage.</summary>
     public static string PutBackReason(Lineage displaced, KvSettings settings) =>
         $"the data of {settings.Name} was put back in place of lineage {displaced.Description}, which has served since. "
         + "To continue with it, stop all members, run kvactors recover on one of them, and add the others again without data";

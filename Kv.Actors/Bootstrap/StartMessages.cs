@@ -20,8 +20,8 @@ internal static class StartMessages
     public static string Removed(KvSettings settings)
     {
         var root = DataDirectory.RootOf(settings.DataDir);
-        return $"{PermanentlyRemoved}; the data-dir used by this member must be removed: {root}. Set it aside, as it may hold what the others lack: "
-            + $"{RecoveryAdvice.SetAside(root, settings.WalDir, "removed")}. To have the member join again: {Join(settings)}. "
+        return $"{PermanentlyRemoved}; the data-dir used by this member must be removed: {root}. Set it aside, as it may hold writes that the others lack: "
+            + $"{RecoveryAdvice.SetAside(root, settings.WalDir, "removed")}. To add the member again: {Join(settings)}. "
             + "If the other members are lost and this is the last copy, run kvactors recover here";
     }
 
@@ -32,12 +32,13 @@ internal static class StartMessages
 
     /// <summary>The member was added to a running cluster, but has the flags of an initial member.</summary>
     public static string WasAdded(NodeId member) =>
-        $"the cluster runs already, and this member cannot bootstrap it again. It was added as {member}: "
-        + "start it with the flags that etcdctl member add printed, --initial-cluster-state=existing among them";
+        $"the cluster is already running, and this member cannot bootstrap it again. It was added as {member}: "
+        + "start it with the flags that etcdctl member add printed, including --initial-cluster-state=existing";
 
     /// <summary>The cluster has no member with this member's peer URLs.</summary>
     public static string NotAMember(KvSettings settings, string? whyNotRestored) =>
-        $"the cluster runs already, and this member cannot bootstrap it again. It is not one of it, or no longer: {Join(settings)}{NotRestored(whyNotRestored)}";
+        $"the cluster is already running, and this member cannot bootstrap it again. It is not in the cluster's member list: {Join(settings)}"
+        + NotRestored(whyNotRestored);
 
     /// <summary>No member has answered a member that joins.</summary>
     public static string NoAnswer(IEnumerable<string> urls, string? whyNotRestored) =>
@@ -57,12 +58,12 @@ internal static class StartMessages
     {
         if (self is null)
         {
-            return $"the cluster has no member at this one's peer URL: {Join(settings)}";
+            return $"the cluster has no member at this member's peer URL: {Join(settings)}";
         }
 
         var members = answer.Members.Select(member =>
             new InitialMember(member == self ? settings.Name : member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls));
-        return $"the flags have to be those that etcdctl member add printed: use --initial-cluster={InitialCluster.Text(members)}";
+        return $"the flags must be those that etcdctl member add printed: use --initial-cluster={InitialCluster.Text(members)}";
     }
 
     private static string Join(KvSettings settings) => RecoveryAdvice.Join(settings.Name, settings.AdvertisePeerUrls);

@@ -13,15 +13,15 @@ namespace Kv.Actors.Bootstrap;
 
 /// <summary>Opens a member's log and verifies, before the node starts, that identity, log and checkpoints belong together and are complete.</summary>
 /// <remarks>
-/// A member that lost one of them has forgotten what it voted for and acknowledged, so it does not start. With <c>--force-new-cluster</c> it goes on
+/// A member that has lost one of them may have forgotten its votes and acknowledgements, so it does not start. With <c>--force-new-cluster</c> it continues
 /// from the newest checkpoint, and the log says what may be missing.
 /// <code>
 ///  identity    log                          checkpoints         start
 ///  none        none, or without events      none                a first one, or one that a crash interrupted
-///  none        with events                  any                 refused: whose are they?
+///  none        with events                  any                 refused: the owner is unknown
 ///  names log   missing, damaged, another    any                 refused
 ///  names log   ends before a checkpoint     that one            refused: the log is an old copy
-///  names log   begins after event N         none from N on      refused: what the log goes on from is lost
+///  names log   begins after event N         none from N on      refused: the checkpoint before the log is lost
 /// </code></remarks>
 internal static class StorageVerifier
 {
@@ -31,7 +31,7 @@ internal static class StorageVerifier
     /// <param name="directory">The data directory, open.</param>
     /// <param name="identity">The content of the identity file; null without one.</param>
     /// <exception cref="StorageException">Something is missing or damaged; the message names it and the way out.</exception>
-    /// <exception cref="InvalidDataException">So much is missing that nothing can go on from it.</exception>
+    /// <exception cref="InvalidDataException">Too much is missing even for a forced start.</exception>
     public static DiskFacts.OpenedLog Open(ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity)
     {
         var storage = StorageExtension.For(system);
@@ -67,18 +67,18 @@ internal static class StorageVerifier
             if (newest == 0)
             {
                 throw new InvalidDataException(
-                    $"nothing is left that a new cluster could be forced from, no checkpoint among it: {Reason(lost)}. "
+                    $"a new cluster cannot be forced, because the log is unusable and there is no checkpoint: {Reason(lost)}. "
                     + $"To save the part of the log that can be read: {RecoveryAdvice.Save(directory.Root, directory.WalPath)}");
             }
 
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
-            Warn(system, lost, $"this member goes on from its newest checkpoint, of event {newest}, and what was written after it is gone");
+            Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");
             return new DiskFacts.OpenedLog(newest, LacksIdentity: identity is null);
         }
     }
 
-    /// <summary>Cuts the log of a copy where it is damaged, so that the records before the damage can be read.</summary>
+    /// <summary>Truncates the log of a copy at the damage, so that the records before it can be read.</summary>
     public static void Salvage(ActorSystem system, DataDirectory directory)
     {
         var disk = StorageExtension.For(system).Disk;
@@ -90,7 +90,7 @@ internal static class StorageVerifier
         {
             if (damaged.Offset <= SegmentHeader.Bytes || !disk.FileExists(damaged.File))
             {
-                return;                                        // no record of that segment can be read, and the one before it asks for a successor
+                return;                                        // the segment has no readable record, but the previous segment requires it
             }
 
             foreach (var later in disk.List(directory.WalPath).Where(name => name.EndsWith(".kvwal", StringComparison.Ordinal)
@@ -103,7 +103,7 @@ internal static class StorageVerifier
             var length = segment.Length;
             segment.SetLength(damaged.Offset);
             segment.SetLength(length);
-            Warn(system, damaged, "the log is read up to the damage, and what was written after it is missing");
+            Warn(system, damaged, "the log is read up to the damage, and later writes are missing");
         }
     }
 
@@ -112,8 +112,8 @@ internal static class StorageVerifier
         var (highest, deletedTo) = (log.Highest(RaftActor.Id), log.DeletedTo(RaftActor.Id));
         if (identity?.Log is null)
         {
-            return highest > 0 ? $"{directory.WalPath} holds a log of {highest} events, but {directory.Root} does not say of which member"
-                : identity is null && newestCheckpoint > 0 ? $"{directory.SnapPath} holds checkpoints, but {directory.Root} does not say of which member"
+            return highest > 0 ? $"{directory.WalPath} holds a log of {highest} events, but {directory.Root} has no member identity for it"
+                : identity is null && newestCheckpoint > 0 ? $"{directory.SnapPath} holds checkpoints, but {directory.Root} has no member identity for them"
                 : null;
         }
 
@@ -123,7 +123,7 @@ internal static class StorageVerifier
         }
 
         return newestCheckpoint < Math.Max(deletedTo, identity.LogAfter)
-            ? $"the log in {directory.WalPath} goes on from a checkpoint of event {Math.Max(deletedTo, identity.LogAfter)} or later, which {directory.SnapPath} does not hold"
+            ? $"the log in {directory.WalPath} continues from a checkpoint of event {Math.Max(deletedTo, identity.LogAfter)} or later, which {directory.SnapPath} does not hold"
             : null;
     }
 

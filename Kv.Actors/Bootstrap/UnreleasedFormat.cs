@@ -6,7 +6,7 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>The data directories of builds from before the first release, whose format file says 1 too.</summary>
 internal static class UnreleasedFormat
 {
-    /// <summary>Refuses such a directory. It only looks, and changes nothing.</summary>
+    /// <summary>Refuses such a directory. Changes nothing.</summary>
     /// <remarks>
     /// They are recognized by their identity, which names no log, and by the name of the file that locked their log. A release writes an identity without a log only
     /// where the log has yet to be made, and its own lock file has another name.
@@ -14,7 +14,7 @@ internal static class UnreleasedFormat
     /// <param name="disk">The disk.</param>
     /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory.</param>
-    /// <exception cref="ForeignDirectoryException">It is one; the message names the way to take its content over.</exception>
+    /// <exception cref="ForeignDirectoryException">The directory has that format; the message explains how to migrate it.</exception>
     public static void Refuse(IDisk disk, string dataDir, string walDir)
     {
         if (!disk.FileExists($"{walDir}/lock") || IdentityFile.Read(disk, dataDir) is not { Log: null })
@@ -25,8 +25,11 @@ internal static class UnreleasedFormat
         var inTheWay = $"{walDir}/{WalDirectory.LockName}";
         throw new ForeignDirectoryException(
             dataDir,
-            "a build from before the first release wrote it, in a format that no release reads. Nothing in it was changed. To go on with its keys, start that build on it once more"
+            "a build from before the first release wrote it, in a format that no release reads. Nothing in it was changed. "
+            + "To keep its keys, start that build on it once more"
             + (disk.FileExists(inTheWay) ? $" (delete {inTheWay} first: it is empty, a later build left it there, and that build stops at it)" : "")
-            + ", save a snapshot of it (etcdctl snapshot save backup.db), restore that into a new directory (etcdutl snapshot restore backup.db --data-dir NEW, and the --name, --initial-cluster and --initial-advertise-peer-urls given here) and start this release on it");
+            + ", save a snapshot of it (etcdctl snapshot save backup.db), restore that into a new directory "
+            + "(etcdutl snapshot restore backup.db --data-dir NEW, and the --name, --initial-cluster and --initial-advertise-peer-urls given here) "
+            + "and start this release on it");
     }
 }

@@ -7,17 +7,17 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Carries out what <see cref="ClusterJudge"/> decides: keeps the node's lease, joins, removes others, and stops the actor system when it has to leave.</summary>
-/// <remarks>It looks ten times a second, as reading the store's state costs next to nothing. One request to the store is under way at a time.</remarks>
+/// <summary>Carries out the decisions of <see cref="ClusterJudge"/>: keeps the node's lease, joins, removes other nodes, and stops the actor system.</summary>
+/// <remarks>It polls ten times a second, because reading the store's state is cheap. At most one request to the store is pending.</remarks>
 internal sealed class JudgeActor : UntypedActor, IWithTimers
 {
-    /// <summary>Its own thread, so that no other actor holds up the lease.</summary>
+    /// <summary>A dedicated thread, so that no other actor delays the renewal of the lease.</summary>
     public const string Dispatcher = "kv.judge-dispatcher";
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Time between two looks from which on the process must have stood still.</summary>
-    private static readonly TimeSpan _standstill = TimeSpan.FromSeconds(1);
+    /// <summary>A gap between two ticks of at least this length means that the process was paused.</summary>
+    private static readonly TimeSpan _pauseThreshold = TimeSpan.FromSeconds(1);
 
     /// <summary>Time after which an attempt to join is repeated, through another node if there is one.</summary>
     private static readonly TimeSpan _joinAgain = TimeSpan.FromSeconds(2);
@@ -28,15 +28,14 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<int> _quarantined = [];
     private ClusterJudge _judge;
-    private IClusterStore _store = null!;                       // there before the first look
-    private IReadOnlyList<AkkaMember> _unconfirmed = [];        // as of when the store was asked about them
-    private bool _isAsking;
+    private IClusterStore _store = null!;                       // set before the first tick
+    private IReadOnlyList<AkkaMember> _unconfirmed = [];        // the members at the time of the pending read
+    private State _state;
     private int _attempts;
-    private bool _isLeaving;
-    private MonotonicTime? _lookedAt;
-    private TimeSpan _stoodStill;                               // since the lease was last certain
+    private MonotonicTime? _lastTick;
+    private TimeSpan _pausedFor;                                 // the last pause since the lease was known to be valid
     private string? _obstacle;
-    private string _doubt = "";                                 // why this node may have to begin anew
+    private string _doubt = "";                                 // why this node may have to restart its join
     private (string Through, MonotonicTime At, int Attempts) _joined;
 
     /// <summary>Waits for the store.</summary>
@@ -49,6 +48,18 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
             Akka = typeof(Cluster).Assembly.GetName().Version?.ToString(3) ?? "",
         };
         _judge = new ClusterJudge(_self);
+    }
+
+    private enum State
+    {
+        /// <summary>No request is pending, so the actor may send one.</summary>
+        Idle,
+
+        /// <summary>A request to the store or to Akka is pending.</summary>
+        AwaitingAnswer,
+
+        /// <summary>The actor system is stopping. The actor makes no further decisions.</summary>
+        Leaving,
     }
 
     /// <inheritdoc/>
@@ -76,18 +87,18 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
         {
             case IClusterStore store:
                 _store = store;
-                Timers.StartPeriodicTimer(nameof(Look), Look.Instance, TimeSpan.Zero, _interval);
+                Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TimeSpan.Zero, _interval);
                 break;
-            case Look:
-                NoteStandstill();
+            case Tick:
+                DetectPause();
                 Decide(_store.Current, Members(), isCertain: false);
                 break;
             case ClusterView view:
-                _isAsking = false;
+                EndRequest();
                 Decide(view, _unconfirmed, isCertain: true);
                 break;
             case Written written:
-                _isAsking = false;
+                EndRequest();
                 if (written.Revision > 0)
                 {
                     _judge.Entered(written.Revision);
@@ -95,14 +106,14 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
                 break;
             case Status.Failure failed:
-                _isAsking = false;
+                EndRequest();
                 _log.Debug("the store does not answer the Akka cluster's node: {0}", failed.Cause.GetBaseException().Message);
                 break;
             case ClusterEvent.CurrentClusterState { Members.Count: 0 }:
                 BeginAnew();
                 break;
             case ClusterEvent.CurrentClusterState:
-                Leave(_doubt);                                  // it was let in, and others may count on it
+                Leave(_doubt);                                  // it has already joined, and other nodes may depend on it
                 break;
             case ThisActorSystemQuarantinedEvent quarantined:
                 Leave($"{NameOf(quarantined.RemoteAddress)} takes no more messages from it");
@@ -115,7 +126,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
     private void Decide(ClusterView view, IReadOnlyList<AkkaMember> members, bool isCertain)
     {
-        if (_isLeaving)
+        if (_state == State.Leaving)
         {
             return;
         }
@@ -132,7 +143,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
             case JudgeStep.Wait wait:
                 Explain(wait.Obstacle);
                 break;
-            case JudgeStep.BeginAnew anew when !_isAsking:
+            case JudgeStep.BeginAnew anew when _state == State.Idle:
                 Withdraw(anew.Reason);
                 break;
             case JudgeStep.Join join:
@@ -144,7 +155,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
             case JudgeStep.Leave leave:
                 Leave(leave.Reason);
                 break;
-            case JudgeStep.Enter enter when !_isAsking:
+            case JudgeStep.Enter enter when _state == State.Idle:
                 Explain(null);
                 if (enter.Note is not null)
                 {
@@ -153,14 +164,14 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
                 Ask(EnterAsync(enter));
                 break;
-            case JudgeStep.Update update when !_isAsking:
+            case JudgeStep.Update update when _state == State.Idle:
                 Ask(WriteAsync(new ClusterWrite(update.Node, 0) { Unchanged = [update.Node] }));
                 break;
-            case JudgeStep.AskOut asked when !_isAsking:
+            case JudgeStep.AskOut asked when _state == State.Idle:
                 _log.Warning("the Akka cluster's node {0} is asked to leave and come back, as others cannot reach it", asked.Node.Address);
                 Ask(WriteAsync(new ClusterWrite(asked.Node, 0) { Unchanged = asked.Seen.Nodes }));
                 break;
-            case JudgeStep.Confirm when !_isAsking:
+            case JudgeStep.Confirm when _state == State.Idle:
                 _unconfirmed = members;
                 Ask(_store.ReadAsync());
                 break;
@@ -169,43 +180,45 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Notes for how long the process had no time on a processor, which explains a lost lease.</summary>
-    private void NoteStandstill()
+    /// <summary>Records how long the process was paused, which explains a lost lease.</summary>
+    private void DetectPause()
     {
         var now = MonotonicTime.Now(_setup.Clock);
-        if (_lookedAt is { } last && now.Since(last) is var gap && gap >= _standstill)
+        if (_lastTick is { } last && now.Since(last) is var gap && gap >= _pauseThreshold)
         {
-            _stoodStill = gap;
+            _pausedFor = gap;
         }
         else if (_setup.Fence.IsOpen)
         {
-            _stoodStill = TimeSpan.Zero;
+            _pausedFor = TimeSpan.Zero;
         }
 
-        _lookedAt = now;
+        _lastTick = now;
     }
 
-    private string WhyLate() => _stoodStill == TimeSpan.Zero
+    private string WhyLate() => _pausedFor == TimeSpan.Zero
         ? "it could not renew its lease in time"
-        : string.Create(CultureInfo.InvariantCulture, $"its process stood still for {_stoodStill.TotalSeconds:0.0} s, and could not renew its lease in time");
+        : string.Create(CultureInfo.InvariantCulture, $"its process stood still for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
 
-    /// <summary>Sends itself the answer of the store, or its failure.</summary>
+    private void EndRequest() => _state = _state == State.Leaving ? State.Leaving : State.Idle;
+
+    /// <summary>Pipes the store's answer, or its failure, to this actor.</summary>
     private void Ask<T>(Task<T> answer)
     {
-        _isAsking = true;
+        _state = State.AwaitingAnswer;
         answer.PipeTo(Self);
     }
 
     private async Task<Written> EnterAsync(JudgeStep.Enter enter)
     {
-        // Before the write: its answer may be lost.
+        // The lease is stored before the write, whose answer may be lost.
         var lease = _setup.Fence.Lease ??= await _store.GrantAsync(_setup.Lease).ConfigureAwait(false);
         IReadOnlyList<ClusterNode> unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }];
         var revision = await _store.WriteAsync(new ClusterWrite(enter.Node, lease.Id) { IsFirst = enter.Through is null, Unchanged = unchanged }).ConfigureAwait(false);
         return new Written(revision);
     }
 
-    /// <summary>Changes a key of a node that has entered; a later look shows the result.</summary>
+    /// <summary>Changes the key of a registered node; a later tick sees the result.</summary>
     private async Task<Written> WriteAsync(ClusterWrite write)
     {
         await _store.WriteAsync(write).ConfigureAwait(false);
@@ -220,28 +233,28 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
             return;
         }
 
-        // Through one node at a time, beginning with the last in the list: Akka can be told to give up such an attempt (Withdraw), and one through several seed nodes it cannot.
+        // Joins through one node at a time, the last one first. Akka can cancel such an attempt (Withdraw), but not one with several seed nodes.
         _joined = (names, now, _joined.Attempts + 1);
         _cluster.Join(through.Count == 0 ? _cluster.SelfAddress : AddressOf(through[through.Count - 1 - ((_joined.Attempts - 1) % through.Count)]));
     }
 
-    /// <summary>Ends the attempt to join, and asks Akka whether it had success before it heard of that.</summary>
+    /// <summary>Cancels the attempt to join, and asks Akka whether the attempt had already succeeded.</summary>
     private void Withdraw(string reason)
     {
-        (_isAsking, _doubt) = (true, reason);
+        (_state, _doubt) = (State.AwaitingAnswer, reason);
         if (_joined.Attempts > 0)
         {
-            // Akka refuses this, which ends the attempt before it. The name is in the line that Akka logs.
+            // Akka refuses this address, which cancels the previous attempt. The name appears in Akka's log line.
             _cluster.Join(new Address(_cluster.SelfAddress.Protocol, "nobody, as this node begins anew", _cluster.SelfAddress.Host, _cluster.SelfAddress.Port));
         }
 
         _cluster.SendCurrentClusterState(Self);
     }
 
-    /// <summary>Gives the entry back and begins anew, as this node is in no cluster. Nobody depends on its lease, so its actors go on.</summary>
+    /// <summary>Releases the node's registration and restarts the join. No other node depends on its lease yet, so its actors keep running.</summary>
     private void BeginAnew()
     {
-        if (_isLeaving)
+        if (_state == State.Leaving)
         {
             return;
         }
@@ -282,14 +295,14 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
     private void Leave(string reason)
     {
-        if (_isLeaving)
+        if (_state == State.Leaving)
         {
             return;
         }
 
         if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
         {
-            _isLeaving = true;                                 // it stops in order already, and the others were faster
+            _state = State.Leaving;                            // a graceful shutdown is running, and the others removed it first
             _setup.Fence.Close();
             return;
         }
@@ -300,15 +313,15 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
     private void Stop(string reason)
     {
-        _isLeaving = true;
+        _state = State.Leaving;
         _setup.Fence.Close();
         _setup.Left.TrySetResult(reason);
 
-        // Not in order, which takes time, and needs actors that handle messages.
+        // Skips the graceful phases, which take time and need actors that still handle messages.
         _ = CoordinatedShutdown.Get(Context.System).Run(OutOfCluster.Instance, CoordinatedShutdown.PhaseActorSystemTerminate);
     }
 
-    /// <summary>Logs what keeps the node out, once.</summary>
+    /// <summary>Logs once why the node cannot join.</summary>
     private void Explain(string? obstacle)
     {
         if (obstacle is not null && obstacle != _obstacle)
@@ -334,7 +347,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
     /// <param name="Revision">The revision at which this node entered; 0 when it did not, or had before.</param>
     private sealed record Written(long Revision);
 
-    /// <summary>The reason of the shutdown. With Akka's own for a node that is down, Akka.Hosting would set an exit code of its own.</summary>
+    /// <summary>The shutdown reason. With Akka's reason for a downed node, Akka.Hosting would set its own exit code.</summary>
     private sealed class OutOfCluster : CoordinatedShutdown.Reason
     {
         public static readonly OutOfCluster Instance = new();
@@ -342,8 +355,8 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
         public override int ExitCode => 1;
     }
 
-    private sealed record Look
+    private sealed record Tick
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

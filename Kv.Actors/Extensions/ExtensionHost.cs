@@ -13,7 +13,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>Gives extensions the node's parts, and starts them when the node is ready.</summary>
+/// <summary>Provides extensions with their services, and starts them when the member is published.</summary>
 internal sealed class ExtensionHost : NodeFeature
 {
     private readonly NodeSetup _setup;
@@ -45,7 +45,7 @@ internal sealed class ExtensionHost : NodeFeature
         var types = _areInCluster ? [] : Types;
         _actor = new(() =>
         {
-            setup.Member.Audience.Join();                      // they may wait for the next change without a word
+            setup.Member.Audience.Join();                      // extensions may wait for changes without subscribing
             return actors.Start(ActorProps.Of(() => new ExtensionsActor(services, types)), "extensions");
         });
         _context = new(() => new KvContext(
@@ -55,10 +55,10 @@ internal sealed class ExtensionHost : NodeFeature
     /// <summary>The operator's actors.</summary>
     public IReadOnlyList<ExtensionType> Types { get; }
 
-    /// <summary>The parts of the node that extensions reach.</summary>
+    /// <summary>The services that extensions use.</summary>
     public ExtensionServices Services { get; }
 
-    /// <summary>The context of whoever started the node.</summary>
+    /// <summary>The context of the application that hosts the node.</summary>
     public KvContext Context => _context.Value;
 
     /// <summary>Starts the extensions, if there are any. Repeating it changes nothing.</summary>
@@ -89,7 +89,7 @@ internal sealed class ExtensionHost : NodeFeature
     public IActorRef? Supervisor => _actor.IsValueCreated ? _actor.Value : null;
 
     /// <summary>Stops the extensions, and waits for some seconds until they have ended.</summary>
-    /// <param name="isLast">Whether one that has not is left behind, and the log says so.</param>
+    /// <param name="isLast">Whether an extension that has not stopped is abandoned, with a warning.</param>
     /// <returns>Whether all have ended.</returns>
     public Task<bool> StopExtensionsAsync(bool isLast)
     {
@@ -103,8 +103,8 @@ internal sealed class ExtensionHost : NodeFeature
         return done.Task;
     }
 
-    /// <summary>Stops the extension that an exception comes from which nobody caught, on a thread of its own or in an <c>async void</c> method. It starts again like one that failed.</summary>
-    /// <returns>Whether there is one, so that the process may go on.</returns>
+    /// <summary>Restarts the extension that an unhandled exception comes from, for example on its own thread or in an <c>async void</c> method.</summary>
+    /// <returns>Whether the exception came from an extension, so that the process can continue.</returns>
     public bool TakeUnhandled(Exception failure) => RuntimeBuild.LoadsCode && StopCulprit(failure);
 
     [RequiresUnreferencedCode("It looks for the extension's methods in the stack trace.")]

@@ -92,16 +92,16 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>All metrics of the node.</summary>
     public NodeMetrics Metrics => _setup.Shared.Metrics;
 
-    /// <summary>Finds the state for linearizable reads.</summary>
+    /// <summary>Serves linearizable reads.</summary>
     public LinearizableReader Reads => _parts.Reads;
 
-    /// <summary>Calls about leases.</summary>
+    /// <summary>Handles lease calls.</summary>
     public LeaseClient Leases => _parts.Leases;
 
     /// <summary>Adds, changes and removes members.</summary>
     public MembershipService Membership => _parts.Membership;
 
-    /// <summary>The service as an extension uses it, for actors that whoever started the node runs beside it.</summary>
+    /// <summary>The extension API, for the actors of the application that hosts the node.</summary>
     public KvContext Context => _extensions.Context;
 
     /// <summary>The parameters of the node's parts.</summary>
@@ -113,7 +113,7 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>Reads and writes for the plug-ins of Akka.Persistence.</summary>
     internal ExtensionServices Services => _extensions.Services;
 
-    /// <summary>Replicates what is copied from another etcd cluster.</summary>
+    /// <summary>Replicates the data copied from another etcd cluster.</summary>
     public TakeoverReplicator Takeover { get; }
 
     /// <summary>The handlers of other members' calls.</summary>
@@ -122,7 +122,7 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>The actor system, for extensions and tests.</summary>
     public ActorSystem System => _parts.System;
 
-    /// <summary>This member's actor system in the Akka cluster; null when there is none, or for the moment in which a new one takes its place.</summary>
+    /// <summary>This member's actor system in the Akka cluster; null if there is none, and while it is being replaced.</summary>
     internal ActorSystem? ClusterSystem => AkkaCluster.System;
 
     /// <summary>The member's part in the Akka cluster.</summary>
@@ -144,7 +144,7 @@ public sealed partial class KvNode : IAsyncDisposable
     public long FailedProposals => _setup.Proposer.Failed;
 
     /// <summary>Starts a member on its data directory. It is not ready before <see cref="PublishAsync()"/> is done.</summary>
-    /// <param name="hocon">HOCON texts over <c>hocon/reference.conf</c>, the strongest first.</param>
+    /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
     /// <param name="metrics">The metrics that it updates.</param>
     /// <param name="host">The disk, clock, network and threads that it uses.</param>
     /// <exception cref="StorageException">The data directory is in use, not writable, or not this service's; the message says which.</exception>
@@ -157,7 +157,7 @@ public sealed partial class KvNode : IAsyncDisposable
         return NodeBootstrapper.StartAsync(NodeBootstrapper.Merge(hocon), null, metrics, host);
     }
 
-    /// <summary>Starts a member in an actor system that has other actors too. One node a system, once. Otherwise as <see cref="StartAsync(IReadOnlyList{string}, NodeMetrics, HostServices)"/>.</summary>
+    /// <summary>Starts a member in an existing actor system. An actor system can run only one node, and only once.</summary>
     /// <param name="system">Configured by <see cref="ConfigFor"/>, besides its own settings.</param>
     /// <param name="metrics">The metrics that it updates.</param>
     /// <param name="host">The disk, clock, network and threads that it uses.</param>
@@ -171,8 +171,8 @@ public sealed partial class KvNode : IAsyncDisposable
             : throw new InvalidDataException($"the actor system {system.Name} is not configured for a node: add {nameof(KvNode)}.{nameof(ConfigFor)}(...) to its configuration");
     }
 
-    /// <summary>Creates the configuration that an actor system needs to have a node in it. It leaves the system's own settings as they are.</summary>
-    /// <param name="hocon">HOCON texts over <c>hocon/reference.conf</c>, the strongest first.</param>
+    /// <summary>Creates the configuration that an actor system needs to run a node. The system's own settings stay unchanged.</summary>
+    /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
     /// <exception cref="InvalidDataException">A setting is missing or out of bounds; the message names it.</exception>
     public static Akka.Configuration.Config ConfigFor(params IReadOnlyList<string> hocon) => NodeBootstrapper.ConfigFor(hocon);
 
@@ -181,21 +181,21 @@ public sealed partial class KvNode : IAsyncDisposable
     public static KvNode Of(ActorSystem system) =>
         NodeExtension.For(system).Node ?? throw new InvalidOperationException($"no node has started in the actor system {system.Name}");
 
-    /// <summary>Whether a member has started on this data directory before, so that it needs no member list. The start itself finds out if the identity is damaged.</summary>
+    /// <summary>Whether a member has started on this data directory before, so that it needs no member list. Does not check the file for damage.</summary>
     public static bool HasIdentity(string dataDir) => PhysicalDisk.Instance.FileExists(IdentityFile.PathIn(dataDir)) && !MistakenBootstrap.IsIn(PhysicalDisk.Instance, dataDir);
 
-    /// <summary>Compares this member's data with the others', where <c>kv.corruption.initial-check</c> asks for it. To be done when it is published, and before it serves.</summary>
-    /// <returns>Null, or etcd's words when they differ: the member must not serve then.</returns>
+    /// <summary>Runs <c>kv.corruption.initial-check</c>, if it is enabled. Call it after the member is published and before it serves.</summary>
+    /// <returns>etcd's message if this member's data differs from another's, in which case it must not serve; otherwise null.</returns>
     public Task<string?> FindInconsistencyAsync() => _integrity.FindInconsistencyAsync();
 
-    /// <summary>Attributes an exception that nobody caught to the extension that it comes from, which starts again.</summary>
-    /// <returns>Whether it was an extension's: the process may go on.</returns>
+    /// <summary>Restarts the extension that an unhandled exception comes from.</summary>
+    /// <returns>Whether the exception came from an extension, so that the process can continue.</returns>
     public bool TakeUnhandled(Exception failure) => _extensions.TakeUnhandled(failure);
 
     /// <summary>Replicates a request and returns the result of applying it, or the error if it was not accepted.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="request">The request.</param>
-    /// <param name="caller">The user whose permissions count where it is applied; null for a client without credentials.</param>
+    /// <param name="caller">The user whose permissions are checked when the request is applied; null for a client without credentials.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller = null)
         where TResponse : class
     {
@@ -208,7 +208,7 @@ public sealed partial class KvNode : IAsyncDisposable
         };
     }
 
-    /// <summary>Asks again in a linearizable state: this member may not have applied yet what permits the request.</summary>
+    /// <summary>Checks the permission again after a linearizable read: this member may not have applied the grant yet.</summary>
     private async Task<Outcome<TResponse>> ProposeIfPermittedAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
         where TResponse : class
     {
@@ -217,7 +217,7 @@ public sealed partial class KvNode : IAsyncDisposable
         {
             root = await Reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
         }
-        while (root.Error == KvError.LeaderChanged);           // a write waits for the next leader, and so does this
+        while (root.Error == KvError.LeaderChanged);           // like a write, this read waits for the next leader
 
         var error = root.Ok ? RequestAccess.CheckProposal(root.Value.Auth, request, caller) : root.Error;
         return error == KvError.None ? await _setup.Proposer.ProposeAsync<TResponse>(request, caller).ConfigureAwait(false) : error;
@@ -231,12 +231,12 @@ public sealed partial class KvNode : IAsyncDisposable
 
     /// <summary>Hands leadership over to another voter, and waits until this member follows it.</summary>
     /// <returns>
-    /// None; <see cref="KvError.NotLeader"/>; <see cref="KvError.BadLeaderTransferee"/> for a learner or a stranger; or
+    /// None; <see cref="KvError.NotLeader"/>; <see cref="KvError.BadLeaderTransferee"/> for a learner or an unknown member; or
     /// <see cref="KvError.LeaderTransferTimeout"/> when it was not done before <paramref name="cancel"/> or the request timeout.
     /// </returns>
     public Task<KvError> TransferLeaderAsync(NodeId target, CancellationToken cancel) => _parts.Transfer.TransferAsync(target, cancel);
 
-    /// <summary>Writes a checkpoint now and waits until it is on disk, which is all that a defragmentation has to do here.</summary>
+    /// <summary>Writes a checkpoint now and waits until it is on disk. This implements etcd's defragmentation.</summary>
     /// <exception cref="IOException">It could not be written.</exception>
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
     public async Task CheckpointAsync(CancellationToken cancel)
@@ -247,29 +247,29 @@ public sealed partial class KvNode : IAsyncDisposable
         await done.Task.WaitAsync(either.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Computes a hash for a client, outside the thread pool, which answers all others. One at a time, as each reads every record.</summary>
+    /// <summary>Computes a hash for a client, outside the thread pool. Hashes run one at a time, because each reads every record.</summary>
     /// <typeparam name="T">The answer.</typeparam>
-    /// <param name="hash">Computes it.</param>
-    /// <param name="cancel">Until it has begun.</param>
+    /// <param name="hash">Computes the hash.</param>
+    /// <param name="cancel">Cancels the call unless the computation has begun.</param>
     public Task<T> HashAsync<T>(Func<T> hash, CancellationToken cancel) => _integrity.Hashes.RunAsync(hash, cancel);
 
-    /// <summary>Writes a state to a bbolt file for etcd's tools; the file is deleted when the stream is closed. There are few at a time: others wait.</summary>
+    /// <summary>Writes a state to a bbolt file, which is deleted when the stream is closed. Calls wait while too many such files exist.</summary>
     /// <param name="cancel">Ends the wait.</param>
     /// <param name="root">Returns the state when it is this caller's turn; null for the current one.</param>
-    /// <exception cref="IOException">There is no room for it.</exception>
+    /// <exception cref="IOException">The disk has too little free space.</exception>
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
     public async Task<Stream> OpenSnapshotAsync(CancellationToken cancel, Func<StoreRoot>? root = null)
     {
         root ??= () => PublishedState.Current;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, _stopping.Token);
-        // Whoever restores it has a cluster that takes writes.
+        // A cluster that is restored from this snapshot must accept writes.
         return await _snapshots.CreateAsync(() => root() with { Takeover = TakeoverState.None }, either.Token).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Hands leadership over to the voter that has been connected for longest, so that the others need not wait for an election
-    /// timeout. Returns when that is done, or could not be within two election timeouts.
+    /// timeout. Returns when the transfer is done, or after two election timeouts.
     /// </summary>
-    /// <returns>Whether there was anything to hand over, and anybody to hand it to.</returns>
+    /// <returns>Whether this member was the leader and has transferred leadership.</returns>
     public Task<bool> TransferLeadershipOnShutdownAsync() => _parts.Transfer.TransferLeadershipOnShutdownAsync();
 }

@@ -10,16 +10,16 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
 
-/// <summary>Looks further into a member and its cluster than metrics do, for the page under <c>/ui/</c>. Thread-safe; costs nothing unless it is asked.</summary>
+/// <summary>Provides the web UI with details about a member and its cluster. Thread-safe; does no work unless it is called.</summary>
 public sealed class MemberInsight
 {
-    /// <summary>Time between two notes of revision and clock time.</summary>
+    /// <summary>Interval at which the revision and the time are recorded.</summary>
     public static readonly TimeSpan NoteInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>Notes in a day.</summary>
+    /// <summary>Number of records in a day.</summary>
     private static readonly int _keptNotes = (int)(TimeSpan.FromDays(1) / NoteInterval);
 
-    /// <summary>Notes with a lower revision than before that it takes to believe them: a start applies its log again.</summary>
+    /// <summary>Number of consecutive lower revisions before one is recorded. The revision is lower for a while when a start replays the log.</summary>
     private const int NotesToGoBack = 6;
 
     private readonly KvNode _node;
@@ -28,7 +28,7 @@ public sealed class MemberInsight
     private bool _isRead;
     private int _lower;
 
-    /// <summary>Looks at nothing yet.</summary>
+    /// <summary>Creates the object without reading anything.</summary>
     public MemberInsight(KvNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -40,17 +40,17 @@ public sealed class MemberInsight
     /// <summary>The revisions of the last day with their times. There are none before <see cref="NoteAsync"/>.</summary>
     public RevisionTimes Times { get; } = new(_keptNotes, (long)(6 * NoteInterval).TotalMilliseconds);
 
-    /// <summary>The last look at the directory for backups; null without one, and before the first.</summary>
+    /// <summary>The result of the last poll of the backup directory; null without a directory, and before the first poll.</summary>
     public BackupStatus? Backup => _node.Backup.Status;
 
-    /// <summary>Notes revision and time, in memory and on disk. To be called each <see cref="NoteInterval"/>, by one caller.</summary>
-    /// <returns>Completes when it is done. While a disk hangs nothing further is noted.</returns>
+    /// <summary>Records the revision and the time, in memory and on disk. A single caller calls it every <see cref="NoteInterval"/>.</summary>
+    /// <returns>Completes when the record is written. While the disk hangs, further calls record nothing.</returns>
     public Task NoteAsync() => _noting.IsCompleted ? _noting = _node.Setup.Shared.Executor.Run("times", Note) : _noting;
 
-    /// <summary>The last call of <see cref="NoteAsync"/>, for whoever waits for its end.</summary>
+    /// <summary>The task of the last call of <see cref="NoteAsync"/>.</summary>
     public Task Noting => _noting;
 
-    /// <summary>Returns what this member knows of the Akka cluster; null where it is in none.</summary>
+    /// <summary>Describes the Akka cluster as this member sees it; null if it is in none.</summary>
     public AkkaClusterReport? FindAkkaCluster() => _node.AkkaCluster.Report();
 
     /// <summary>Has the leader hand leadership over to another voter.</summary>
@@ -62,7 +62,7 @@ public sealed class MemberInsight
     /// <param name="member">The member; 0 is the leader.</param>
     /// <param name="call">The kind of the call.</param>
     /// <param name="body">The encoded request.</param>
-    /// <param name="limit">Time that it has for the answer.</param>
+    /// <param name="limit">The timeout.</param>
     /// <returns>The answer, or an error: <see cref="KvError.NotCapable"/> from a release that does not know the call, <see cref="KvError.Timeout"/> when there was none in time.</returns>
     public async Task<PeerReply> AskAsync(NodeId member, PeerRpc call, ReadOnlyMemory<byte> body, TimeSpan limit)
     {
@@ -75,7 +75,7 @@ public sealed class MemberInsight
         catch (TimeoutException)
         {
             var late = new PeerReply(KvError.Timeout, default);
-            reply.TrySetResult(late);                          // whoever keeps the call may forget it
+            reply.TrySetResult(late);                          // lets the actor that tracks the call forget it
             return late;
         }
     }
@@ -90,7 +90,7 @@ public sealed class MemberInsight
             _lower = isLower ? _lower + 1 : 0;
             if (!raft.HasLeader || (isLower && _lower < NotesToGoBack))
             {
-                return;                                        // its state may be that of an earlier time
+                return;                                        // the state may be stale
             }
 
             var note = new RevisionNote(revision, _node.Setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds());
@@ -99,7 +99,7 @@ public sealed class MemberInsight
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return;                                            // a full disk, perhaps: the notes are in memory, and the next call writes them
+            return;                                            // the disk may be full; the records are in memory, and the next call writes them
         }
     }
 
@@ -120,7 +120,8 @@ public sealed class MemberInsight
         if (problem is not null)
         {
             Logging.GetLogger(_node.System, nameof(MemberInsight)).Warning(
-                "the notes on when revisions were made cannot be used, and begin anew; the old ones are kept with {0} behind their name: {1}", RevisionTimesFile.AsideSuffix, problem);
+                "the file with the times of revisions cannot be read and is started again; the old file is kept with the suffix {0}: {1}",
+                RevisionTimesFile.AsideSuffix, problem);
         }
     }
 }

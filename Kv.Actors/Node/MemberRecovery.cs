@@ -8,7 +8,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
 
-/// <summary>A backup that a member can begin a new cluster with.</summary>
+/// <summary>A backup from which a member can start a new cluster.</summary>
 /// <param name="Path">The file.</param>
 /// <param name="Revision">The store's revision in it.</param>
 /// <param name="Keys">Number of live keys in it.</param>
@@ -24,7 +24,7 @@ public sealed record BackupSummary(string Path, long Revision, long Keys)
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }
 
-/// <summary>Prepares a stopped member for the end of a disaster. Each step takes effect at its next start.</summary>
+/// <summary>Prepares a stopped member for disaster recovery. Each step takes effect at the member's next start.</summary>
 public sealed class MemberRecovery
 {
     private readonly KvSettings _settings;
@@ -34,9 +34,9 @@ public sealed class MemberRecovery
     private RestoredBackup? _backup;
 
     /// <summary>Reads the settings of the member.</summary>
-    /// <param name="hocon">HOCON texts over <c>hocon/reference.conf</c>, the strongest first.</param>
+    /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
     /// <param name="disk">The disk.</param>
-    /// <param name="clock">Dates what is written.</param>
+    /// <param name="clock">Provides the timestamps of the files that are written.</param>
     /// <exception cref="InvalidDataException">A setting is missing or out of bounds; the message names it.</exception>
     public MemberRecovery(IReadOnlyList<string> hocon, IDisk disk, TimeProvider clock) => (_settings, _disk, _clock) = (KvSettings.Read(NodeBootstrapper.Merge(hocon)), disk, clock);
 
@@ -46,7 +46,7 @@ public sealed class MemberRecovery
     /// <summary>Whether the new cluster raises the revision and compacts its history.</summary>
     public bool BumpsRevision => _settings.RestoreBumpsRevision;
 
-    /// <summary>Whether <see cref="Restore"/> or <see cref="PutBack"/> has changed something, even if it failed then.</summary>
+    /// <summary>Whether <see cref="Restore"/> or <see cref="PutBack"/> has changed any file, even if it failed afterwards.</summary>
     public bool HasBegun { get; private set; }
 
     /// <summary>Whether <see cref="ListSetAside"/> has found a set that a crash has left half put back.</summary>
@@ -58,9 +58,9 @@ public sealed class MemberRecovery
     /// <summary>The other members, each with name, peer URLs and id.</summary>
     public IReadOnlyList<string> OtherLabels => [.. OtherMembers().Select(static member => member.Label).Order(StringComparer.Ordinal)];
 
-    /// <summary>Starts a node on a copy of a stopped member's directory, only to read it. Everything in the log counts, committed or not.</summary>
+    /// <summary>Starts a read-only node on a copy of a stopped member's directory. It applies every log entry, committed or not.</summary>
     /// <param name="hocon">Settings that name the copy and no peer URLs to listen on.</param>
-    /// <param name="salvagesLog">Whether a damaged log is read up to the damage. Otherwise only the newest checkpoint counts, as for a forced new cluster.</param>
+    /// <param name="salvagesLog">Whether a damaged log is read up to the damage. Otherwise only the newest checkpoint is used.</param>
     /// <returns>The node, once its state is complete. It takes no writes.</returns>
     /// <exception cref="DirectoryNotFoundException">The member has no data.</exception>
     /// <exception cref="InvalidDataException">The data cannot be read; the message says why.</exception>
@@ -89,11 +89,11 @@ public sealed class MemberRecovery
         return state.Lineage.Description;
     }
 
-    /// <summary>Takes the member's present data into account, from <see cref="OpenCopyAsync"/>: its members, and its revision, which a restore stays above.</summary>
+    /// <summary>Sets the member's current data, from <see cref="OpenCopyAsync"/>. A restore uses its members, and stays above its revision.</summary>
     public void UseCurrent(StoreRoot state) => _current = state;
 
-    /// <summary>Has the member go on alone with its data, also one that was removed.</summary>
-    /// <exception cref="DiskLockedException">It runs.</exception>
+    /// <summary>Makes the next start continue with the member's data as a cluster of one, even if the member was removed.</summary>
+    /// <exception cref="DiskLockedException">The member is running.</exception>
     public void ForceNewCluster()
     {
         using var directory = Open();
@@ -134,7 +134,7 @@ public sealed class MemberRecovery
         };
     }
 
-    /// <summary>Sets the member's data aside and puts the backup that was read in their place. If that fails on the way, the member does not start until it is done again.</summary>
+    /// <summary>Sets the member's data aside and installs the backup. If this is interrupted, the member does not start until it is repeated.</summary>
     /// <exception cref="StorageException">The member runs, the directory is not one of this service, or the disk is full; the message says which.</exception>
     public void Restore()
     {

@@ -143,7 +143,7 @@ internal sealed class NodeBootstrapper
         }
 
         var network = _host.Network ?? throw new InvalidDataException(
-            "A setting cannot be used: kv.peer.listen-urls names URLs, but this node was started without a network; [] is nowhere");
+            "A setting cannot be used: kv.peer.listen-urls names URLs, but this node was started without a network; set it to []");
         return new PeerTransport(network(settings), settings.Peers, _connectMargin + settings.ElectionTimeout, _host.Clock);
     }
 

@@ -3,13 +3,11 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
 
-/// <summary>Gauges whose values are read from the node when the page is written, so that no hot path updates them.</summary>
+/// <summary>Gauges that read their values from the node when the metrics are scraped, so that no hot path updates them.</summary>
 internal static class NodeGauges
 {
     /// <summary>Connects a node's gauges.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="disk">Knows how much room is left.</param>
-    /// <param name="directory">The places of checkpoints and log, which may be on two disks.</param>
+    /// <param name="directory">Has the paths of the checkpoints and the log, which may be on two disks.</param>
     public static void Connect(KvNode node, IDisk disk, DataDirectory directory)
     {
         var (metrics, status, published) = (node.Metrics, node.Status, node.PublishedState);
@@ -45,7 +43,7 @@ internal static class NodeGauges
         metrics.ClusterVersion.With("3.6").From(() => published.Current.ClusterVersion is null ? 0 : 1);
     }
 
-    /// <summary>Returns the size and room of a disk; zeros for one that does not tell, so that the other metrics are still shown.</summary>
+    /// <summary>Returns the size and free space of a disk; zeros if they cannot be read, so that the other metrics are still served.</summary>
     private static DiskSpace SpaceOf(IDisk disk, string path)
     {
         try

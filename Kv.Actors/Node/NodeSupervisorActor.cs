@@ -19,17 +19,17 @@ using Kv.Actors.Watch;
 
 namespace Kv.Actors.Node;
 
-/// <summary>Supervises the parts of a node. If any of them ends, the node ends, as the others cannot be trusted to go on alone.</summary>
+/// <summary>Supervises the core actors of a node. If any of them stops, the node stops, because the others cannot continue safely.</summary>
 /// <remarks>
-/// A failed write stops the Raft actor; a failed apply would make this member differ from the others; both are met by
-/// restarting the process, which recovers from the log. Client streams live below the watch hub, which merely stops them.
+/// A failed write stops the Raft actor, and a failed apply would make this member diverge from the others. In both cases the process
+/// restarts and recovers from the log. Client streams are children of the watch hub, which only stops the stream that fails.
 /// </remarks>
 internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
 {
     /// <summary>Dispatcher of Raft and store actors, which share one thread so that no message between them has to wake another.</summary>
     private const string Dispatcher = "kv.node-dispatcher";
 
-    /// <summary>Dispatcher of the watch streams and their flows, which share another thread. The hub is not there: most changes concern no stream and wake nobody.</summary>
+    /// <summary>Dispatcher of the watch streams, which share another thread. The hub runs elsewhere: most changes concern no stream.</summary>
     private const string WatchDispatcher = "kv.watch-dispatcher";
 
     /// <summary>Time for which a removed member continues, so that other members learn of the removal from it.</summary>
@@ -71,7 +71,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Begins to stop a removed member. Called for every notice of the removal; only the first one counts.</summary>
+    /// <summary>Schedules the stop of a removed member. Only the first notice of the removal has an effect.</summary>
     private void ScheduleStop()
     {
         if (!Timers.IsTimerActive(nameof(RemovedDelay)))
@@ -141,14 +141,15 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             Random = new Prng((setup.Host.Seed ?? setup.Incarnations.Current.Value) ^ self),
             Store = store,
             Peers = peers,
-            Bootstrap = [.. setup.Identity.Founders.Select(static founder => (founder.Id.Value, (ReadOnlyMemory<byte>)founder.ToJson()))],
+            Bootstrap = [.. setup.Identity.Founders.Select(static member => (member.Id.Value, (ReadOnlyMemory<byte>)member.ToJson()))],
             Incarnations = setup.Incarnations,
             SaveIncarnations = setup.IncarnationFile.SaveAsync,
             WasRecordOpened = setup.IncarnationFile.WasOpened,
             JournalId = ReferenceConfig.JournalId,
             SnapshotStoreId = ReferenceConfig.SnapshotStoreId,
             Inspect = setup.Host.Inspect,
-            NeedsAllFounders = settings.ManagesMembers && settings.Size.StatefulSet is not { Length: > 0 },       // the first pod of a StatefulSet has asked them all before
+            // The first pod of a StatefulSet has already asked all other pods.
+            NeedsAllFounders = settings.ManagesMembers && settings.Size.StatefulSet is not { Length: > 0 },
             ForceNewCluster = settings.ForceNewCluster,
             PeerUrls = settings.AdvertisePeerUrls,
             Known = [.. setup.Identity.Members],
@@ -181,7 +182,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
 
     private MemberSet Known => _setup.Identity.Known.Aggregate(MemberSet.Empty, static (set, member) => set.With(member));
 
-    /// <summary>Stops a removed member after recording the removal on disk; that small write may block, as nothing else is done here any more.</summary>
+    /// <summary>Records the removal on disk and stops the member. The write may block, because this actor has no other work left.</summary>
     private void EndRemoved()
     {
         try
@@ -191,7 +192,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
         catch (IOException failure)
         {
-            _log.Warning("that this member was removed could not be written down; when it is started again it has to hear it again: {0}", failure.Message);
+            _log.Warning("failed to record that this member was removed; after a restart it has to learn that again: {0}", failure.Message);
         }
 
         // A member that has had no leader in this run was removed while it was away: it was replaced, or the cluster was scaled down.
@@ -200,7 +201,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             : NodeExitReason.Removed);
     }
 
-    /// <summary>Stops a member that has met another lineage. It takes no more writes from here on, and does not start again unless it has nothing to lose.</summary>
+    /// <summary>Stops a member that has met another lineage. It accepts no more writes, and starts again only if it has no data to lose.</summary>
     private void EndSplit(LineageSide other)
     {
         if (_setup.Ended.Task.IsCompleted)
@@ -213,7 +214,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         var reason = isRepaired
             ? $"{settings.Name} has bootstrapped an empty cluster, but member {other.Self.Label} has the data of an earlier one. No key was written here"
             : SplitMarker.Reason(own, other, settings);
-        _setup.Ended.TrySetResult(isRepaired ? NodeExitReason.Repaired(reason) : new NodeExitReason(reason));     // the node's stop waits for this turn
+        _setup.Ended.TrySetResult(isRepaired ? NodeExitReason.Repaired(reason) : new NodeExitReason(reason));    // the stop waits for this method
         _setup.Proposer.Close();
         try
         {
@@ -233,7 +234,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Stops a member that was taken for a new one, because no other had answered when it started. Its next start waits longer for an answer.</summary>
+    /// <summary>Stops a member that bootstrapped because no other member answered, but has served before. Its next start waits longer.</summary>
     private void EndWithoutData()
     {
         try
@@ -242,7 +243,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
         catch (IOException failure)
         {
-            _log.Warning("that this member has lost its data could not be written down; the next start finds it out again: {0}", failure.Message);
+            _log.Warning("failed to record that this member has lost its data; the next start detects it again: {0}", failure.Message);
         }
 
         _setup.Ended.TrySetResult(NodeExitReason.LostData(_setup.Identity.Member, _setup.Settings));

@@ -40,12 +40,12 @@ internal sealed class LeaderTransfer(NodeSetup setup, IActorRef raft)
         }
 
         var voters = member.PublishedState.Current.Members.All.Where(static other => !other.IsLearner).Select(static other => other.Id);
-        if (member.Connected.LongestConnected(voters) is not { } heir)
+        if (member.Connected.LongestConnected(voters) is not { } successor)
         {
             return false;
         }
 
         using var timeout = new CancellationTokenSource(2 * setup.Settings.ElectionTimeout, setup.Shared.Clock);
-        return await TransferAsync(heir, timeout.Token).ConfigureAwait(false) == KvError.None;
+        return await TransferAsync(successor, timeout.Token).ConfigureAwait(false) == KvError.None;
     }
 }

@@ -6,16 +6,16 @@ using Kv.Actors.Requests;
 namespace Kv.Actors.Node;
 
 /// <summary>The remaining time, granted TTL and keys of a lease, for LeaseTimeToLive.</summary>
-/// <param name="RemainingSeconds">Whole seconds left; may be below zero while the revocation is on its way.</param>
+/// <param name="RemainingSeconds">Whole seconds left; may be negative while the revocation is pending.</param>
 /// <param name="GrantedSeconds">The TTL granted.</param>
 /// <param name="Keys">Ascending; empty when not asked for.</param>
 public sealed record LeaseTime(long RemainingSeconds, long GrantedSeconds, IReadOnlyList<byte[]> Keys);
 
-/// <summary>Calls about leases, answered here on the leader and passed on to it by everybody else. Thread-safe.</summary>
+/// <summary>Handles lease calls: the leader answers them, and other members forward them to it. Thread-safe.</summary>
 /// <remarks>Grants and revocations are proposals like any other: <c>KvNode.ProposeAsync</c>.</remarks>
 public sealed class LeaseClient
 {
-    /// <summary>Wait before a renewal is refused that another cluster still has to answer: etcd's client repeats it at once.</summary>
+    /// <summary>Delay before refusing a renewal that belongs to the cluster being taken over: etcd's client retries at once.</summary>
     private static readonly TimeSpan _refusalPause = TimeSpan.FromSeconds(1);
 
     private readonly NodeSetup _setup;
@@ -35,20 +35,20 @@ public sealed class LeaseClient
     /// <summary>The deadlines that this member keeps.</summary>
     internal SynchronizedLessor Lessor => _setup.Lessor;
 
-    /// <summary>Leases that were renewed by this member.</summary>
+    /// <summary>Number of leases that this member has renewed.</summary>
     public long Renewed => Lessor.Renewed;
 
-    /// <summary>Leases that ran out while this member led.</summary>
+    /// <summary>Number of leases that expired while this member was the leader.</summary>
     public long Expired => Lessor.Expired;
 
     /// <summary>The keys attached to leases, as of the log applied on this member.</summary>
     public LeaseTable Keys => _setup.Member.PublishedState.Current.LeaseKeys;
 
-    /// <summary>An id for a lease whose client named none.</summary>
+    /// <summary>Returns an id for a lease whose client has not chosen one.</summary>
     public LeaseId NextId() => _ids.Next();
 
     /// <summary>Renews a lease; the TTL is 0 when the lease is unknown or expired.</summary>
-    /// <remarks>When it has run out and its revocation is under way, that is waited for: the answer is given when the keys are gone.</remarks>
+    /// <remarks>If the lease has expired and is being revoked, the call returns once its keys are deleted.</remarks>
     public async ValueTask<KeepAliveReply> KeepAliveAsync(LeaseId lease)
     {
         if (_setup.Member.Status.Raft.IsLeader)
@@ -63,11 +63,11 @@ public sealed class LeaseClient
         return await _leader.KeepAliveAsync(lease).ConfigureAwait(false);          // also when leadership was lost meanwhile
     }
 
-    /// <summary>Renews a lease on the member that leads.</summary>
+    /// <summary>Renews a lease on the leader.</summary>
     /// <remarks>
-    /// As a linearizable read does, it first makes sure that this member still leads and has applied all that was acknowledged by
-    /// any member: otherwise a lease whose revocation was answered, perhaps by a member that applies faster, would be kept alive, or
-    /// one that the next leader already counts down. Renewals share their rounds with reads; a sole voter needs none.
+    /// Like a linearizable read, it first confirms that this member is still the leader and has applied every acknowledged write.
+    /// Otherwise it could renew a lease whose revocation a faster member has already acknowledged, or a lease that the next leader
+    /// is already counting down. Renewals share read-index rounds with reads; a sole voter needs none.
     /// </remarks>
     internal ValueTask<KeepAliveReply> KeepAliveAsLeaderAsync(LeaseId lease)
     {
@@ -93,7 +93,7 @@ public sealed class LeaseClient
     }
 
     /// <summary>Returns a lease's remaining time and, if wanted, its keys, as the leader knows them.</summary>
-    /// <returns>Or <see cref="KvError.LeaseNotFound"/>, or why the leader could not be asked.</returns>
+    /// <returns>The time; <see cref="KvError.LeaseNotFound"/>; or why the leader could not be asked.</returns>
     public async Task<Outcome<LeaseTime>> TimeToLiveAsync(LeaseId lease, bool withKeys)
     {
         if (!_setup.Member.Status.Raft.IsLeader)
@@ -102,11 +102,11 @@ public sealed class LeaseClient
         }
 
         var time = await TimeToLiveAsLeaderAsync(lease, withKeys).ConfigureAwait(false);
-        return time.Error == KvError.NotLeader ? KvError.LeaderChanged : time;             // which clients try again by themselves
+        return time.Error == KvError.NotLeader ? KvError.LeaderChanged : time;             // clients retry on this error
     }
 
-    /// <summary>Returns a lease's remaining time on the leading member, which first confirms its leadership, as for a keep-alive.</summary>
-    /// <returns>Or <see cref="KvError.NotLeader"/> when its leadership has just ended or begun, so that it has no deadlines: another member asks again then.</returns>
+    /// <summary>Returns a lease's remaining time on the leader, which first confirms its leadership, as for a keep-alive.</summary>
+    /// <returns>The time, or <see cref="KvError.NotLeader"/> if this member has no deadlines because leadership has just changed.</returns>
     internal async Task<Outcome<LeaseTime>> TimeToLiveAsLeaderAsync(LeaseId lease, bool withKeys)
     {
         if (_setup.Member.PublishedState.Current.Takeover.IsActive)
@@ -123,7 +123,7 @@ public sealed class LeaseClient
         {
             if (await AskLessorAsync(lease).ConfigureAwait(false) is not var (remaining, granted))
             {
-                // In this order: whoever is primary has applied every grant. One that is there has a deadline, but not here or not yet.
+                // In this order: a primary lessor has applied every grant. A lease that exists has a deadline, on another member or soon.
                 return !Lessor.IsPrimary || Keys.Contains(lease) ? KvError.NotLeader : KvError.LeaseNotFound;
             }
 
@@ -140,12 +140,12 @@ public sealed class LeaseClient
         }
     }
 
-    /// <summary>Returns all leases, those with the least time left first; in order of id on a member that does not lead.</summary>
-    /// <exception cref="TimeoutException">Nobody answered in time.</exception>
+    /// <summary>Returns all leases: on the leader in order of remaining time, on other members in order of id.</summary>
+    /// <exception cref="TimeoutException">The lessor did not answer in time.</exception>
     /// <exception cref="OperationCanceledException">The node stopped.</exception>
     public async Task<IReadOnlyList<LeaseId>> ByExpiryAsync()
     {
-        // Behind every grant that was answered: the lessor hears of them before their callers do, but on its own turn.
+        // Queued behind every acknowledged grant: the lessor gets its message before the caller gets the answer.
         await AskLessorAsync(LeaseId.None).ConfigureAwait(false);
         var view = _setup.Member.PublishedState.Current.Leases;
         var ordered = Lessor.InOrderOfExpiry();
@@ -154,7 +154,7 @@ public sealed class LeaseClient
 
     private ValueTask<KeepAliveReply> RenewAsync(LeaseId lease)
     {
-        // The actor hears of applied changes by message; until it has, only its mailbox gives the right answer.
+        // The actor learns of applied changes by message. Until it has handled them, only a message to it gets the right answer.
         if (Lessor.AppliedChanges == _setup.Member.Status.LeaseChanges && Lessor.Renew(lease, out var ttlSeconds) == Renewal.Renewed)
         {
             return ValueTask.FromResult(new KeepAliveReply(KvError.None, ttlSeconds));
@@ -167,7 +167,7 @@ public sealed class LeaseClient
         async Task<KeepAliveReply> InTimeAsync(TaskCompletionSource<KeepAliveReply> asked)
         {
             var kept = await AnswerAsync(asked).ConfigureAwait(false);
-            asked.TrySetResult(kept);                      // given up: the actor need not keep it
+            asked.TrySetResult(kept);                      // the caller has given up, so the actor can forget the request
             return kept;
         }
     }

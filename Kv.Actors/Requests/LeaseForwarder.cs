@@ -8,12 +8,12 @@ using Kv.Actors.Replication;
 
 namespace Kv.Actors.Requests;
 
-/// <summary>Forwards lease calls to the leader, which alone can answer them, and answers those of other members where this one leads.</summary>
+/// <summary>Forwards lease calls to the leader, and answers forwarded calls while this member is the leader.</summary>
 internal sealed class LeaseForwarder(Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> askLeader)
 {
     private static readonly TimeSpan _applyTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Answers other members' calls with what this member knows as the leader.</summary>
+    /// <summary>Registers the handlers of forwarded lease calls.</summary>
     public static void ServeTo(PeerRpcHandlers handlers, LeaseClient leases, MemberState member, TimeProvider clock)
     {
         handlers.Serve(PeerRpc.KeepAlive, async body =>

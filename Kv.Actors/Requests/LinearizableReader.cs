@@ -8,14 +8,14 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Node;
 
-/// <summary>Finds the state for a linearizable read: confirms the read index, then returns the published root, without a mailbox where possible.</summary>
+/// <summary>Serves linearizable reads: confirms the read index, then returns the published root. Avoids a mailbox where possible.</summary>
 public sealed class LinearizableReader(
     IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
 {
     private long _quietUntil;
 
     /// <summary>Creates a reader; the executor is not used.</summary>
-    [Obsolete("Leave the executor out.")]
+    [Obsolete("Use the constructor without an executor.")]
     public LinearizableReader(
         IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, BackgroundExecutor executor, NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
         : this(raft, status, published, timeout, clock, metrics, log, stopping)
@@ -24,8 +24,8 @@ public sealed class LinearizableReader(
 
     /// <summary>Returns a root that contains every write acknowledged before this call, or the error.</summary>
     /// <remarks>
-    /// A leader that is its cluster's only voter needs no round: nobody else can have acknowledged anything,
-    /// and it acknowledges only what is published. The root must have an entry of this term, or the log of an earlier run may
+    /// A leader that is the only voter needs no read-index round: no other member can have acknowledged a write,
+    /// and it acknowledges only published writes. The root must contain an entry of this term, or the log of an earlier run may
     /// not be applied yet.
     /// </remarks>
     public ValueTask<Outcome<StoreRoot>> LinearizableAsync(CancellationToken cancel)
@@ -43,7 +43,7 @@ public sealed class LinearizableReader(
     private async ValueTask<Outcome<StoreRoot>> AskAsync(CancellationToken cancel)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, stopping);
-        var waiter = new TaskCompletionSource<ReadIndexAnswer>();              // completed on the pool, with the others of its round
+        var waiter = new TaskCompletionSource<ReadIndexAnswer>();              // completed on the thread pool, with the other reads of its round
         raft.Tell(new RaftCommand.ReadIndex(waiter));
         try
         {
@@ -68,7 +68,7 @@ public sealed class LinearizableReader(
         }
     }
 
-    /// <summary>Logs that reads time out, once for all that do so together.</summary>
+    /// <summary>Logs a read timeout, once for all reads that time out together.</summary>
     private void LogTimeout()
     {
         var (now, quiet) = (MonotonicTime.Now(clock), Interlocked.Read(ref _quietUntil));

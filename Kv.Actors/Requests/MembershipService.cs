@@ -13,16 +13,16 @@ using Kv.Actors.State;
 namespace Kv.Actors.Node;
 
 /// <summary>The dependencies of a <see cref="MembershipService"/>.</summary>
-/// <param name="Propose">Replicates a change and answers the members as of it, or why it was refused.</param>
-/// <param name="Progress">Returns the state of a member's log; null on a member that does not lead, and for an unknown one.</param>
-/// <param name="AskLeader">Has the leader, this member included, carry out a call, within the request timeout.</param>
+/// <param name="Propose">Replicates a change and returns the members after it, or why it was refused.</param>
+/// <param name="Progress">Returns the state of a member's log; null if this member is not the leader, or the member is unknown.</param>
+/// <param name="AskLeader">Sends a call to the leader, which may be this member, with the request timeout.</param>
 public sealed record MembershipDependencies(
     Func<ConfChange, Task<Outcome<MemberSet>>> Propose,
     Func<NodeId, Task<MemberProgress?>> Progress,
     Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> AskLeader);
 
-/// <summary>Handles membership calls on any member: checks what can be checked here, proposes the change, and returns the result of applying it.</summary>
-/// <remarks>Source: docs/reference/semantics/membership.md §3. The checks are <see cref="ReconfigHealthCheck"/>, the last word is <see cref="MembershipRules"/>.</remarks>
+/// <summary>Handles membership calls on any member: runs the local checks, proposes the change, and returns the result of applying it.</summary>
+/// <remarks>Source: docs/reference/semantics/membership.md §3. <see cref="ReconfigHealthCheck"/> checks first; <see cref="MembershipRules"/> decides.</remarks>
 public sealed class MembershipService(
     KvSettings settings, NodeStatus status, PublishedState published, PeerConnectivity peers, MembershipDependencies dependencies, TimeProvider clock)
 {
@@ -44,15 +44,15 @@ public sealed class MembershipService(
         });
     }
 
-    /// <summary>Returns why the cluster is too weak for a new member, as far as this member knows; None without <c>--strict-reconfig-check</c>.</summary>
+    /// <summary>Returns why the cluster is too unhealthy to add a member; None if it is not, or without <c>--strict-reconfig-check</c>.</summary>
     public KvError CheckAdd(bool isLearner) => settings.StrictReconfigCheck ? Rules().MayAdd(isLearner) : KvError.None;
 
-    /// <summary>Returns why the cluster is too weak to lose this member, as far as this member knows; None without <c>--strict-reconfig-check</c>.</summary>
+    /// <summary>Returns why the cluster is too unhealthy to lose this member; None if it is not, or without <c>--strict-reconfig-check</c>.</summary>
     public KvError CheckRemove(NodeId id) => settings.StrictReconfigCheck ? Rules().MayRemove(id) : KvError.None;
 
     /// <summary>Adds a member, which may start after this has returned.</summary>
     /// <param name="peerUrls">Valid, at least one.</param>
-    /// <param name="isLearner">Without a vote until it is promoted.</param>
+    /// <param name="isLearner">Whether it has no vote until it is promoted.</param>
     /// <returns>All members, and the id of the new one.</returns>
     public async Task<(Outcome<MemberSet> Members, NodeId Added)> AddAsync(IReadOnlyList<string> peerUrls, bool isLearner)
     {
@@ -67,23 +67,23 @@ public sealed class MembershipService(
         return (await ProposeAsync(new MemberChange.Add(member, settings.MaxLearners)).ConfigureAwait(false), id);
     }
 
-    /// <summary>Removes a member for ever, as an operator wishes: it stops on its own when it learns of that, and none joins by itself in its place.</summary>
+    /// <summary>Removes a member at an operator's request. It stops when it learns of that, and is not readmitted automatically.</summary>
     public Task<Outcome<MemberSet>> RemoveAsync(NodeId id) =>
         CheckRemove(id) is var refused and not KvError.None
             ? Task.FromResult<Outcome<MemberSet>>(refused)
             : ProposeAsync(new MemberChange.Remove(id) { StaysOut = published.Current.DataVersion >= DataVersion.RemembersRemovals });
 
-    /// <summary>Removes a surplus member, which may join again when it is wanted.</summary>
+    /// <summary>Removes a surplus member, which may join again if the cluster grows.</summary>
     internal Task<Outcome<MemberSet>> RemoveSurplusAsync(NodeId id) => ProposeAsync(new MemberChange.Remove(id));
 
-    /// <summary>Adds a learner that asked for it.</summary>
+    /// <summary>Adds a learner that has asked to be admitted.</summary>
     internal Task<Outcome<MemberSet>> AddLearnerAsync(ClusterMember learner) => ProposeAsync(new MemberChange.Add(learner, settings.MaxLearners));
 
     /// <summary>Changes a member's peer URLs, which keep their order.</summary>
     public Task<Outcome<MemberSet>> UpdateAsync(NodeId id, IReadOnlyList<string> peerUrls) =>
         ProposeAsync(new MemberChange.Update(id, [.. peerUrls]));
 
-    /// <summary>Gives a learner its vote, if it has most of the log, which only the leader knows.</summary>
+    /// <summary>Promotes a learner if it has most of the log. Only the leader can check that.</summary>
     public async Task<Outcome<MemberSet>> PromoteAsync(NodeId id)
     {
         var reply = await dependencies.AskLeader(PeerRpc.Promote, new MemberPromoteRequest { ID = id.Value }.ToByteArray()).ConfigureAwait(false);
@@ -125,7 +125,7 @@ public sealed class MembershipService(
 
     private Task<Outcome<MemberSet>> ProposeAsync(MemberChange change) => dependencies.Propose(ConfChangeMapper.Encode(change));
 
-    /// <summary>The checks of health, as of now.</summary>
+    /// <summary>Returns the health checks for the current state.</summary>
     internal ReconfigHealthCheck Rules()
     {
         var now = MonotonicTime.Now(clock);

@@ -18,31 +18,31 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     public static NodeExitReason Removed { get; } = new(StartMessages.PermanentlyRemoved, IsRemoved: true);
 
     /// <summary>A majority of the members has a different history.</summary>
-    /// <param name="reason">With whom it differs, and where.</param>
+    /// <param name="reason">Which members differ, and at which index.</param>
     /// <param name="member">The member's id.</param>
-    /// <param name="settings">Name its directories.</param>
     internal static NodeExitReason OtherHistory(string reason, NodeId member, KvSettings settings) => new(
-        $"the data of {settings.Name} is of another history than that of most members, so it cannot join them. It may have acknowledged writes that they lack. "
+        $"the data of {settings.Name} has a different history than that of most members, so it cannot join them. It may have acknowledged writes that they lack. "
         + $"Save it first: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}. To continue with the others' data, replace this member: "
         + $"{RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, member.ToString(), settings.Name, settings.AdvertisePeerUrls)}. "
         + $"To continue with this member's data, stop all members and run kvactors recover on each, with the saved file in --restore-from. Details: {reason}");
 
-    /// <summary>Another process of the same member is heard by the others.</summary>
+    /// <summary>The other members are connected to another process of this member.</summary>
     public static NodeExitReason RunsElsewhere(NodeId member, string at) => new(
-        $"member {member} already runs at {at}: this is a second process with its identity, on a copy of its data directory or on the same one, and the others go on with the first. To move the member here, "
-        + "stop the other process first. To test a copy, start it with --force-new-cluster, which has it go on alone, on ports of its own");
+        $"member {member} already runs at {at}: this is a second process with its identity, on the same data directory or on a copy. "
+        + "The other members stay connected to the first process. To move the member here, "
+        + "stop the other process first. To test a copy, start it on other ports with --force-new-cluster, which makes it a cluster of one");
 
-    /// <summary>The member has served before and has lost its data. What follows is the same as for one whose start finds that out.</summary>
+    /// <summary>The member has served before and has lost its data. The outcome is the same as if its start had found that out.</summary>
     internal static NodeExitReason LostData(NodeId member, KvSettings settings) => settings.ManagesMembers
         ? Repaired($"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold the data of {settings.Name}")
         : new(StartMessages.HasServed(member, settings));
 
-    /// <summary>The member ends as a normal step of its repair.</summary>
+    /// <summary>The member exits as a normal step of its repair.</summary>
     internal static NodeExitReason Repaired(string reason) => new($"{reason}. Its next start asks the cluster to repair it") { IsRepairedByRestart = true };
 
-    /// <summary>The member's data differ from those of the others, which take it in again without them.</summary>
+    /// <summary>The member's data differs from that of the others, which will readmit it without that data.</summary>
     public static NodeExitReason Differs(NodeId member) => new(
-        $"the data of member {member} differ from those of most members: it ends now, and its next start sets them aside and fetches the others'")
+        $"the data of member {member} differs from that of most members: it stops now, and its next start sets the data aside and fetches the others'")
     {
         IsRepairedByRestart = true,
     };
@@ -50,12 +50,12 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     /// <summary>The stored data cannot be read, or is incomplete.</summary>
     public static NodeExitReason Unrecoverable(string reason) => new($"the member's data cannot be recovered: {reason}");
 
-    /// <summary>A later release has written what this program does not know.</summary>
+    /// <summary>A later release has written data that this program cannot read.</summary>
     public static NodeExitReason NewerData(string reason) => new($"{reason}: start the release that this member ran before, or a later one");
 
     /// <summary>A value can no longer be read from the newest checkpoint or the log.</summary>
     public static NodeExitReason ValueLost(string reason) => new(
-        $"a value cannot be read from the disk any more; the next start verifies the checkpoint and, if it is damaged, goes on from the one before and the log: {reason}");
+        $"a value cannot be read from the disk any more; the next start verifies the checkpoint and, if it is damaged, uses the previous checkpoint and the log: {reason}");
 
     /// <summary>The log could not be written: a full disk, an error of the device, a file system that has become read-only.</summary>
     public static NodeExitReason LogFailed(string reason) => new(reason);
@@ -63,6 +63,6 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     /// <summary>A part of the node has failed.</summary>
     public static NodeExitReason PartFailed(string part, string reason) => new($"a part of the node failed ({part}): {reason}");
 
-    /// <summary>A part of the node has ended.</summary>
+    /// <summary>A part of the node has stopped unexpectedly.</summary>
     public static NodeExitReason PartEnded(string part) => new($"The node stopped because a part of it ended: {part}.");
 }

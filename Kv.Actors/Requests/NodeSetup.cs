@@ -27,16 +27,16 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
     /// <summary>The identity of this member at its start.</summary>
     public required MemberIdentity Identity { get; init; }
 
-    /// <summary>This incarnation of the member, and those it heard of from others.</summary>
+    /// <summary>This member's incarnation, and the known incarnations of the other members.</summary>
     public required IncarnationRecord Incarnations { get; init; }
 
     /// <summary>Persists newer records of incarnations.</summary>
     public required IncarnationFile IncarnationFile { get; init; }
 
-    /// <summary>The store, empty.</summary>
+    /// <summary>The state machine, which is empty until the log is replayed.</summary>
     public required StateMachine Machine { get; init; }
 
-    /// <summary>The newest checkpoint's keys, which are being loaded; null for a small one.</summary>
+    /// <summary>Loads the newest checkpoint in the background; null for a small checkpoint.</summary>
     public CheckpointPreload? Preload { get; init; }
 
     /// <summary>Replicates requests.</summary>
@@ -77,11 +77,9 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
         }
     }
 
-    /// <summary>Asks an actor, for as long as a request may take.</summary>
-    /// <param name="actor">Who is asked.</param>
-    /// <param name="question">Makes the message around the promise of its answer.</param>
-    /// <param name="cancel">Gives up earlier.</param>
-    /// <exception cref="TimeoutException">It is too busy to answer, or stopped.</exception>
+    /// <summary>Asks an actor, with the request timeout.</summary>
+    /// <param name="question">Creates the message from the promise that receives the answer.</param>
+    /// <exception cref="TimeoutException">The actor is too busy to answer, or has stopped.</exception>
     public Task<T> AskAsync<T>(IActorRef actor, Func<TaskCompletionSource<T>, object> question, CancellationToken cancel = default)
     {
         var answer = Shared.Executor.Promise<T>();
@@ -98,5 +96,5 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
     };
 }
 
-/// <summary>The actors used by the node's handle.</summary>
+/// <summary>The core actors of a node.</summary>
 internal sealed record NodeActors(IActorRef Raft, IActorRef Store, IActorRef Lessor, IActorRef WatchHub, IActorRef Peers);

@@ -43,7 +43,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
     /// <summary>Replicates a client's request and returns the result of applying it, or the error if it was not accepted.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="request">The request.</param>
-    /// <param name="caller">The user whose permissions count where it is applied.</param>
+    /// <param name="caller">The user whose permissions are checked when the request is applied.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
         where TResponse : class
     {
@@ -51,7 +51,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         return AdmitAsync<TResponse>(request, new RequestHeader { User = caller.User, AuthRevision = caller.Revision });
     }
 
-    /// <summary>Replicates an extension's request. Alarms, quota and load count as for a client's; permissions do not.</summary>
+    /// <summary>Replicates an extension's request. Alarms, quota and load limits apply as for a client; permissions do not.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     public Task<Outcome<TResponse>> ProposeForExtensionAsync<TResponse>(InternalRaftRequest request)
         where TResponse : class => AdmitAsync<TResponse>(request, new RequestHeader { Internal = true });
@@ -62,7 +62,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         ArgumentNullException.ThrowIfNull(request);
         if (request.LeaseGrant is { } grant)
         {
-            grant.TTL = Math.Max(grant.TTL, minLeaseTtlSeconds);       // not where it is applied: members' election timeouts may differ, and with them the minimum
+            grant.TTL = Math.Max(grant.TTL, minLeaseTtlSeconds);       // raised before it is applied, because the minimum may differ between members
         }
 
         if (RequestValidation.CheckName(request) is var tooLong and not KvError.None)
@@ -93,16 +93,16 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
             return Refused<TResponse>(KvError.TooManyOps);
         }
 
-        // A follower may not have heard yet that an alarm was cleared; the check is repeated where the request is applied.
+        // A follower may not have applied the clearing of an alarm yet; the check is repeated when the request is applied.
         return refusal != KvError.None && status.Raft.IsLeader
             ? Refused<TResponse>(refusal)
             : ProposeAsync<TResponse>(request, header, term: 0);
     }
 
-    /// <summary>Replicates a request of the node itself, which needs no permissions and is accepted even while an earlier run's log is being applied.</summary>
+    /// <summary>Replicates the node's own request. It needs no permissions, and is accepted even while the log is being replayed.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="request">The request.</param>
-    /// <param name="term">The only term in which it may be proposed, by this member as its leader; 0 for any.</param>
+    /// <param name="term">Proposes it only if this member is the leader of this term; 0 for no such condition.</param>
     public Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request, ulong term = 0)
         where TResponse : class
     {
@@ -110,7 +110,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         return ProposeAsync<TResponse>(request, new RequestHeader { Internal = true }, term);
     }
 
-    /// <summary>Replicates a request of the node itself, and repeats it after each time-out.</summary>
+    /// <summary>Replicates the node's own request, and retries it after each timeout.</summary>
     /// <returns>None, or why it was refused.</returns>
     public async Task<KvError> PublishAsync(Func<InternalRaftRequest> request)
     {
@@ -139,7 +139,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         header.Id = waiting.NextId().Value;
         request.Header = header;
         var proposal = new Proposal<TResponse>(request, MonotonicTime.Now(clock), RequestEncoder.Encode(request, _memory)) { RequiredTerm = term };
-        // A step of a take-over may hold the largest request that another etcd took, and what came before it.
+        // A takeover step may contain the largest request that the other etcd accepted, plus the changes before it.
         var maxBytes = request.BodyCase == InternalRaftRequest.BodyOneofCase.Takeover ? RequestValidation.MaxMessageBytes(maxRequestBytes) : maxRequestBytes;
         return Send(proposal, maxBytes) is var refused and not KvError.None ? Refused<TResponse>(refused) : proposal.Answered;
     }
@@ -164,7 +164,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         raft.Tell(proposal, ActorRefs.NoSender);
         if (_stopped)
         {
-            waiting.Fail(proposal.Id, KvError.Stopped);        // Close ran after the check above, so nobody else fails this proposal
+            waiting.Fail(proposal.Id, KvError.Stopped);        // Close ran after the check above and has missed this proposal
         }
 
         return KvError.None;
@@ -182,7 +182,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
             return (await ProposeAsync<LeaseCheckpointResponse>(new InternalRaftRequest { LeaseCheckpoint = request }, new RequestHeader { Internal = true }, (ulong)term).ConfigureAwait(false)).Error;
         });
 
-    /// <summary>Refuses a request that exceeds this member's quota, after raising the alarm; nothing of the request enters the log.</summary>
+    /// <summary>Raises the alarm and refuses a request that exceeds this member's quota. The request does not enter the log.</summary>
     private async Task<Outcome<TResponse>> NoSpaceAsync<TResponse>()
         where TResponse : class
     {
@@ -190,7 +190,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         return KvError.NoSpace;
     }
 
-    /// <summary>Raises the alarm that this member's quota is used up, once for all requests that meet it meanwhile.</summary>
+    /// <summary>Raises the NOSPACE alarm for this member. Concurrent requests share one proposal.</summary>
     public Task<Outcome<AlarmResponse>> RaiseNoSpaceAsync()
     {
         lock (_gate)
@@ -205,7 +205,7 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
         }
     }
 
-    /// <summary>Raises the alarm for a member whose data differ from the others', or clears it. Whoever needs it repeats a call that was refused or lost.</summary>
+    /// <summary>Raises or clears the CORRUPT alarm for a member. The caller retries if the proposal is refused or lost.</summary>
     public Task<Outcome<AlarmResponse>> SetCorruptAsync(ulong member, bool isCorrupt) => ProposeOwnAsync<AlarmResponse>(new InternalRaftRequest
     {
         Alarm = new AlarmRequest { Action = isCorrupt ? AlarmRequest.Types.AlarmAction.Activate : AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Corrupt, MemberID = member },

@@ -4,7 +4,7 @@ using AkkaPersistence = Akka.Persistence.Persistence;
 
 namespace Kv.Actors.Requests;
 
-/// <summary>The actors that a node has started under <c>/user</c>, which can be stopped while their system goes on.</summary>
+/// <summary>The actors that a node has started under <c>/user</c>. They can be stopped while their actor system keeps running.</summary>
 internal sealed class TopLevelActors(ActorSystem system)
 {
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(10);
@@ -23,8 +23,8 @@ internal sealed class TopLevelActors(ActorSystem system)
         return actor;
     }
 
-    /// <summary>Stops the actors, the last one first, then the journal and the snapshot store, which close their files.</summary>
-    /// <param name="leftBehind">An actor that is told to stop and not waited for; null for none.</param>
+    /// <summary>Stops the actors in reverse order, and then the journal and the snapshot store, which close their files.</summary>
+    /// <param name="leftBehind">An actor to stop without waiting for it; null for none.</param>
     public async Task StopAsync(IActorRef? leftBehind = null)
     {
         if (_started.Count == 0)

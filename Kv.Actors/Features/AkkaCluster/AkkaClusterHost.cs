@@ -10,14 +10,14 @@ using Kv.Actors.Remoting;
 namespace Kv.Actors.AkkaCluster;
 
 /// <summary>The parts of the actor system that a member has in the Akka cluster.</summary>
-/// <param name="Name">The cluster's name for its systems.</param>
+/// <param name="Name">The name that all actor systems in the cluster share.</param>
 /// <param name="Config">The system's configuration.</param>
 /// <param name="Streams">The streams of its Akka.Remote.</param>
 /// <param name="MaxBytes">Size limit of a message.</param>
-/// <param name="Lease">Time after its last sign of life at which others take it for gone.</param>
+/// <param name="Lease">TTL of the lease after which the other nodes consider this one dead.</param>
 internal sealed record AkkaClusterParts(string Name, Config Config, MemberAkkaStreams Streams, int MaxBytes, TimeSpan Lease);
 
-/// <summary>Runs the member's actor system in the Akka cluster, apart from the node's own. When it has to leave the cluster, a new one takes its place; Raft notices none of that.</summary>
+/// <summary>Runs the member's actor system in the Akka cluster, separately from the node's own. If it has to leave, a new system replaces it.</summary>
 internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore store, ActorPacer? pacer, TimeProvider clock, ILoggingAdapter log)
 {
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(500);
@@ -32,11 +32,11 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
     /// <summary>The current actor system; null between two.</summary>
     public ActorSystem? System { get; private set; }
 
-    /// <summary>Starts it. Repeating this changes nothing.</summary>
+    /// <summary>Starts the first actor system. Further calls have no effect.</summary>
     /// <param name="started">Called with each new actor system, before it joins the cluster.</param>
     public void Start(Action<ActorSystem> started) => _running ??= Task.Run(() => RunAsync(started));
 
-    /// <summary>Leaves the cluster in order.</summary>
+    /// <summary>Leaves the cluster gracefully.</summary>
     public async Task StopAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -53,7 +53,7 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
             {
                 await RunOnceAsync(started).ConfigureAwait(false);
             }
-            catch (Exception failure) when (failure is not OutOfMemoryException)          // anything that Akka or an extension throws: the store goes on
+            catch (Exception failure) when (failure is not OutOfMemoryException)          // no failure of Akka or an extension may stop the store
             {
                 log.Error(failure, "the actor system in the Akka cluster failed, and is started again: {0}", failure.GetBaseException().Message);
             }
@@ -92,8 +92,8 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
         }
     }
 
-    /// <summary>Ends an actor system. While one of its actors does not end, its lease is kept as long as the store renews it: nobody else may do that actor's work.</summary>
-    /// <returns>False when the process stops without it.</returns>
+    /// <summary>Terminates an actor system. Its lease is kept while any of its actors still runs, so that no other node takes over that work.</summary>
+    /// <returns>False if the process stops before the system has terminated.</returns>
     private async Task<bool> TerminateAsync(ActorSystem system)
     {
         var ended = system.Terminate();

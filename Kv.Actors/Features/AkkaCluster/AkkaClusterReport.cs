@@ -5,7 +5,7 @@ namespace Kv.Actors.Node;
 
 /// <summary>A node of the Akka cluster.</summary>
 /// <param name="Address">Its address.</param>
-/// <param name="State">Akka's state of it in lower case, or <c>unreachable</c>.</param>
+/// <param name="State">Its Akka member status in lower case, or <c>unreachable</c>.</param>
 /// <param name="Roles">Its roles.</param>
 public sealed record AkkaNode(string Address, string State, IReadOnlyList<string> Roles);
 
@@ -15,9 +15,9 @@ public sealed record AkkaNode(string Address, string State, IReadOnlyList<string
 /// <param name="Entities">Number of entities in them.</param>
 public sealed record AkkaShards(string Type, int Shards, int Entities);
 
-/// <summary>The Akka cluster as a member's actor system sees it, with what that system runs.</summary>
+/// <summary>The Akka cluster as a member's actor system sees it, with the singletons and shards of that system.</summary>
 /// <remarks>
-/// Cluster.Tools and Cluster.Sharding are no part of this service: extensions bring them. So singletons and shards are recognised by their actors:
+/// Extensions bring their own Cluster.Tools and Cluster.Sharding, so singletons and shards are recognised by their actor paths:
 /// <code>
 ///  /user/…/NAME                                  a ClusterSingletonManager, which has a child with a name where the singleton runs
 ///  /system/sharding/TYPE/SHARD/ENTITY            a region, beside /system/sharding/TYPECoordinator
@@ -30,10 +30,10 @@ public sealed record AkkaClusterReport(string Address, IReadOnlyList<AkkaNode> N
 {
     private const string Manager = "ClusterSingletonManager", Coordinator = "Coordinator", Store = "RememberEntitiesStore";
 
-    /// <summary>Depth and number of an application's actors among which singletons are looked for.</summary>
+    /// <summary>Limits of the search for singletons among an application's actors.</summary>
     private const int MaxDepth = 4, MaxActors = 10_000;
 
-    /// <summary>Looks at a node of an Akka cluster.</summary>
+    /// <summary>Describes a node of an Akka cluster.</summary>
     internal static AkkaClusterReport Of(ActorSystem system)
     {
         var (cluster, actors) = (Cluster.Get(system), (ExtendedActorSystem)system);

@@ -10,7 +10,8 @@ namespace Kv.Actors.AkkaCluster;
 
 /// <summary>Joins the members' actor systems to one Akka cluster, for extensions, and reports systems that cannot be reached.</summary>
 /// <remarks>
-/// Raft does not depend on it. Where the settings name another transport, they name the seed nodes too, and this only reports. A system joins the Akka cluster as long as its member belongs to the replicated set, and is declared down only when it cannot be reached and its member was removed.
+/// Raft does not depend on this cluster. If the settings name another transport and seed nodes, this actor only reports.
+/// A system is downed only when it is unreachable and its member has been removed.
 /// </remarks>
 internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
 {
@@ -26,7 +27,7 @@ internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
 
     /// <summary>Starts looking for the other members' systems.</summary>
     /// <param name="published">Holds the members.</param>
-    /// <param name="known">Members known before the log tells of any.</param>
+    /// <param name="known">The members to use until the log has been replayed.</param>
     /// <param name="metrics">Gets the number of systems that cannot be reached.</param>
     public ExtensionRemotingActor(PublishedState published, MemberSet known, Kv.Actors.Metrics.NodeMetrics metrics)
     {
@@ -45,7 +46,7 @@ internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
         {
             if (up.Member.Address != _cluster.SelfAddress)
             {
-                _log.Info("a member's system is up in the cluster of systems: {0}", up.Member.Address);
+                _log.Info("a member's actor system has joined the Akka cluster: {0}", up.Member.Address);
             }
         });
         Receive<ClusterEvent.MemberRemoved>(removed => Found(removed.Member));
@@ -74,7 +75,7 @@ internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
     {
         if (!_cluster.Settings.SeedNodes.IsEmpty)
         {
-            return;                                            // the operator has named them, and Akka joins them by itself
+            return;                                            // the operator has configured seed nodes, which Akka joins by itself
         }
 
         var members = _published.Current.Members;
@@ -82,7 +83,7 @@ internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
             .Select(AddressOf).OfType<Address>().ToList();
         if (!_joining && addresses.Contains(_cluster.SelfAddress))
         {
-            // All of them name the same first one: it founds the cluster of systems where there is none.
+            // All members list the same first seed node, which bootstraps the Akka cluster if there is none.
             _joining = true;
             _cluster.JoinSeedNodes(addresses);
         }
@@ -97,7 +98,7 @@ internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
     {
         if (_lost.Add(member.Address))
         {
-            _log.Warning("a member's system cannot be reached: {0}", member.Address);
+            _log.Warning("a member's actor system is unreachable: {0}", member.Address);
         }
 
         _unreachable.Set(_lost.Count);
@@ -107,7 +108,7 @@ internal sealed class ExtensionRemotingActor : HandlerActor, IWithTimers
     {
         if (_lost.Remove(member.Address))
         {
-            _log.Info("a member's system is reached again, or gone for good: {0}", member.Address);
+            _log.Info("a member's actor system is reachable again, or was removed: {0}", member.Address);
         }
 
         _unreachable.Set(_lost.Count);

@@ -8,7 +8,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Backup;
 
-/// <summary>Has <see cref="BackupWriter"/> poll the backup directory on a thread that a slow disk may block, and reports the results.</summary>
+/// <summary>Runs <see cref="BackupWriter"/> periodically, on a thread that a slow disk may block, and reports the results.</summary>
 internal sealed class BackupActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(30), _shortestPause = TimeSpan.FromMilliseconds(200);
@@ -54,7 +54,7 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
         var raft = _member.Status.Raft;
         if (!raft.HasLeader || !_member.HasCurrentData)
         {
-            PollLater();                                       // its data may be old, or have yet to come: a member that joins has none at first
+            PollLater();                                       // its data may be stale or missing, as on a member that has just joined
             return;
         }
 
@@ -97,7 +97,7 @@ internal sealed class BackupActor : HandlerActor, IWithTimers
         PollLater();
     }
 
-    /// <summary>Sets the metrics of the newest backup. Its age keeps growing without this actor, which a directory that hangs would stop.</summary>
+    /// <summary>Sets the metrics of the newest backup. The age is computed on each scrape, so it keeps growing even if the directory hangs.</summary>
     /// <returns>When it was taken, by the clock as it is now; null without a backup.</returns>
     private DateTimeOffset? SetAge(TimeSpan? age, StoredBackup? newest)
     {

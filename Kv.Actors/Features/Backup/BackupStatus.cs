@@ -4,5 +4,5 @@ namespace Kv.Actors.Node;
 /// <param name="At">When the newest good backup of the cluster's lineage was taken, by this member's clock as it is now; null while there is none.</param>
 /// <param name="Name">Its name.</param>
 /// <param name="Bytes">Its size; null when it is not known.</param>
-/// <param name="Error">Why no further one could be written; null when all is well.</param>
+/// <param name="Error">Why the last backup failed; null if it did not.</param>
 public sealed record BackupStatus(DateTimeOffset? At, string? Name, long? Bytes, string? Error);

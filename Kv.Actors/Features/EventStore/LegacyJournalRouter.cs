@@ -8,29 +8,29 @@ using Kv.Persistence.Plugins;
 
 namespace Kv.Actors.EventStore;
 
-/// <summary>Finds persistent actors whose events are in the member's own log, where the first release kept them, and has them go on there.</summary>
+/// <summary>Routes persistent actors to the member's own log if an earlier build has stored their events there.</summary>
 /// <remarks>
 /// Nothing is copied into the replicated store. Extensions run on every member, each with a history of its own under the same persistence id, while the store has one
-/// history and one writer for an id. And a member that goes back to the first release finds all events where it looks for them.
+/// history and one writer for an id. Also, a member that is downgraded to that build still finds all its events.
 /// </remarks>
 /// <param name="system">The persistent actors' system.</param>
 /// <param name="findPlugin">Finds the plug-in of the member's log that takes their messages.</param>
 internal sealed class LegacyJournalRouter(ActorSystem system, Func<PersistenceExtension, IActorRef> findPlugin)
 {
     private readonly EventStoreExtension _extension = EventStoreExtension.For(system);
-    private readonly HashSet<string> _ids = new(StringComparer.Ordinal);       // those that have recovered
-    private readonly ConditionalWeakTable<IActorRef, string> _actors = new();    // the same: a write may consist of deferred messages alone, which have no id
+    private readonly HashSet<string> _ids = new(StringComparer.Ordinal);       // the persistence ids that are routed
+    private readonly ConditionalWeakTable<IActorRef, string> _actors = new();    // also by actor: a write of only deferred messages has no id
     private IReadOnlySet<string>? _withSnapshots;
     private IActorRef? _plugin;
 
-    /// <summary>Passes a message to a plug-in on, if it is about such an actor.</summary>
-    /// <param name="message">The message, of those that a journal or a snapshot store gets.</param>
+    /// <summary>Forwards a message to the plug-in of the member's log if it concerns such an actor.</summary>
+    /// <param name="message">A message that a journal or a snapshot store has received.</param>
     /// <param name="self">The plug-in that got it.</param>
-    /// <param name="sender">Who gets the answer.</param>
+    /// <param name="sender">The recipient of the answer.</param>
     /// <returns>False if it is about another actor.</returns>
     public bool Take(object message, IActorRef self, IActorRef sender)
     {
-        // Each actor begins with one of these.
+        // Every actor's recovery begins with one of these messages.
         var recovering = message is ReplayMessages or LoadSnapshot;
         if (recovering && _extension.Member is null)
         {

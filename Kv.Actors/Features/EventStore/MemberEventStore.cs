@@ -136,7 +136,7 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     private static EventStoreEntry EntryOf(KeyVersion found) => new(found.Key, found.ReadValue(), found.ModRevision, found.IsCreate);
 
     private EventStoreException TooLarge(TxnRequest request) => new(EventStoreFailure.TooLarge, string.Create(
-        CultureInfo.InvariantCulture, $"The events have {request.CalculateSize()} bytes, and one request takes {_extension.Member!.MaxRequestBytes} (kv.limits.max-request-bytes). Persist less at once."));
+        CultureInfo.InvariantCulture, $"The events have {request.CalculateSize()} bytes, and one request may have at most {_extension.Member!.MaxRequestBytes} (kv.limits.max-request-bytes). Persist less at once."));
 
     private static EventStoreException Failure(KvError error) => error switch
     {

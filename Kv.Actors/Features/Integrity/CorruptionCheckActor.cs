@@ -11,8 +11,8 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Integrity;
 
-/// <summary>Compares the members' data on the leader, and raises the CORRUPT alarm for whoever holds other data than the rest (<see cref="CorruptionChecker"/>).</summary>
-/// <remarks>Three checks, each with an interval of its own: of the next slice of keys, of all keys at once, and of the hashes that compactions took. One runs at a time.</remarks>
+/// <summary>Compares the members' data on the leader, and raises the CORRUPT alarm for a diverged member (<see cref="CorruptionChecker"/>).</summary>
+/// <remarks>Three checks have their own intervals: the next slice of keys, all keys, and the hashes of compactions. One runs at a time.</remarks>
 internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _slicePause = TimeSpan.FromSeconds(1);
@@ -26,7 +26,7 @@ internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
     private readonly NodeStatus _status;
     private readonly PublishedState _published;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private long _checkedRevision;                             // up to which compactions were compared
+    private long _checkedRevision;                             // compactions up to this revision have been compared
     private bool _isBusy;
 
     /// <summary>Begins after the first interval.</summary>

@@ -10,14 +10,14 @@ namespace Kv.Actors.Integrity;
 /// <summary>Compares the keys of all members on the leader, one slice with each call. One call at a time.</summary>
 internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, MemberState member, SharedServices shared)
 {
-    /// <summary>Calls for which a difference without a majority waits for members that do not answer: after a restart they may decide it.</summary>
+    /// <summary>Number of calls to wait for unreachable members when no hash has a majority: their answers may decide it.</summary>
     private const int Patience = 60;
 
     private readonly KeyWalk _walk = new(keysPerSlice);
     private int _undecided;
 
     /// <summary>Compares the next slice.</summary>
-    /// <returns>Who differs, if somebody does for whom there is no alarm yet.</returns>
+    /// <returns>The diverged members; null if there are none, or if all of them already have an alarm.</returns>
     public async Task<DataDifference?> CompareNextAsync()
     {
         var (root, self) = (member.PublishedState.Current, member.Status.Self);
@@ -34,7 +34,7 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
         var outvoted = CorruptionChecker.FindOutvoted(compared, root.Members.All.Count(static each => !each.IsLearner));
         if (outvoted is null)
         {
-            return null;                                       // too few have answered: the same slice once more
+            return null;                                       // too few members have answered; the next call repeats this slice
         }
 
         var isKnown = outvoted.All(each => root.Alarms.Contains(each, AlarmType.Corrupt));
@@ -58,7 +58,7 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
         return await NarrowAsync(slice, other).ConfigureAwait(false) is var (where, hash) ? new DataDifference(outvoted, where, self, other, hash) : null;
     }
 
-    /// <summary>Halves a slice that differs until one key is left, or the other member can no longer tell.</summary>
+    /// <summary>Bisects a slice that differs until one key is left, or the other member can no longer compute the hash.</summary>
     /// <returns>The first keys that differ, and the other member's hash of them; null if they do not differ after all.</returns>
     private async Task<(KeySlice Where, uint Hash)?> NarrowAsync(KeySlice slice, NodeId other)
     {
@@ -95,8 +95,8 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
     }
 }
 
-/// <summary>Members whose data differ, and the first keys for which they do.</summary>
-/// <param name="Members">Those that differ from the majority; member 0 where there is none.</param>
+/// <summary>The diverged members, and the first keys that differ.</summary>
+/// <param name="Members">The members that differ from the majority; member 0 if there is no majority.</param>
 /// <param name="Where">The keys, and this member's hash of them.</param>
 /// <param name="Self">This member.</param>
 /// <param name="Other">A member with another hash.</param>

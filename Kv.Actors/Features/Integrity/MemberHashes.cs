@@ -15,7 +15,7 @@ namespace Kv.Actors.Integrity;
 internal sealed class MemberHashes(IActorRef peers, MemberState state, BackgroundExecutor executor)
 {
     private readonly Lock _gate = new();
-    private Task _last = Task.CompletedTask;                   // of the hashes for clients
+    private Task _last = Task.CompletedTask;                   // the last hash that a client has requested
 
     /// <summary>Answers other members' requests for this member's hash.</summary>
     public void ServeTo(PeerRpcHandlers handlers)
@@ -37,7 +37,7 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
             var root = state.PublishedState.Current;
             if (state.HasGivenUp || state.Status.Raft is not { HasLeader: true } raft || raft.Term != ask.Term || root.Takeover.IsActive)
             {
-                return new PeerReply(KvError.LeaderChanged, default);      // a member that is left out has another history: it may be the only one with some writes
+                return new PeerReply(KvError.LeaderChanged, default);      // an isolated member may have the only copy of some writes
             }
 
             var slice = await executor.Run("slice hash", () => root.Kv.Slice(new KeyRange(ask.Key.ToByteArray(), ask.RangeEnd.ToByteArray()), ask.Revision), CancellationToken.None).ConfigureAwait(false);
@@ -45,7 +45,7 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
         });
     }
 
-    /// <summary>Runs what a client asked for after what others did.</summary>
+    /// <summary>Computes a hash for a client, after all hashes that were requested earlier.</summary>
     public Task<T> RunAsync<T>(Func<T> hash, CancellationToken cancel)
     {
         lock (_gate)
@@ -68,7 +68,7 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
         () => (state.PublishedState.FindHash(revision, out var hash, out var current), new MemberHash(state.Status.Self, hash, current)),
         CancellationToken.None);
 
-    /// <summary>Asks all other members for theirs and returns those that were answered in time.</summary>
+    /// <summary>Asks all other members for their hashes, and returns each member's hash or error.</summary>
     public async Task<IReadOnlyList<(NodeId Member, KvError Error, MemberHash Hash)>> AskAsync(long revision)
     {
         var request = new HashKVRequest { Revision = revision }.ToByteArray();
@@ -76,7 +76,7 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
         return await Task.WhenAll(asked).ConfigureAwait(false);
     }
 
-    /// <summary>Asks a member for its hash of the same keys at the same revision; null if it cannot tell, as one of an earlier release, one that lags, and one that has compacted the revision.</summary>
+    /// <summary>Asks a member for its hash of a slice; null if it runs an earlier release, lags behind, or has compacted the revision.</summary>
     public async Task<uint?> AskAsync(NodeId member, KeySlice slice)
     {
         var request = new SliceHashRequest { Key = ByteString.CopyFrom(slice.Range.Key), RangeEnd = ByteString.CopyFrom(slice.Range.End), Revision = slice.Revision, Term = state.Status.Raft.Term };

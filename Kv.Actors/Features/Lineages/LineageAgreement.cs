@@ -9,7 +9,7 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Lineages;
 
-/// <summary>Gives a lineage its id: proposes a random one unless another member has, and stores the one that is committed in the member's identity.</summary>
+/// <summary>Gives a lineage its id: proposes a random id unless another member has, and stores the committed id in the member's identity.</summary>
 /// <param name="setup">The member.</param>
 /// <param name="log">Gets one line when the id is stored.</param>
 internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
@@ -24,7 +24,7 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
         root.Members.Find(self) is not null
         && (own == Lineage.None || IsCommitted(root, own) || (own.Tag == Lineage.Empty.Tag && root.Members.All.Any(InitialCluster.IsBootstrapped)));
 
-    /// <summary>Proposes and stores what is due. A new lineage is due before its first member is published; that of released data when all members are updated.</summary>
+    /// <summary>Proposes and stores the id if it is due: for a new lineage at once, for data of an earlier release when all members are updated.</summary>
     /// <remarks>The caller has seen a proposal of its own applied, so the state is recent.</remarks>
     /// <returns>None, also if nothing is due yet; or why the proposal failed.</returns>
     /// <exception cref="IOException">The identity cannot be written.</exception>

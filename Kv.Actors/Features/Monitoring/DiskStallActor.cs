@@ -8,9 +8,10 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Monitoring;
 
-/// <summary>Logs when the disk has stopped answering and when it answers again. The member waits for it as long as it takes.</summary>
+/// <summary>Logs when the disk stops responding and when it responds again. The member waits for the disk without a time limit.</summary>
 /// <remarks>
-/// It has a thread of its own, as a sole voter writes its log on the thread of its Raft and store actors. While that thread waits for the disk, this actor also fails the requests whose time is up.
+/// It has its own thread, because a sole voter writes its log on the thread of its Raft and store actors.
+/// While that thread waits for the disk, this actor also fails the requests that time out.
 /// </remarks>
 internal sealed class DiskStallActor : HandlerActor, IWithTimers
 {
@@ -44,7 +45,7 @@ internal sealed class DiskStallActor : HandlerActor, IWithTimers
         var elapsed = _wait.Elapsed;
         if (elapsed < _longest)
         {
-            _log.Info("the disk answers again, the log goes on: after at least {0} ms", (long)_longest.TotalMilliseconds);
+            _log.Info("the disk answers again, and log writes continue: after at least {0} ms", (long)_longest.TotalMilliseconds);
             (_longest, _nextReport) = (TimeSpan.Zero, _settings.ElectionTimeout);
         }
 
@@ -57,9 +58,9 @@ internal sealed class DiskStallActor : HandlerActor, IWithTimers
         _waiting.Sweep(MonotonicTime.Now(_clock).Plus(-_settings.RequestTimeout), KvError.Timeout);
         if (elapsed >= _nextReport)
         {
-            _nextReport = 2 * elapsed;                         // a disk may be gone for hours: a few lines say so
+            _nextReport = 2 * elapsed;                         // a stall may last for hours, so the reports become rarer
             _log.Warning(
-                "the disk has not answered for {0} ms; this member does not lead a cluster meanwhile, accepts no writes, and goes on when the disk does: {1}",
+                "the disk has not answered for {0} ms; until it does, this member does not lead a cluster and accepts no writes: {1}",
                 (long)elapsed.TotalMilliseconds, _settings.WalDir);
         }
     }

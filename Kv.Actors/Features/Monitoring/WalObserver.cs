@@ -51,5 +51,5 @@ internal sealed class WalObserver(NodeMetrics metrics, DiskWait wait, ActorSyste
     }
 
     /// <inheritdoc/>
-    public void Failed(Exception error) => wait.End();         // the journal has logged it, and nothing is written any more
+    public void Failed(Exception error) => wait.End();         // the journal has logged it, and the log takes no more writes
 }

@@ -10,7 +10,7 @@ using Kv.Actors.Requests;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>Ends this member when the leader has found that its data differ from the others', so that its next start fetches theirs.</summary>
+/// <summary>Stops this member when the leader has found that its data has diverged, so that its next start fetches the others' data.</summary>
 internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1), _longestClearing = TimeSpan.FromSeconds(1);
@@ -18,11 +18,11 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
     private readonly NodeSetup _setup;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    /// <summary>Begins to look for the alarm.</summary>
+    /// <summary>Creates the actor, which polls for the alarm once a second.</summary>
     public DivergedMemberActor(NodeSetup setup)
     {
         _setup = setup;
-        Receive<Look>(_ => LookForAlarm());
+        Receive<Tick>(_ => CheckAlarm());
         Receive<Cleared>(_ => _setup.Ended.TrySetResult(NodeExitReason.Differs(_setup.Member.Status.Self)));
     }
 
@@ -33,18 +33,18 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
     protected override void PreStart()
     {
         base.PreStart();
-        Timers.StartPeriodicTimer(Look.Instance, Look.Instance, _pause);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _pause);
     }
 
-    private void LookForAlarm()
+    private void CheckAlarm()
     {
         var (status, root) = (_setup.Member.Status, _setup.Member.PublishedState.Current);
         if (!root.Alarms.Contains(status.Self, AlarmType.Corrupt) || !status.Raft.HasLeader || status.AppliedIndex < status.CommitIndex)
         {
-            return;                                            // while the log is applied again, an alarm may be one of long ago
+            return;                                            // while the log is being replayed, the alarm may be an old one
         }
 
-        // Nobody could take it in again if the others were no majority. It may even be the only one that is left.
+        // The others can readmit this member only if they are a majority. It may even have the last copy of the data.
         var others = new ReconfigHealthCheck(root.Members, status.Self, id => _setup.Member.Connected.ConnectedSince(id) is null ? null : ReconfigHealthCheck.Settled);
         if (others.MayReplace(status.Self) != KvError.None)
         {
@@ -53,15 +53,15 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
 
         try
         {
-            UnusableData.Mark(_setup.Host.Disk, _setup.Settings.DataDir, "its data differ from those of most members");
+            UnusableData.Mark(_setup.Host.Disk, _setup.Settings.DataDir, "its data differs from that of most members");
         }
         catch (IOException failure)
         {
-            _log.Warning("the data of this member differ from the others', and that could not be written down: {0}", failure.Message);
-            return;                                            // the next look tries again
+            _log.Warning("this member's data differs from the others', but the marker file could not be written: {0}", failure.Message);
+            return;                                            // the next poll retries
         }
 
-        // No start uses these data any more, so the others need not stop their writes until this member is back.
+        // No start will use this data again, so the others can resume their writes now.
         _setup.Member.HasGivenUp = true;
         Timers.CancelAll();
         Timers.StartSingleTimer(Cleared.Instance, Cleared.Instance, _longestClearing);
@@ -73,8 +73,8 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
         public static readonly Cleared Instance = new();
     }
 
-    private sealed record Look
+    private sealed record Tick
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

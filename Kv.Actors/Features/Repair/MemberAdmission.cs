@@ -12,20 +12,20 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>Takes in processes without data that ask for it, on the leader: in the place of the member that they were, or as one more where the cluster shall have more.</summary>
-/// <remarks>Whoever asks goes on asking, and finds its new id in the member list. Others pass the question on to the leader, whom it may not know.</remarks>
-/// <param name="settings">Limits, and how many members there shall be.</param>
+/// <summary>On the leader, admits processes without data: in place of the member that they were, or as an additional member if the cluster should grow.</summary>
+/// <remarks>The process repeats its request until the member list shows its new id. Followers forward the request to the leader.</remarks>
+/// <param name="settings">The learner limit and the cluster size.</param>
 /// <param name="member">This member's state.</param>
-/// <param name="size">Which members there shall be.</param>
+/// <param name="size">The desired members.</param>
 /// <param name="membership">Adds members.</param>
-/// <param name="replace">Has Raft put a learner in the place of a member, if it can now.</param>
-/// <param name="askLeader">Has the leader carry out a call.</param>
-/// <param name="clock">Dates new ids, and measures silence.</param>
+/// <param name="replace">Asks Raft to replace a member by a learner; Raft ignores this if it cannot do it now.</param>
+/// <param name="askLeader">Sends a call to the leader.</param>
+/// <param name="clock">Provides the time for new ids, and measures how long a member has been silent.</param>
 internal sealed class MemberAdmission(
-    KvSettings settings, MemberState member, ClusterSize size, MembershipService membership, Action<NodeId, ClusterMember> replace, Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> askLeader,
-    TimeProvider clock)
+    KvSettings settings, MemberState member, ClusterSize size, MembershipService membership, Action<NodeId, ClusterMember> replace,
+    Func<PeerRpc, ReadOnlyMemory<byte>, Task<PeerReply>> askLeader, TimeProvider clock)
 {
-    private const string TooWeak = "a majority of the other members has to be connected for 5 s first";
+    private static readonly Admission.Wait _unhealthy = new("a majority of the other members has to be connected for 5 s first");
     private static readonly TimeSpan _sizeAge = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicTime _started = MonotonicTime.Now(clock);
@@ -40,12 +40,14 @@ internal sealed class MemberAdmission(
         var raft = member.Status.Raft;
         if (raft.IsLeader)
         {
-            return new PeerReply(KvError.None, Encoding.UTF8.GetBytes(await TakeInAsync(ask.PeerUrls, WantedMembers.NameOf(new ClusterMember(default, ask.Name, [.. ask.PeerUrls], [], IsLearner: true))).ConfigureAwait(false)));
+            var name = WantedMembers.NameOf(new ClusterMember(default, ask.Name, [.. ask.PeerUrls], [], IsLearner: true));
+            var admission = await AdmitAsync(ask.PeerUrls, name).ConfigureAwait(false);
+            return new PeerReply(KvError.None, admission is Admission.Wait wait ? Encoding.UTF8.GetBytes(wait.Reason) : []);
         }
 
         if (ask.Rejoins)
         {
-            return new PeerReply(KvError.NotLeader, default);  // passed on to this member, which led a moment ago
+            return new PeerReply(KvError.NotLeader, default);  // forwarded to this member, which is no longer the leader
         }
 
         if (!raft.HasLeader)
@@ -58,34 +60,33 @@ internal sealed class MemberAdmission(
         return reply.Error == KvError.None ? reply : new PeerReply(KvError.None, default);
     }
 
-    /// <summary>Takes a process in.</summary>
-    /// <param name="peerUrls">Its URLs.</param>
-    /// <param name="name">Its name.</param>
-    /// <returns>Why that has to wait; empty when it is under way.</returns>
-    private async Task<string> TakeInAsync(IReadOnlyList<string> peerUrls, string name)
+    /// <summary>Admits a process, or says why it has to wait.</summary>
+    private async Task<Admission> AdmitAsync(IReadOnlyList<string> peerUrls, string name)
     {
         var members = member.PublishedState.Current.Members;
         var here = members.All.FirstOrDefault(each => each.PeerUrls.Intersect(peerUrls).Any());
         if (here is not null && !InitialCluster.IsBootstrapped(here))
         {
-            return "";                                         // this is the new id
+            return new Admission.Started();                    // the member list already has the new id
         }
 
         var wanted = await size.ReadAsync(_sizeAge).ConfigureAwait(false);
         if (wanted?.Includes(name) == false)
         {
-            return $"{name} is not among the {wanted.Count} members that {settings.Size} has";
+            return new Admission.Wait($"{name} is not among the {wanted.Count} members that {settings.Size} has");
         }
 
         if (here is not null)
         {
-            return Replace(here, peerUrls, ReconfigHealthCheck.Settled, $"member {here.Label} has to be silent for 5 s first. If this message stays, another process runs at that URL: stop it");
+            return Replace(
+                here, peerUrls, ReconfigHealthCheck.Settled,
+                $"member {here.Label} has to be silent for 5 s first. If this message stays, another process runs at that URL: stop it");
         }
 
         var url = string.Join(',', peerUrls);
         if (!settings.Size.IsGiven || members.IsLeftOut(peerUrls))
         {
-            return $"no member has the peer URL {url}: if it was removed, it has to be added again (etcdctl member add)";
+            return new Admission.Wait($"no member has the peer URL {url}: if it was removed, it has to be added again (etcdctl member add)");
         }
 
         if (name.Length > 0 && members.All.Where(each => each.Name == name).Take(2).ToList() is [var twin])
@@ -95,55 +96,66 @@ internal sealed class MemberAdmission(
                 $"member {twin.Label} has the name {name} too: give this member another name. If that machine is lost, wait until it has been silent for a minute");
         }
 
-        return wanted is null ? $"{settings.Size} cannot be read"
-            : !wanted.HasNames && members.Count >= wanted.Count ? $"the cluster has {members.Count} members, and --cluster-size is {wanted.Count}: if one of them is lost for good, remove it (etcdctl member remove); to have one more, raise the number"
-            : await AddAsync(NewLearner(peerUrls)).ConfigureAwait(false);
+        if (wanted is null)
+        {
+            return new Admission.Wait($"{settings.Size} cannot be read");
+        }
+
+        if (!wanted.HasNames && members.Count >= wanted.Count)
+        {
+            return new Admission.Wait(
+                $"the cluster has {members.Count} members, and --cluster-size is {wanted.Count}: "
+                + "if one of them is lost for good, remove it (etcdctl member remove); to have one more, raise the number");
+        }
+
+        return await AddAsync(NewLearner(peerUrls)).ConfigureAwait(false);
     }
 
-    /// <summary>Puts a process in the place of a member that has not been heard for some time.</summary>
-    private string Replace(ClusterMember lost, IReadOnlyList<string> peerUrls, TimeSpan silence, string stillHeard)
+    /// <summary>Replaces a member that has been silent for long enough.</summary>
+    private Admission Replace(ClusterMember lost, IReadOnlyList<string> peerUrls, TimeSpan silence, string stillHeard)
     {
         var heard = member.Connected.LastHeard(lost.Id) ?? (silence > ReconfigHealthCheck.Settled ? _started : null);
         if (lost.Id == member.Status.Self || (heard is { } last && MonotonicTime.Now(clock).Since(last) < silence))
         {
-            return stillHeard;
+            return new Admission.Wait(stillHeard);
         }
 
         if (membership.Rules().MayReplace(lost.Id) != KvError.None)
         {
-            return TooWeak;
+            return _unhealthy;
         }
 
-        if (HasTooManyLearners(except: lost.Id) is { } full)
+        if (CheckLearnerLimit(except: lost.Id) is { } full)
         {
             return full;
         }
 
         replace(lost.Id, NewLearner(peerUrls));
-        return "";
+        return new Admission.Started();
     }
 
     /// <summary>Adds one member at a time.</summary>
-    private async Task<string> AddAsync(ClusterMember learner)
+    private async Task<Admission> AddAsync(ClusterMember learner)
     {
-        if (HasTooManyLearners(except: default) is { } full)
+        if (CheckLearnerLimit(except: default) is { } full)
         {
             return full;
         }
 
         if (membership.Rules().MayAdd(isLearner: true) != KvError.None)
         {
-            return TooWeak;
+            return _unhealthy;
         }
 
         if (Interlocked.Exchange(ref _isAdding, 1) != 0)
         {
-            return "another member is being added";
+            return new Admission.Wait("another member is being added");
         }
 
         try
         {
-            return (await membership.AddLearnerAsync(learner).ConfigureAwait(false)).Error is var refused and not KvError.None ? $"the cluster refused to add it: {refused}" : "";
+            var added = await membership.AddLearnerAsync(learner).ConfigureAwait(false);
+            return added.Error == KvError.None ? new Admission.Started() : new Admission.Wait($"the cluster refused to add it: {added.Error}");
         }
         finally
         {
@@ -151,14 +163,26 @@ internal sealed class MemberAdmission(
         }
     }
 
-    private string? HasTooManyLearners(NodeId except) =>
+    private Admission.Wait? CheckLearnerLimit(NodeId except) =>
         member.PublishedState.Current.Members.All.Count(each => each.IsLearner && each.Id != except) >= settings.MaxLearners
-            ? $"a member joins as a learner, and the cluster has reached its limit of learners (--max-learners={settings.MaxLearners}): promote or remove one, or raise the limit"
+            ? new Admission.Wait(
+                $"a member joins as a learner, and the cluster has reached its limit of learners (--max-learners={settings.MaxLearners}): "
+                + "promote or remove one, or raise the limit")
             : null;
 
     private ClusterMember NewLearner(IReadOnlyList<string> peerUrls)
     {
         ImmutableArray<string> urls = [.. peerUrls.Order(StringComparer.Ordinal)];
         return new ClusterMember(MemberIds.Added(urls, clock.GetUtcNow().ToUnixTimeSeconds()), "", urls, [], IsLearner: true);
+    }
+
+    /// <summary>The leader's answer to a request for admission.</summary>
+    private abstract record Admission
+    {
+        /// <summary>The membership change is proposed or done.</summary>
+        public sealed record Started : Admission;
+
+        /// <summary>The process has to ask again. It logs the reason.</summary>
+        public sealed record Wait(string Reason) : Admission;
     }
 }

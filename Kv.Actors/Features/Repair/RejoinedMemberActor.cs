@@ -9,7 +9,7 @@ using Kv.Actors.Requests;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>Asks for this member's vote, after it was taken in as a learner without data, until it has it; and clears the alarms for its old id.</summary>
+/// <summary>Requests the promotion of a readmitted member until it is a voter, and clears the alarms of its old id.</summary>
 internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
@@ -21,7 +21,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
     private readonly bool _staysLearner;
     private bool _wasLearner;
 
-    /// <summary>Begins after a first pause.</summary>
+    /// <summary>Creates the actor, which sends its first request after a second.</summary>
     public RejoinedMemberActor(MembershipService membership, NodeSetup setup)
     {
         (_membership, _member, _proposer, _staysLearner) = (membership, setup.Member, setup.Proposer, setup.Identity.StaysLearner);
@@ -45,7 +45,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
     {
         switch (_member.PublishedState.Current.Members.Find(_member.Status.Self))
         {
-            case null:                                         // its log has not come as far as its own addition
+            case null:                                         // the member has not applied its own addition yet
                 AskLater();
                 return;
             case { IsLearner: true }:
@@ -75,7 +75,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Clears what was raised for members that are gone, this one's old id among them: an alarm for differing data stops all writes.</summary>
+    /// <summary>Clears the CORRUPT alarms of removed members, including this member's old id. Such an alarm blocks all writes.</summary>
     /// <returns>Whether there were any.</returns>
     private bool ClearAlarms()
     {
@@ -83,7 +83,7 @@ internal sealed class RejoinedMemberActor : HandlerActor, IWithTimers
         var outdated = root.Alarms.Of(AlarmType.Corrupt).Where(alarm => root.Members.WasRemoved(new NodeId(alarm.MemberID))).ToList();
         foreach (var alarm in outdated)
         {
-            _proposer.SetCorruptAsync(alarm.MemberID, isCorrupt: false);           // if it is lost, the next turn repeats it
+            _proposer.SetCorruptAsync(alarm.MemberID, isCorrupt: false);           // if it is lost, the next tick retries
         }
 
         return outdated.Count > 0;

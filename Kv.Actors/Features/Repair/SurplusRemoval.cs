@@ -10,10 +10,10 @@ using Kv.Actors.Requests;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>Removes surplus members, one at a time, while the rest stays a healthy majority. The leader does it, and hands over first if it is surplus itself.</summary>
+/// <summary>On the leader, removes surplus members one at a time while a healthy majority remains. A surplus leader first transfers leadership.</summary>
 /// <param name="setup">This member.</param>
-/// <param name="size">Which members there shall be.</param>
-/// <param name="membership">Removes them.</param>
+/// <param name="size">The desired members.</param>
+/// <param name="membership">Removes members.</param>
 /// <param name="transfer">Hands leadership over.</param>
 /// <param name="peers">Calls the other members.</param>
 /// <param name="log">Gets a line for each removal, and one when it has to wait.</param>
@@ -22,11 +22,11 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
     private static readonly TimeSpan _askAgain = TimeSpan.FromMilliseconds(500), _sizeAge = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicTime _started = MonotonicTime.Now(setup.Shared.Clock);
-    private string _told = "";
+    private string _lastWarning = "";
 
     /// <summary>Takes the next step, if this member leads.</summary>
-    /// <param name="maxAge">Age up to which an earlier answer of the StatefulSet will do.</param>
-    /// <returns>Whether a member was removed: another may follow at once.</returns>
+    /// <param name="maxAge">Maximum age of a cached answer about the StatefulSet.</param>
+    /// <returns>Whether a member was removed, so that the next step can follow at once.</returns>
     public async Task<bool> StepAsync(TimeSpan maxAge)
     {
         var member = setup.Member;
@@ -40,35 +40,36 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
         var health = membership.Rules();
         if (surplus.FirstOrDefault(each => health.MayLeave(each.Id) == KvError.None) is not { } next)
         {
-            Tell(surplus.IsEmpty ? "" : "the cluster has more members than it shall have: one leaves as soon as the rest is a healthy majority");
+            WarnOnce(surplus.IsEmpty ? "" : "the cluster has surplus members: one is removed as soon as the others are a healthy majority");
             return false;
         }
 
         if (!wanted.HasNames && await FindOtherSizeAsync(members).ConfigureAwait(false) is { } other)
         {
-            Tell($"the cluster has more members than kv.cluster.size says here, {setup.Settings.Size}: one leaves as soon as all members say the same: {other}");
+            WarnOnce($"the cluster has more members than this member's kv.cluster.size, {setup.Settings.Size}: "
+                + $"one is removed as soon as all members have the same setting: {other}");
             return false;
         }
 
         if (next.Id == member.Status.Self)
         {
             var staying = members.All.Where(each => !each.IsLearner && !surplus.Contains(each)).Select(static each => each.Id);
-            if (member.Connected.LongestConnected(staying) is { } heir)
+            if (member.Connected.LongestConnected(staying) is { } successor)
             {
-                log.Info("this member is surplus and hands over leadership before it leaves: to member {0}", heir);
-                await transfer.TransferAsync(heir, CancellationToken.None).ConfigureAwait(false);
+                log.Info("this member is surplus and hands over leadership before it leaves: to member {0}", successor);
+                await transfer.TransferAsync(successor, CancellationToken.None).ConfigureAwait(false);
             }
 
             return false;                                      // the next leader removes it
         }
 
-        log.Info("removing a surplus member: {0} ({1}): the cluster shall have {2} members and has {3}", next.Id, WantedMembers.NameOf(next), wanted.Count, members.Count);
-        _told = "";
+        log.Info("removing a surplus member: {0} ({1}): the cluster should have {2} members and has {3}", next.Id, WantedMembers.NameOf(next), wanted.Count, members.Count);
+        _lastWarning = "";
         return (await membership.RemoveSurplusAsync(next.Id).ConfigureAwait(false)).Ok;
     }
 
-    /// <summary>Has this member leave the cluster before its process ends, if its StatefulSet has it no more. Every other stop is none of the cluster's business.</summary>
-    /// <returns>Completes when it is removed, or need not be. Kubernetes ends the process if it takes too long, and the leader removes the member later.</returns>
+    /// <summary>Leaves the cluster before the process exits if the StatefulSet no longer includes this member. Does nothing for any other stop.</summary>
+    /// <returns>Completes when the member is removed or may stay. If Kubernetes kills the process first, the leader removes the member later.</returns>
     public async Task LeaveAsync()
     {
         if (!size.HasNames || await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false) is not { } wanted || !wanted.IsSurplus(setup.Settings.Name))
@@ -76,7 +77,7 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
             return;
         }
 
-        log.Info("this member leaves the cluster before it ends: {0} has {1} members", setup.Settings.Size, wanted.Count);
+        log.Info("this member leaves the cluster before it stops: {0} has {1} members", setup.Settings.Size, wanted.Count);
         while (!setup.Ended.Task.IsCompleted && setup.Member.PublishedState.Current.Members.Count > 1)
         {
             _ = Ask(default);
@@ -88,7 +89,7 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
         }
     }
 
-    /// <summary>Finds a connected member that is set to another number, or does not say; null when all agree.</summary>
+    /// <summary>Finds a connected member that has a different cluster size or does not answer; null if all agree.</summary>
     private async Task<string?> FindOtherSizeAsync(MemberSet members)
     {
         foreach (var other in members.All.Where(each => setup.Member.Connected.ConnectedSince(each.Id) is not null).ToList())
@@ -104,7 +105,7 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
         return null;
     }
 
-    /// <summary>Has a member, or the leader, look for surplus members; the answer is its own setting.</summary>
+    /// <summary>Makes a member (0 for the leader) check for surplus members. The answer is that member's cluster size.</summary>
     private Task<PeerReply> Ask(NodeId member)
     {
         var reply = setup.Shared.Executor.Promise<PeerReply>();
@@ -115,13 +116,13 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
     private TimeSpan SilentFor(NodeId member) =>
         member == setup.Member.Status.Self ? TimeSpan.Zero : MonotonicTime.Now(setup.Shared.Clock).Since(setup.Member.Connected.LastHeard(member) ?? _started);
 
-    private void Tell(string why)
+    private void WarnOnce(string why)
     {
-        if (why.Length > 0 && why != _told)
+        if (why.Length > 0 && why != _lastWarning)
         {
             log.Warning("{0}", why);
         }
 
-        _told = why;
+        _lastWarning = why;
     }
 }

@@ -8,7 +8,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>Looks for surplus members from time to time, and whenever another member asks for it. One look at a time.</summary>
+/// <summary>Checks for surplus members periodically, and whenever another member requests it. One check runs at a time.</summary>
 internal sealed class SurplusRemovalActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(10), _askedAge = TimeSpan.FromMilliseconds(200);
@@ -18,27 +18,25 @@ internal sealed class SurplusRemovalActor : HandlerActor, IWithTimers
     private bool _isBusy;
     private bool _again;
 
-    /// <summary>Begins after a first interval.</summary>
+    /// <summary>Creates the actor, which first checks after one interval.</summary>
     public SurplusRemovalActor(SurplusRemoval removal)
     {
         _removal = removal;
-        Receive<Look>(Begin);
-        Receive<Looked>(End);
+        Receive<Check>(Begin);
+        Receive<Checked>(End);
     }
 
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Registers the handler of the members' calls.</summary>
-    /// <param name="handlers">Where.</param>
-    /// <param name="actor">This actor.</param>
-    /// <param name="size">The answer.</param>
+    /// <param name="size">This member's setting, which is the answer to each call.</param>
     public static void ServeTo(PeerRpcHandlers handlers, IActorRef actor, SizeSetting size)
     {
         var said = Encoding.UTF8.GetBytes(size.ToString());
         handlers.Serve(PeerRpc.Size, _ =>
         {
-            actor.Tell(new Look(_askedAge), ActorRefs.NoSender);
+            actor.Tell(new Check(_askedAge), ActorRefs.NoSender);
             return Task.FromResult(new PeerReply(KvError.None, said));
         });
     }
@@ -47,10 +45,10 @@ internal sealed class SurplusRemovalActor : HandlerActor, IWithTimers
     protected override void PreStart()
     {
         base.PreStart();
-        Timers.StartPeriodicTimer(nameof(Look), new Look(TimeSpan.Zero), _interval);
+        Timers.StartPeriodicTimer(nameof(Check), new Check(TimeSpan.Zero), _interval);
     }
 
-    private void Begin(Look look)
+    private void Begin(Check check)
     {
         if (_isBusy)
         {
@@ -59,24 +57,24 @@ internal sealed class SurplusRemovalActor : HandlerActor, IWithTimers
         }
 
         (_isBusy, _again) = (true, false);
-        _removal.StepAsync(look.MaxAge).PipeTo(Self, success: static removed => new Looked(removed, null), failure: static failed => new Looked(false, failed.Message));
+        _removal.StepAsync(check.MaxAge).PipeTo(Self, success: static removed => new Checked(removed, null), failure: static failed => new Checked(false, failed.Message));
     }
 
-    private void End(Looked looked)
+    private void End(Checked result)
     {
         _isBusy = false;
-        if (looked.Failure is not null)
+        if (result.Failure is not null)
         {
-            _log.Warning("failed to look for surplus members: {0}", looked.Failure);
+            _log.Warning("failed to check for surplus members: {0}", result.Failure);
         }
-        else if (looked.HasRemoved || _again)
+        else if (result.HasRemoved || _again)
         {
-            Self.Tell(new Look(_askedAge));
+            Self.Tell(new Check(_askedAge));
         }
     }
 
-    /// <param name="MaxAge">Age up to which an earlier answer of the StatefulSet will do.</param>
-    private sealed record Look(TimeSpan MaxAge);
+    /// <param name="MaxAge">Maximum age of a cached answer about the StatefulSet.</param>
+    private sealed record Check(TimeSpan MaxAge);
 
-    private sealed record Looked(bool HasRemoved, string? Failure);
+    private sealed record Checked(bool HasRemoved, string? Failure);
 }

@@ -10,14 +10,14 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
 
-/// <summary>Replicates what is copied from another etcd cluster (<c>Apply/TakeoverApplier.cs</c>). Used on the leader, one call at a time.</summary>
+/// <summary>Replicates the data copied from another etcd cluster (<c>Apply/TakeoverApplier.cs</c>). Used on the leader, one call at a time.</summary>
 /// <remarks>
-/// Each call ends when its steps are applied here, or with the reason why one was not: <see cref="KvError.NotLeader"/>, <see cref="KvError.TakeoverOutOfStep"/>,
-/// <see cref="KvError.RequestTooLarge"/>, or a time-out, after which the state tells whether it was.
+/// Each call returns when its steps are applied here, or with an error: <see cref="KvError.NotLeader"/>, <see cref="KvError.TakeoverOutOfStep"/>,
+/// <see cref="KvError.RequestTooLarge"/>, or a timeout. After a timeout, the state shows whether the step was applied.
 /// </remarks>
 public sealed class TakeoverReplicator
 {
-    /// <summary>Bytes of keys and values aimed at in one call of <see cref="FollowAsync"/>.</summary>
+    /// <summary>Target size of the keys and values in one call of <see cref="FollowAsync"/>.</summary>
     public const int TargetBytes = TakeoverSteps.TargetBytes;
 
     private readonly NodeSetup _setup;
@@ -25,19 +25,19 @@ public sealed class TakeoverReplicator
     private readonly string _scratch;
 
     internal TakeoverReplicator(NodeSetup setup, IDisk disk, string folder) =>
-        (_setup, _disk, _scratch) = (setup, disk, $"{folder}/takeover.db.tmp");       // goes with interrupted checkpoints if a crash leaves it
+        (_setup, _disk, _scratch) = (setup, disk, $"{folder}/takeover.db.tmp");       // after a crash, deleted with the unfinished checkpoints
 
-    /// <summary>Begins: from here on this cluster takes no writes of its own.</summary>
+    /// <summary>Begins the takeover. From now on, this cluster accepts no writes from clients.</summary>
     /// <param name="cluster">Id of the other cluster.</param>
     public Task<KvError> BeginAsync(ulong cluster) => ProposeAsync(Begin(cluster));
 
     /// <summary>Copies a whole snapshot, which replaces everything.</summary>
     /// <param name="cluster">Id of the other cluster.</param>
     /// <param name="download">Writes the snapshot, an etcd database, to a stream.</param>
-    /// <param name="withPermissions">Whether roles keep theirs while auth is on (<see cref="TakeoverAuthPolicy"/>).</param>
-    /// <param name="cancel">Gives up between two steps.</param>
-    /// <exception cref="InvalidDataException">The snapshot is none.</exception>
-    /// <exception cref="IOException">It cannot be kept on this disk for the time of the copy.</exception>
+    /// <param name="withPermissions">Whether roles keep their permissions while auth is enabled (<see cref="TakeoverAuthPolicy"/>).</param>
+    /// <param name="cancel">Cancels the copy between two steps.</param>
+    /// <exception cref="InvalidDataException">The download is not a valid snapshot.</exception>
+    /// <exception cref="IOException">The snapshot cannot be stored on this disk during the copy.</exception>
     public Task<KvError> CopyAsync(ulong cluster, Func<Stream, Task> download, bool withPermissions, CancellationToken cancel) => WithSnapshotAsync(download, async source =>
     {
         var begin = new InternalRaftRequest { Takeover = Begin(cluster) };
@@ -51,8 +51,8 @@ public sealed class TakeoverReplicator
     public Task<KvError> CopyUsersAsync(Func<Stream, Task> download, bool withPermissions) =>
         WithSnapshotAsync(download, source => ProposeAsync(TakeoverSteps.Users(source, withPermissions)));
 
-    /// <summary>Repeats changes.</summary>
-    /// <param name="after">The revision that they go on from, which is the store's.</param>
+    /// <summary>Replicates changes of the other cluster.</summary>
+    /// <param name="after">The revision before the first change; it must be the store's current revision.</param>
     /// <param name="changes">Whole revisions, in order.</param>
     public Task<KvError> FollowAsync(long after, IEnumerable<Event> changes)
     {
@@ -67,11 +67,11 @@ public sealed class TakeoverReplicator
     /// <summary>Replaces all leases.</summary>
     public Task<KvError> ReplaceLeasesAsync(IReadOnlyList<LeaseInfo> leases) => ProposeAsync(TakeoverSteps.Leases(leases), CancellationToken.None);
 
-    /// <summary>Gives up a switch that an administrator asked for, and tells the reason.</summary>
+    /// <summary>Cancels a switchover that an administrator has requested, and records the reason.</summary>
     public Task<KvError> GiveUpAsync(string reason) => ProposeAsync(new TakeoverStep { GivenUp = new TakeoverGivenUp { Reason = reason } });
 
-    /// <summary>Ends the take-over: this cluster is the writer.</summary>
-    /// <param name="revision">The last one of the other cluster.</param>
+    /// <summary>Ends the takeover. From now on, this cluster accepts writes.</summary>
+    /// <param name="revision">The other cluster's last revision.</param>
     public Task<KvError> EndAsync(long revision) => ProposeAsync(new TakeoverStep { End = new TakeoverEnd { Revision = revision } });
 
     private static TakeoverStep Begin(ulong cluster) => new() { Begin = new TakeoverBegin { SourceCluster = cluster } };

@@ -34,7 +34,7 @@ public sealed class StartPlanTests
         ("a removed member's data", "manage, force", "", "Resume as a cluster of one"),
         ("another member's data", "manage", "", "Refuse: `mount the volume of`"),
         ("another member's data", "force", "", "Resume as a cluster of one"),
-        ("another cluster's data", "manage", "running", "Refuse: `are of cluster`"),
+        ("another cluster's data", "manage", "running", "Refuse: `belong to cluster`"),
         ("another cluster's data", "manage", "no answer", "Resume"),
         ("another cluster's data", "", "running", "Resume"),
         ("data from another address", "manage", "running", "Resume"),

@@ -10,12 +10,12 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>The first checkpoint of a founding member whose keys come from a database of etcd's, or from a backup.</summary>
-internal sealed class FoundingCheckpoint
+/// <summary>The first checkpoint of an initial member whose keys come from an etcd database or a backup.</summary>
+internal sealed class InitialCheckpoint
 {
     private readonly NodeCheckpoint _content;
 
-    private FoundingCheckpoint(StoreRoot root, NodeCheckpoint content, ulong basis) => (Root, _content, Basis) = (root, content, basis);
+    private InitialCheckpoint(StoreRoot root, NodeCheckpoint content, ulong basis) => (Root, _content, Basis) = (root, content, basis);
 
     /// <summary>Sequence number of the event that the checkpoint stands for.</summary>
     public const long SequenceNr = 1;
@@ -28,22 +28,22 @@ internal sealed class FoundingCheckpoint
 
     /// <summary>Loads a database.</summary>
     /// <param name="source">The buckets.</param>
-    /// <param name="founder">The identity that the flags give this member.</param>
-    /// <param name="isRestored">Whether the members in the database are those of another cluster, which the founders replace.</param>
-    /// <param name="index">Raft's index that the member goes on from.</param>
+    /// <param name="identity">The identity that the flags give this member.</param>
+    /// <param name="isRestored">Whether the database lists the members of another cluster, which the initial members replace.</param>
+    /// <param name="index">The Raft index that the member continues from.</param>
     /// <param name="term">Term of that entry.</param>
     /// <param name="lastTerm">The highest term that the member has seen.</param>
-    /// <exception cref="InvalidDataException">A record is not what its bucket holds; the message names it.</exception>
-    public static FoundingCheckpoint Create(IBucketSource source, MemberIdentity founder, bool isRestored, ulong index, ulong term, ulong lastTerm)
+    /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
+    public static InitialCheckpoint Create(IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm)
     {
-        var members = founder.Founders;
-        var machine = new StateMachine(founder.Member, quotaBytes: 0);
+        var members = identity.Founders;
+        var machine = new StateMachine(identity.Member, quotaBytes: 0);
         machine.Restore(
             isRestored ? new WithoutMembers(source) : source,
             new SnapshotMeta(index, term, isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value))));
-        // The founding election's number includes the database's hash, so that clusters restored from different databases are told apart.
-        var founding = TermHistory.NumberOf(founder.Cluster.Value, DatabaseHash.Compute(machine.Root), term);
-        machine.BeginTerm(new Entry(term, 1, EntryType.TermStart, TermHistory.ToData(founding)));
+        // The number of the first term includes the database's hash, which distinguishes clusters restored from different databases.
+        var firstTerm = TermHistory.NumberOf(identity.Cluster.Value, DatabaseHash.Compute(machine.Root), term);
+        machine.BeginTerm(new Entry(term, 1, EntryType.TermStart, TermHistory.ToData(firstTerm)));
         if (isRestored)
         {
             foreach (var member in members)
@@ -58,15 +58,15 @@ internal sealed class FoundingCheckpoint
             throw new InvalidOperationException($"{members.Length} members gave a configuration of {root.ConfState}");
         }
 
-        var basis = Math.Max(members.Aggregate(founding, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
-        return new FoundingCheckpoint(root, new NodeCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default)), basis);
+        var basis = Math.Max(members.Aggregate(firstTerm, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
+        return new InitialCheckpoint(root, new NodeCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default)), basis);
     }
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) =>
         CheckpointFile.Write(disk, directory, new CheckpointInfo(RaftActor.Id, SequenceNr, clock.GetUtcNow().UtcTicks), _content.WriteTo);
 
-    /// <summary>A database without the members of the cluster that it was saved from, and their alarms, which a restore drops.</summary>
+    /// <summary>A view of a database without the members and alarms of the cluster that it was saved from.</summary>
     private sealed class WithoutMembers(IBucketSource source) : IBucketSource
     {
         public IBucketCursor? Open(ReadOnlySpan<byte> name) =>
