@@ -4,15 +4,15 @@ using Akka.Dispatch.SysMsg;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Ends the work of a node's actors the moment its lease may have ended, even if the process was paused at that time. Thread-safe.</summary>
-/// <remarks>User actors ask it before each message (<see cref="FencedMailbox"/>). Once closed it stays so and the actor system stops, unless it turns out that the node was in no cluster yet.</remarks>
+/// <summary>Stops a node's actors from handling messages as soon as its lease may have expired, even after a process pause. Thread-safe.</summary>
+/// <remarks><see cref="FencedMailbox"/> checks it before each message. A closed fence reopens only if the node had not joined yet.</remarks>
 internal sealed class ClusterFence
 {
     private readonly ConcurrentDictionary<IActorRef, bool> _heldUp = new();
     private volatile Guard _guard = new(null);
     private volatile bool _isClosed;
 
-    /// <summary>Whether actors may handle messages. Always, as long as the node has no lease: nobody depends on it yet.</summary>
+    /// <summary>Whether actors may handle messages. True while the node has no lease, because no other node depends on it yet.</summary>
     public bool IsOpen => !_isClosed && _guard.IsOpen;
 
     /// <summary>The lease that it depends on.</summary>
@@ -22,7 +22,7 @@ internal sealed class ClusterFence
         set => _guard = new Guard(value);
     }
 
-    /// <summary>Whether an actor may handle messages. One that may not is woken if that changes.</summary>
+    /// <summary>Whether an actor may handle messages. A blocked actor is woken when the fence opens.</summary>
     public bool LetsPass(IActorRef actor)
     {
         if (IsOpen)
@@ -34,7 +34,7 @@ internal sealed class ClusterFence
         return IsOpen;                                         // it may have been opened before the actor was noted
     }
 
-    /// <summary>Lets go of the lease, and has all actors go on: the node is in no cluster, so nobody depends on it.</summary>
+    /// <summary>Forgets the lease and resumes all actors. Only for a node that is in no cluster.</summary>
     public void Open()
     {
         _guard = new Guard(null);
@@ -42,15 +42,15 @@ internal sealed class ClusterFence
         {
             _heldUp.TryRemove(actor, out _);
 
-            // Without effect in itself: a mailbox is looked into whenever there is a system message.
+            // The system message does nothing, but it makes the dispatcher run the mailbox.
             ((IInternalActorRef)actor).SendSystemMessage(new Unwatch((IInternalActorRef)actor, ActorRefs.Nobody));
         }
     }
 
-    /// <summary>Ends all work, for good.</summary>
+    /// <summary>Closes the fence permanently.</summary>
     public void Close() => _isClosed = true;
 
-    /// <summary>One lease, which is never trusted again after it was once in doubt.</summary>
+    /// <summary>A lease that stays invalid once it may have expired.</summary>
     private sealed class Guard(IClusterLease? lease)
     {
         private volatile bool _isOver;

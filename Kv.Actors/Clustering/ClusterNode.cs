@@ -5,7 +5,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>A node of the Akka cluster, as the store has it: one key, which is deleted when the node's lease ends.</summary>
+/// <summary>A node of the Akka cluster in the store: one key, which is deleted when the node's lease expires.</summary>
 /// <remarks><code>
 ///  akka/nodes/10.0.0.1:2380 = {"uid":-71203,"system":"kv","akka":"1.5.75","in":true}
 /// </code></remarks>
@@ -22,19 +22,19 @@ internal sealed record ClusterNode(string Address, int Uid)
     /// <summary>Its version of Akka.NET.</summary>
     public string Akka { get; init; } = "";
 
-    /// <summary>Number of times that this run has given its entry back and begun anew, as nobody let it in.</summary>
+    /// <summary>Number of times that this run has restarted its join because no node admitted it.</summary>
     public int Attempt { get; init; }
 
-    /// <summary>Whether the others have let it in, so that more nodes can join through it.</summary>
+    /// <summary>Whether it has joined, so that other nodes can join through it.</summary>
     public bool IsIn { get; init; }
 
-    /// <summary>Whether it is asked to leave and come back, because others cannot reach it.</summary>
-    public bool IsAskedOut { get; init; }
+    /// <summary>Whether it is evicted because other nodes cannot reach it. It then leaves and rejoins.</summary>
+    public bool IsEvicted { get; init; }
 
-    /// <summary>Nodes that this one cannot reach, although the store still hears them.</summary>
+    /// <summary>Nodes that this one cannot reach, although their leases are alive.</summary>
     public IReadOnlyList<string> Misses { get; init; } = [];
 
-    /// <summary>Revision at which the key was created: the order in which nodes came.</summary>
+    /// <summary>Revision at which the key was created, which orders the nodes by age.</summary>
     public long Created { get; init; }
 
     /// <summary>Revision of the key's last change.</summary>
@@ -59,7 +59,7 @@ internal sealed record ClusterNode(string Address, int Uid)
                 json.WriteNumber("attempt", Attempt);
             }
 
-            if (IsAskedOut)
+            if (IsEvicted)
             {
                 json.WriteBoolean("out", true);
             }
@@ -81,7 +81,7 @@ internal sealed record ClusterNode(string Address, int Uid)
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Reads a key and its value; null when they are no node's.</summary>
+    /// <summary>Reads a key and its value; null if they do not describe a node.</summary>
     public static ClusterNode? Parse(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long created, long modified)
     {
         try
@@ -94,7 +94,7 @@ internal sealed record ClusterNode(string Address, int Uid)
                 Akka = node.GetProperty("akka").GetString() ?? "",
                 IsIn = node.GetProperty("in").GetBoolean(),
                 Attempt = node.TryGetProperty("attempt", out var attempt) ? attempt.GetInt32() : 0,
-                IsAskedOut = node.TryGetProperty("out", out var asked) && asked.GetBoolean(),
+                IsEvicted = node.TryGetProperty("out", out var asked) && asked.GetBoolean(),
                 Misses = node.TryGetProperty("misses", out var misses) ? [.. misses.EnumerateArray().Select(static missed => missed.GetString() ?? "")] : [],
                 Created = created,
                 Modified = modified,

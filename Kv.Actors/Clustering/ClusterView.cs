@@ -2,8 +2,8 @@ namespace Kv.Actors.Clustering;
 
 /// <summary>The nodes of the Akka cluster at one revision of the store.</summary>
 /// <param name="Revision">The revision; a later state may look the same.</param>
-/// <param name="Nodes">In the order in which they came.</param>
-/// <param name="Unreadable">A key under <see cref="ClusterNode.Prefix"/> that is no node's; null if there is none.</param>
+/// <param name="Nodes">The nodes, oldest first.</param>
+/// <param name="Unreadable">A key under <see cref="ClusterNode.Prefix"/> that does not describe a node; null if there is none.</param>
 internal sealed record ClusterView(long Revision, IReadOnlyList<ClusterNode> Nodes, string? Unreadable = null)
 {
     /// <summary>No nodes, and nothing known.</summary>

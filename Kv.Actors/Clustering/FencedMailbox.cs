@@ -6,8 +6,8 @@ using Kv.Actors.Dispatch;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>The default mailbox of actors in an Akka cluster, which gives out no message once the node's lease may have ended.</summary>
-/// <remarks>Akka's own actors are not held up, as they stop the others. A system message, such as the one that stops an actor, is in no mailbox.</remarks>
+/// <summary>The default mailbox of actors in an Akka cluster. It delivers no message once the node's lease may have expired.</summary>
+/// <remarks>Akka's own actors are not blocked, because they stop the others. System messages bypass the mailbox's queue.</remarks>
 internal sealed class FencedMailbox(Akka.Actor.Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<UnboundedMessageQueue>
 {
     /// <inheritdoc/>
@@ -41,7 +41,7 @@ internal class FencedQueue(IMessageQueue queue, JudgeActorSetup setup, IActorRef
     /// <inheritdoc/>
     public int Count => queue.Count;
 
-    /// <summary>Finds the setup with the fence for an actor's mailbox; null for Akka's own actors, and in a system that is in no cluster of this kind.</summary>
+    /// <summary>Finds the setup with an actor's fence; null for Akka's own actors, and in a system that has no fence.</summary>
     public static JudgeActorSetup? SetupFor(IActorRef? owner, ActorSystem system)
     {
         var setup = system.Settings.Setup.Get<JudgeActorSetup>();

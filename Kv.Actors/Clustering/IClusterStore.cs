@@ -3,10 +3,10 @@ namespace Kv.Actors.Clustering;
 /// <summary>The nodes' keys in the replicated store: directly in a member, through a client elsewhere.</summary>
 internal interface IClusterStore
 {
-    /// <summary>The newest state known here. Reading it costs next to nothing.</summary>
+    /// <summary>The newest local state. Reading it is cheap.</summary>
     ClusterView Current { get; }
 
-    /// <summary>Reads a state that has every change made before the call.</summary>
+    /// <summary>Makes a linearizable read.</summary>
     /// <exception cref="IOException">The store does not answer.</exception>
     Task<ClusterView> ReadAsync();
 
@@ -15,8 +15,8 @@ internal interface IClusterStore
     Task<IClusterLease> GrantAsync(TimeSpan ttl);
 
     /// <summary>Writes a node's key, if the conditions hold.</summary>
-    /// <returns>The revision from which on the views have it; 0 when a condition did not hold.</returns>
-    /// <exception cref="IOException">The store does not answer; it may be written all the same.</exception>
+    /// <returns>The revision of the write; 0 if a condition did not hold.</returns>
+    /// <exception cref="IOException">The store does not answer; the write may still have been applied.</exception>
     Task<long> WriteAsync(ClusterWrite write);
 }
 
@@ -26,18 +26,18 @@ internal interface IClusterLease : IAsyncDisposable
     /// <summary>Its id.</summary>
     long Id { get; }
 
-    /// <summary>Whether it cannot have ended yet. False for good from shortly before the store may end it, also after the process was paused.</summary>
+    /// <summary>Whether it is certain to be alive. Permanently false from shortly before it may expire, also after a process pause.</summary>
     bool IsHeld { get; }
 }
 
 /// <summary>A change of one node's key.</summary>
-/// <param name="Node">The node as it will be.</param>
+/// <param name="Node">The new value.</param>
 /// <param name="Lease">The lease that its key belongs to; 0 keeps the present one.</param>
 internal sealed record ClusterWrite(ClusterNode Node, long Lease)
 {
     /// <summary>Whether there must be no node at all.</summary>
     public bool IsFirst { get; init; }
 
-    /// <summary>Nodes whose keys must be as they were seen: a <see cref="ClusterNode.Modified"/> of 0 is a missing one.</summary>
+    /// <summary>Nodes whose keys must be unchanged. A <see cref="ClusterNode.Modified"/> of 0 requires the key to be missing.</summary>
     public IReadOnlyList<ClusterNode> Unchanged { get; init; } = [];
 }

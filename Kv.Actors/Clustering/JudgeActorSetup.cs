@@ -3,21 +3,21 @@ using Kv.Actors.Dispatch;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Gives an actor system's <see cref="JudgeActor"/> what it needs; Akka.Cluster creates the actor by the name of its provider.</summary>
-/// <param name="lease">Time after its last sign of life at which others take the node for gone.</param>
+/// <summary>The parameters of an actor system's <see cref="MembershipPolicyActor"/>, which Akka.Cluster creates through <see cref="StoreDowning"/>.</summary>
+/// <param name="lease">TTL of the lease after which the other nodes consider this one dead.</param>
 /// <param name="clock">The time.</param>
 internal sealed class JudgeActorSetup(TimeSpan lease, TimeProvider clock) : Setup
 {
-    /// <summary>Time after its last sign of life at which others take the node for gone.</summary>
+    /// <summary>TTL of the lease after which the other nodes consider this one dead.</summary>
     public TimeSpan Lease { get; } = lease;
 
     /// <summary>The time.</summary>
     public TimeProvider Clock { get; } = clock;
 
-    /// <summary>Whether the actor system is an application's, which ends when it cannot join; in the service a member goes on without the Akka cluster.</summary>
+    /// <summary>Whether the actor system is an application's, which exits if it cannot join. A member of the service keeps running.</summary>
     public bool IsApplication { get; init; }
 
-    /// <summary>Holds up the node's actors when its lease may have ended.</summary>
+    /// <summary>Blocks the node's actors when its lease may have expired.</summary>
     public ClusterFence Fence { get; } = new();
 
     /// <summary>Holds back busy actors for the store in this process; null while there is none, or where it is turned off.</summary>
@@ -29,8 +29,8 @@ internal sealed class JudgeActorSetup(TimeSpan lease, TimeProvider clock) : Setu
     /// <summary>Completes with the reason when the node has to leave the cluster; its actor system stops then.</summary>
     public TaskCompletionSource<string> Left { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Gives the node's lease back, so that others can act at once. To be called when its actor system has ended.</summary>
-    /// <remarks>It does not wait for long: without a majority, as when all members stop, nobody can take it, and it ends by itself.</remarks>
+    /// <summary>Revokes the node's lease, so that the other nodes can take over at once. Call it after the actor system has terminated.</summary>
+    /// <remarks>Waits only briefly: without a majority, for example when all members stop, the lease cannot be revoked and expires later.</remarks>
     public async Task ReleaseAsync()
     {
         if (Fence.Lease is { } lease)

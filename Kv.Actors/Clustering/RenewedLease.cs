@@ -2,8 +2,8 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Keeps a lease alive. It counts as ended a tenth of its time before the last confirmed renewal runs out.</summary>
-/// <remarks>Six renewals begin in each period, whether the earlier ones were answered or not: one that waits for a lost leader holds up no other.</remarks>
+/// <summary>Keeps a lease alive. The lease counts as expired a tenth of its TTL before the last confirmed renewal runs out.</summary>
+/// <remarks>Six renewals start in each TTL, whether or not the earlier ones were answered, so a call to a lost leader delays no other.</remarks>
 internal sealed class RenewedLease : IClusterLease
 {
     private const int Renewals = 6;
@@ -19,8 +19,8 @@ internal sealed class RenewedLease : IClusterLease
     /// <summary>Begins to renew a lease that was just granted.</summary>
     /// <param name="id">The lease.</param>
     /// <param name="ttl">Its time to live.</param>
-    /// <param name="asked">The moment when it was asked for: the store's own count begins later.</param>
-    /// <param name="renew">Renews it once, and returns the seconds that it has then: 0 when it has ended, less when nobody answered.</param>
+    /// <param name="asked">When the lease was requested; the store starts counting later.</param>
+    /// <param name="renew">Renews it once, and returns the remaining seconds: 0 if it has expired, negative if the store did not answer.</param>
     /// <param name="revoke">Ends it.</param>
     /// <param name="clock">The time.</param>
     public RenewedLease(long id, TimeSpan ttl, MonotonicTime asked, Func<Task<long>> renew, Func<Task> revoke, TimeProvider clock)
@@ -47,7 +47,7 @@ internal sealed class RenewedLease : IClusterLease
     {
         if (!IsHeld || Volatile.Read(ref _waiting) >= 2 * Renewals)
         {
-            return;                                            // the actor system stops, and gives it back
+            return;                                            // the actor system stops and revokes the lease
         }
 
         var (asked, seconds) = (MonotonicTime.Now(_clock).Nanoseconds, -1L);

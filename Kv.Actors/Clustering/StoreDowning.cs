@@ -4,7 +4,7 @@ using Kv.Actors.Messaging;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Lets the replicated store decide who is removed from the Akka cluster. Created by Akka.Cluster (<c>akka.cluster.downing-provider-class</c>).</summary>
+/// <summary>Lets the replicated store decide which nodes are downed. Created by Akka.Cluster (<c>akka.cluster.downing-provider-class</c>).</summary>
 internal sealed class StoreDowning(ActorSystem system, Cluster cluster) : IDowningProvider
 {
     /// <inheritdoc/>
@@ -17,7 +17,7 @@ internal sealed class StoreDowning(ActorSystem system, Cluster cluster) : IDowni
         get
         {
             var setup = system.Settings.Setup.Get<JudgeActorSetup>().Value;
-            return ActorProps.Of(() => new JudgeActor(cluster, setup)).WithDispatcher(JudgeActor.Dispatcher);
+            return ActorProps.Of(() => new MembershipPolicyActor(cluster, setup)).WithDispatcher(MembershipPolicyActor.Dispatcher);
         }
     }
 }

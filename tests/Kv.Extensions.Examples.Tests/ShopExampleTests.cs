@@ -45,7 +45,7 @@ public sealed partial class ShopExampleTests
             await UntilAsync(() => AnswersAsync(2), static answers => answers);
             lock (log)
             {
-                Assert.Contains(log, static line => line.Contains("this node's actors in the Akka cluster are stopped: its process stood still for", StringComparison.Ordinal));
+                Assert.Contains(log, static line => line.Contains("this node's actors in the Akka cluster are stopped: its process was paused for", StringComparison.Ordinal));
             }
 
             var before = await ReadAsync();

@@ -71,7 +71,7 @@ public sealed class DataFormatTests
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "unreleased.tar.gz"), "-C", server.Scratch])).Succeeded();
         var before = Digest(server.DataDir);
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync);
-        Assert.Contains("in a format that no release reads. Nothing in it was changed. To go on with its keys, start that build on it once more, save a snapshot", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("in a format that no release reads. Nothing in it was changed. To keep its keys, start that build on it once more, save a snapshot", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("--force-new-cluster", refused.Message, StringComparison.Ordinal);
         Assert.Equal(before, Digest(server.DataDir));
 

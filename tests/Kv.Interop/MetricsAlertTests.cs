@@ -138,7 +138,7 @@ public sealed partial class MetricsAlertTests : IDisposable
             ChangeValue(Directory.GetFiles(Path.Combine(differing.DataDir, "member", "snap"), "*.db").Order(StringComparer.Ordinal).Last(), "app/4");
             await differing.LaunchAsync();
             Assert.Equal(1, await differing.EndAsync());
-            Assert.Contains("its next start sets them aside", differing.Log, StringComparison.Ordinal);
+            Assert.Contains("its next start sets the data aside", differing.Log, StringComparison.Ordinal);
             Assert.Matches(
                 "found data inconsistency: raising the CORRUPT alarm for member [0-9a-f]+: the first keys that differ are from .{1,3}app/4.{1,3} to before .{1,3}app/5", string.Join('\n', members.Select(static member => member.Log)));
             await differing.LaunchAsync();

@@ -38,7 +38,7 @@ public sealed class TakeoverTests : IDisposable
 
         using (var ours = await StartOursAsync("--name=m1", "--initial-cluster-token=another"))        // as in etcd, the directory has the ids
         {
-            Assert.Contains("took over a data directory of etcd's", ours.Log, StringComparison.Ordinal);
+            Assert.Contains("took over an etcd data directory", ours.Log, StringComparison.Ordinal);
             await HasAllAsync(keys, lease);
             await Ctl("put", "after", "the move");
             await ours.KillAsync();

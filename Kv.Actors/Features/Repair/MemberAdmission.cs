@@ -12,7 +12,7 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Repair;
 
-/// <summary>On the leader, admits processes without data: in place of the member that they were, or as an additional member if the cluster should grow.</summary>
+/// <summary>On the leader, admits processes without data: in place of the member that they were, or as a new member if the cluster should grow.</summary>
 /// <remarks>The process repeats its request until the member list shows its new id. Followers forward the request to the leader.</remarks>
 /// <param name="settings">The learner limit and the cluster size.</param>
 /// <param name="member">This member's state.</param>

@@ -28,7 +28,7 @@ public sealed class StorageVerifierTests
         { "newest segment gone", "the file is missing", 40 },
         { "log of another member", "it belongs to another log", 40 },
         { "log older than the checkpoint", "the log is an old copy", 40 },
-        { "identity gone", "does not say of which member", Keys },
+        { "identity gone", "has no member identity for", Keys },
         { "format gone", "kvactors-format is missing", Keys },
         { "data directory gone", "kvactors-format is missing", -1 },
         { "checkpoints gone", "/data/member/snap does not hold", -1 },
@@ -46,7 +46,7 @@ public sealed class StorageVerifierTests
         Assert.DoesNotContain('\n', refused.Message);
         if (left < 0)
         {
-            Assert.Contains("nothing is left", (await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync("/data", Forced, disk))).Message, StringComparison.Ordinal);
+            Assert.Contains("a new cluster cannot be forced", (await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync("/data", Forced, disk))).Message, StringComparison.Ordinal);
             return;
         }
 

@@ -188,7 +188,7 @@ internal sealed class SimulatedCluster
     private sealed class Node(SimulatedCluster cluster, int index)
     {
         private readonly string _address = $"{index}:1";
-        private ClusterJudge _judge = null!;
+        private MembershipPolicy _policy = null!;
         private ClusterFence _fence = new();
         private Lease? _lease;
         private (HashSet<int> Known, HashSet<int> Removed)? _welcome;
@@ -273,7 +273,7 @@ internal sealed class SimulatedCluster
 
             if (!_fence.IsOpen && !IsUp && !Removed.Contains(Self))
             {
-                BeginAnew("could not renew its lease in time");
+                RestartJoin("could not renew its lease in time");
                 return;
             }
 
@@ -285,28 +285,28 @@ internal sealed class SimulatedCluster
 
             // A member's own copy of the store may be behind.
             var view = cluster._history[Math.Max(0, cluster._history.Count - 1 - (ReachesStore ? cluster._random.Next(3) : 1 + cluster._random.Next(3)))];
-            Carry(_judge.Decide(view, Members(), new MonotonicTime(cluster._now * 1_000_000)));
+            Carry(_policy.Decide(view, Members(), new MonotonicTime(cluster._now * 1_000_000)));
         }
 
-        private void Carry(JudgeStep step)
+        private void Carry(PolicyStep step)
         {
             switch (step)
             {
-                case JudgeStep.Enter enter when ReachesStore:
+                case PolicyStep.Enter enter when ReachesStore:
                     _fence.Lease = _lease ??= new Lease(this);
                     var revision = cluster.Write(new ClusterWrite(enter.Node, _lease.Id) { IsFirst = enter.Through is null, Unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }] });
                     if (revision > 0 && cluster._random.Next(10) > 0)          // the answer may be lost
                     {
-                        _judge.Entered(revision);
+                        _policy.Entered(revision);
                     }
 
                     break;
-                case JudgeStep.Join { Through.Count: 0 }:
+                case PolicyStep.Join { Through.Count: 0 }:
                     cluster.Note($"{index} begins a cluster");
                     cluster._order.TryAdd(Self, cluster._order.Count);
                     Known.Add(Self);
                     break;
-                case JudgeStep.Join join:
+                case PolicyStep.Join join:
                     var through = cluster._nodes.FirstOrDefault(node => join.Through.Contains(node._address) && node.IsUp && node._pausedUntil <= cluster._now && !cluster._cut[index, node.Index]);
                     if (through is not null && cluster._random.Next(3) == 0)
                     {
@@ -323,16 +323,16 @@ internal sealed class SimulatedCluster
                     }
 
                     break;
-                case JudgeStep.Update update when ReachesStore:
+                case PolicyStep.Update update when ReachesStore:
                     cluster.Write(new ClusterWrite(update.Node, 0) { Unchanged = [update.Node] });
                     break;
-                case JudgeStep.AskOut ask when ReachesStore:
+                case PolicyStep.Evict ask when ReachesStore:
                     cluster.Write(new ClusterWrite(ask.Node, 0) { Unchanged = ask.Seen.Nodes });
                     break;
-                case JudgeStep.Confirm when ReachesStore:
-                    Carry(_judge.Decide(cluster._history[^1], Members(), new MonotonicTime(cluster._now * 1_000_000), isCertain: true));
+                case PolicyStep.Confirm when ReachesStore:
+                    Carry(_policy.Decide(cluster._history[^1], Members(), new MonotonicTime(cluster._now * 1_000_000), isCertain: true));
                     break;
-                case JudgeStep.Down down:
+                case PolicyStep.Down down:
                     foreach (var member in down.Members)
                     {
                         cluster.Note($"{index} removes {member.Address}");
@@ -341,10 +341,10 @@ internal sealed class SimulatedCluster
                     }
 
                     break;
-                case JudgeStep.BeginAnew anew:
-                    BeginAnew(anew.Reason);
+                case PolicyStep.RestartJoin restart:
+                    RestartJoin(restart.Reason);
                     break;
-                case JudgeStep.Leave leave:
+                case PolicyStep.Leave leave:
                     Leave(leave.Reason);
                     break;
             }
@@ -360,10 +360,10 @@ internal sealed class SimulatedCluster
             Removed.Clear();
         }
 
-        private void Judge() => _judge = new ClusterJudge(new ClusterNode(_address, Self) { System = "kv", Akka = "1", Attempt = _attempt });
+        private void Judge() => _policy = new MembershipPolicy(new ClusterNode(_address, Self) { System = "kv", Akka = "1", Attempt = _attempt });
 
         /// <summary>Any admission from now on is ignored.</summary>
-        private void BeginAnew(string reason)
+        private void RestartJoin(string reason)
         {
             cluster.Note($"{index} begins anew: {reason}");
             if (_lease is { } lease && ReachesStore)

@@ -51,7 +51,7 @@ public sealed class CorruptionCheckTests
         await cluster.PutAsync(leader, "k", "v");
         var (corrupt, id) = (cluster.Follower(leader), cluster[cluster.Follower(leader)].Status.Self);
         PretendCorruption(cluster, corrupt);
-        Assert.Contains("its next start sets them aside", (await cluster[corrupt].Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
+        Assert.Contains("its next start sets the data aside", (await cluster[corrupt].Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
         await cluster.StopAsync(corrupt);
         await cluster.StartAsync(corrupt, names);
         await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current is { Alarms.Count: 0 } root && root.Members.WasRemoved(id) && root.Members.All.All(static member => !member.IsLearner));

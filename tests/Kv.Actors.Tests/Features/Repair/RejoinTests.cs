@@ -112,7 +112,7 @@ public sealed class RejoinTests
         await cluster.StopAsync(removed);
         cluster.LoseData(removed);
         var refused = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(removed, _names));
-        Assert.Contains("not one of it, or no longer", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("not in the cluster's member list", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -2,31 +2,31 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Decides by the replicated log who is in the Akka cluster; gossip only carries the decision out. Plain: no clock, no network.</summary>
+/// <summary>Decides from the replicated store which nodes are in the Akka cluster; gossip only carries out the decision. Uses no clock or network.</summary>
 /// <remarks>
-/// Each node has a key with a lease in the store, and stops its side when it cannot renew the lease in time. So whoever has no key has stopped, or is not in yet, and
-/// can be removed without harm; a cluster can be begun when there are no keys.
+/// Each node has a key with a lease, and stops its actors when it cannot renew the lease in time. So a node without a key has stopped or has not joined
+/// yet, and can be removed safely. A new cluster may start when there are no keys.
 /// <code>
-///  no keys                       first node: writes its key, on condition that there is none, and begins a cluster
-///  a key says "in"               others: write theirs, on condition that this one is unchanged, and join through it
-///  own key written, welcomed     says "in" too
-///  nobody is in who could let    gives its key back, and begins anew: when all who wait have
-///  it in, as after a restart     done so, there are no keys
-///  another's key is gone         removes it from the Akka cluster
-///  own key is gone, or asks out  stops, and comes back as a new node
+///  no keys                       the first node writes its key, on condition that there is none, and starts a cluster
+///  a key says "in"               other nodes write their keys, on condition that it is unchanged, and join through it
+///  own key written, welcomed     the node sets "in" too
+///  no node is in, for example    the node deletes its key and restarts the join; when all waiting
+///  after a restart               nodes have done so, there are no keys
+///  another node's key is gone    the node removes it from the Akka cluster
+///  own key is gone or evicted    the node stops, and rejoins as a new node
 /// </code>
-/// Where two nodes cannot reach each other for long while the store hears both, they write that into their keys, and the one that most is said of has to leave.
+/// Nodes that reach the store but not each other record that in their keys. The node with the most broken connections is evicted.
 /// </remarks>
 /// <param name="self">This node, as it registers itself.</param>
-internal sealed class ClusterJudge(ClusterNode self)
+internal sealed class MembershipPolicy(ClusterNode self)
 {
-    /// <summary>Time after which a node removes others, if the one whose task it is has not done it.</summary>
+    /// <summary>Time after which a node removes stopped nodes itself if the responsible node has not.</summary>
     private static readonly TimeSpan _substituteAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Time for which a node must be out of reach before the store is told.</summary>
+    /// <summary>Time for which a node must be unreachable before that is recorded in the store.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
-    private readonly HashSet<(string Address, int Uid)> _wereIn = [];          // one that was not may have begun anew, which this state does not show yet
+    private readonly HashSet<(string Address, int Uid)> _wereIn = [];          // any other node may have restarted its join
     private readonly Dictionary<string, MonotonicTime> _missedSince = [];
     private MonotonicTime? _goneSince;
     private ClusterView _newest = ClusterView.None;
@@ -39,13 +39,13 @@ internal sealed class ClusterJudge(ClusterNode self)
     public void Entered(long revision) => (HasEntered, _enteredAt) = (true, revision);
 
     /// <summary>Decides on the next step.</summary>
-    /// <param name="view">The nodes, as the store has them.</param>
-    /// <param name="members">The nodes, as the gossip has them; empty before this one is let in.</param>
+    /// <param name="view">The nodes in the store.</param>
+    /// <param name="members">The nodes in Akka's gossip; empty until this node has joined.</param>
     /// <param name="now">The time.</param>
-    /// <param name="isCertain">Whether <paramref name="view"/> was read after <paramref name="members"/> with every change made until then.</param>
-    public JudgeStep Decide(ClusterView view, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain = false)
+    /// <param name="isCertain">Whether <paramref name="view"/> is a linearizable read that was made after <paramref name="members"/>.</param>
+    public PolicyStep Decide(ClusterView view, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain = false)
     {
-        // What was read on request may be ahead of what comes by itself.
+        // A linearizable read may be ahead of the local view.
         view = _newest = view.Revision >= _newest.Revision ? view : _newest;
         _wereIn.UnionWith(view.Nodes.Where(static node => node.IsIn).Select(static node => (node.Address, node.Uid)));
         var own = view[self.Address];
@@ -62,65 +62,65 @@ internal sealed class ClusterJudge(ClusterNode self)
 
         if (view.Revision < _enteredAt)
         {
-            return new JudgeStep.Wait();
+            return new PolicyStep.Wait();
         }
 
         var isMember = members.Any(member => member.Address == self.Address);
         return own is null || !isOwnEntry ? Out("the store has ended its lease")
-            : own.IsAskedOut ? Out("other nodes cannot reach it")
+            : own.IsEvicted ? Out("other nodes cannot reach it")
             : isMember ? Judge(view, own, members, now, isCertain)
             : Join(view, own);
 
-        JudgeStep Out(string reason) => isMember ? new JudgeStep.Leave(reason) : new JudgeStep.BeginAnew(reason);
+        PolicyStep Out(string reason) => isMember ? new PolicyStep.Leave(reason) : new PolicyStep.RestartJoin(reason);
     }
 
-    private JudgeStep Enter(ClusterView view, ClusterNode? earlier)
+    private PolicyStep Enter(ClusterView view, ClusterNode? earlier)
     {
         if (view.Unreadable is { } key)
         {
-            return new JudgeStep.Wait($"the key {key} is no node's: delete it");
+            return new PolicyStep.Wait($"the key {key} is no node's: delete it");
         }
 
         if (view.Nodes.FirstOrDefault(node => node.System != self.System) is { } named)
         {
-            return new JudgeStep.Wait(
+            return new PolicyStep.Wait(
                 $"its actor systems are named {named.System}, and this one {self.System}: give all of them one name (kv.akka.system; in an application the name given to AddAkka)", IsOwnMistake: true);
         }
 
         if (view.Nodes.FirstOrDefault(node => LineOf(node.Akka) != LineOf(self.Akka)) is { } other)
         {
-            return new JudgeStep.Wait($"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: only versions with the same first two numbers work together");
+            return new PolicyStep.Wait($"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: only versions with the same first two numbers work together");
         }
 
         if (earlier is not null)
         {
-            return new JudgeStep.Wait();                       // the node's last run, or its last attempt, until that lease ends
+            return new PolicyStep.Wait();                       // the node's last run, or its last attempt, until that lease ends
         }
 
-        var through = view.Nodes.FirstOrDefault(static node => node is { IsIn: true, IsAskedOut: false });
-        return view.Nodes.Count == 0 ? new JudgeStep.Enter(self with { IsIn = true }, null, null)
-            : through is null ? new JudgeStep.Wait()
-            : new JudgeStep.Enter(self, through, view.Nodes.FirstOrDefault(node => node.Akka != self.Akka) is { } older
+        var through = view.Nodes.FirstOrDefault(static node => node is { IsIn: true, IsEvicted: false });
+        return view.Nodes.Count == 0 ? new PolicyStep.Enter(self with { IsIn = true }, null, null)
+            : through is null ? new PolicyStep.Wait()
+            : new PolicyStep.Enter(self, through, view.Nodes.FirstOrDefault(node => node.Akka != self.Akka) is { } older
                 ? $"the node {older.Address} has Akka.NET {older.Akka}, and this one {self.Akka}: they work together, but should not for long"
                 : null);
     }
 
-    private static JudgeStep Join(ClusterView view, ClusterNode own)
+    private static PolicyStep Join(ClusterView view, ClusterNode own)
     {
         if (own.IsIn)
         {
-            return new JudgeStep.Join([]);
+            return new PolicyStep.Join([]);
         }
 
         List<string> through = [.. view.Nodes.Where(static node => node.IsIn).Select(static node => node.Address)];
-        return through.Count > 0 ? new JudgeStep.Join(through) : new JudgeStep.BeginAnew("the nodes that it was joining are gone");
+        return through.Count > 0 ? new PolicyStep.Join(through) : new PolicyStep.RestartJoin("the nodes that it was joining are gone");
     }
 
-    private JudgeStep Judge(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain)
+    private PolicyStep Judge(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain)
     {
         if (!own.IsIn)
         {
-            return new JudgeStep.Update(own with { IsIn = true });
+            return new PolicyStep.Update(own with { IsIn = true });
         }
 
         var unknown = members.Where(member => !view.Has(member.Address, member.Uid)).ToList();
@@ -128,17 +128,17 @@ internal sealed class ClusterJudge(ClusterNode self)
         if (gone.Count > 0)
         {
             _goneSince ??= now;
-            return IsResponsible(view) || now.Since(_goneSince.Value) >= _substituteAfter ? new JudgeStep.Down(gone) : new JudgeStep.Wait();
+            return IsResponsible(view) || now.Since(_goneSince.Value) >= _substituteAfter ? new PolicyStep.Down(gone) : new PolicyStep.Wait();
         }
 
         _goneSince = null;
-        return unknown.Count > 0 ? new JudgeStep.Confirm() : Reach(view, own, members, now);
+        return unknown.Count > 0 ? new PolicyStep.Confirm() : Reach(view, own, members, now);
     }
 
-    /// <summary>Whether removing nodes is this one's task: one does it, so that the gossip agrees sooner.</summary>
+    /// <summary>Whether this node is responsible for removing nodes. A single node does it, so that the gossip converges sooner.</summary>
     private bool IsResponsible(ClusterView view) => view.Nodes.FirstOrDefault(static node => node.IsIn)?.Address == self.Address;
 
-    private JudgeStep Reach(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now)
+    private PolicyStep Reach(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now)
     {
         // A node that is in, but unknown to the gossip here, is in another part of the cluster.
         var heard = members.Where(static member => member.IsReachable).Select(static member => (member.Address, member.Uid)).ToHashSet();
@@ -156,13 +156,13 @@ internal sealed class ClusterJudge(ClusterNode self)
         List<string> missed = [.. _missedSince.Where(pair => now.Since(pair.Value) >= _patience).Select(static pair => pair.Key).Order(StringComparer.Ordinal)];
         if (!missed.SequenceEqual(own.Misses))
         {
-            return new JudgeStep.Update(own with { Misses = missed });
+            return new PolicyStep.Update(own with { Misses = missed });
         }
 
-        return FindOutcast(view) is { } outcast && !view.Nodes.Any(static node => node.IsAskedOut) ? new JudgeStep.AskOut(outcast with { IsAskedOut = true }, view) : new JudgeStep.Wait();
+        return FindOutcast(view) is { } outcast && !view.Nodes.Any(static node => node.IsEvicted) ? new PolicyStep.Evict(outcast with { IsEvicted = true }, view) : new PolicyStep.Wait();
     }
 
-    /// <summary>Finds the node with the most broken connections, of several the one that came last; null when all reach each other.</summary>
+    /// <summary>Finds the node with the most broken connections, and among those the newest; null if all nodes reach each other.</summary>
     private static ClusterNode? FindOutcast(ClusterView view)
     {
         var broken = view.Nodes.SelectMany(node => node.Misses.Select(view.Find).OfType<ClusterNode>().Select(missed => (node, missed))).ToList();

@@ -7,9 +7,9 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Carries out the decisions of <see cref="ClusterJudge"/>: keeps the node's lease, joins, removes other nodes, and stops the actor system.</summary>
+/// <summary>Carries out the decisions of <see cref="MembershipPolicy"/>: keeps the node's lease, joins, removes other nodes, and stops the actor system.</summary>
 /// <remarks>It polls ten times a second, because reading the store's state is cheap. At most one request to the store is pending.</remarks>
-internal sealed class JudgeActor : UntypedActor, IWithTimers
+internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
 {
     /// <summary>A dedicated thread, so that no other actor delays the renewal of the lease.</summary>
     public const string Dispatcher = "kv.judge-dispatcher";
@@ -27,7 +27,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
     private readonly ClusterNode _self;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<int> _quarantined = [];
-    private ClusterJudge _judge;
+    private MembershipPolicy _policy;
     private IClusterStore _store = null!;                       // set before the first tick
     private IReadOnlyList<AkkaMember> _unconfirmed = [];        // the members at the time of the pending read
     private State _state;
@@ -39,7 +39,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
     private (string Through, MonotonicTime At, int Attempts) _joined;
 
     /// <summary>Waits for the store.</summary>
-    public JudgeActor(Cluster cluster, JudgeActorSetup setup)
+    public MembershipPolicyActor(Cluster cluster, JudgeActorSetup setup)
     {
         (_cluster, _setup) = (cluster, setup);
         _self = new ClusterNode(NameOf(cluster.SelfAddress), cluster.SelfUniqueAddress.Uid)
@@ -47,7 +47,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
             System = cluster.SelfAddress.System,
             Akka = typeof(Cluster).Assembly.GetName().Version?.ToString(3) ?? "",
         };
-        _judge = new ClusterJudge(_self);
+        _policy = new MembershipPolicy(_self);
     }
 
     private enum State
@@ -101,7 +101,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
                 EndRequest();
                 if (written.Revision > 0)
                 {
-                    _judge.Entered(written.Revision);
+                    _policy.Entered(written.Revision);
                 }
 
                 break;
@@ -110,7 +110,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
                 _log.Debug("the store does not answer the Akka cluster's node: {0}", failed.Cause.GetBaseException().Message);
                 break;
             case ClusterEvent.CurrentClusterState { Members.Count: 0 }:
-                BeginAnew();
+                RestartJoin();
                 break;
             case ClusterEvent.CurrentClusterState:
                 Leave(_doubt);                                  // it has already joined, and other nodes may depend on it
@@ -131,31 +131,31 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
             return;
         }
 
-        JudgeStep step = _setup.Fence.IsOpen ? _judge.Decide(view, members, MonotonicTime.Now(_setup.Clock), isCertain)
-            : members.Count > 0 ? new JudgeStep.Leave(WhyLate())
-            : new JudgeStep.BeginAnew(WhyLate());
+        PolicyStep step = _setup.Fence.IsOpen ? _policy.Decide(view, members, MonotonicTime.Now(_setup.Clock), isCertain)
+            : members.Count > 0 ? new PolicyStep.Leave(WhyLate())
+            : new PolicyStep.RestartJoin(WhyLate());
         switch (step)
         {
-            case JudgeStep.Wait { IsOwnMistake: true } wait when _setup.IsApplication:
+            case PolicyStep.Wait { IsOwnMistake: true } wait when _setup.IsApplication:
                 Explain(wait.Obstacle);
                 Stop(wait.Obstacle!);
                 break;
-            case JudgeStep.Wait wait:
+            case PolicyStep.Wait wait:
                 Explain(wait.Obstacle);
                 break;
-            case JudgeStep.BeginAnew anew when _state == State.Idle:
-                Withdraw(anew.Reason);
+            case PolicyStep.RestartJoin restart when _state == State.Idle:
+                Withdraw(restart.Reason);
                 break;
-            case JudgeStep.Join join:
+            case PolicyStep.Join join:
                 Join(join.Through);
                 break;
-            case JudgeStep.Down down:
+            case PolicyStep.Down down:
                 Remove(down.Members);
                 break;
-            case JudgeStep.Leave leave:
+            case PolicyStep.Leave leave:
                 Leave(leave.Reason);
                 break;
-            case JudgeStep.Enter enter when _state == State.Idle:
+            case PolicyStep.Enter enter when _state == State.Idle:
                 Explain(null);
                 if (enter.Note is not null)
                 {
@@ -164,14 +164,14 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
                 Ask(EnterAsync(enter));
                 break;
-            case JudgeStep.Update update when _state == State.Idle:
+            case PolicyStep.Update update when _state == State.Idle:
                 Ask(WriteAsync(new ClusterWrite(update.Node, 0) { Unchanged = [update.Node] }));
                 break;
-            case JudgeStep.AskOut asked when _state == State.Idle:
+            case PolicyStep.Evict asked when _state == State.Idle:
                 _log.Warning("the Akka cluster's node {0} is asked to leave and come back, as others cannot reach it", asked.Node.Address);
                 Ask(WriteAsync(new ClusterWrite(asked.Node, 0) { Unchanged = asked.Seen.Nodes }));
                 break;
-            case JudgeStep.Confirm when _state == State.Idle:
+            case PolicyStep.Confirm when _state == State.Idle:
                 _unconfirmed = members;
                 Ask(_store.ReadAsync());
                 break;
@@ -198,7 +198,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
 
     private string WhyLate() => _pausedFor == TimeSpan.Zero
         ? "it could not renew its lease in time"
-        : string.Create(CultureInfo.InvariantCulture, $"its process stood still for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
+        : string.Create(CultureInfo.InvariantCulture, $"its process was paused for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
 
     private void EndRequest() => _state = _state == State.Leaving ? State.Leaving : State.Idle;
 
@@ -209,7 +209,7 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
         answer.PipeTo(Self);
     }
 
-    private async Task<Written> EnterAsync(JudgeStep.Enter enter)
+    private async Task<Written> EnterAsync(PolicyStep.Enter enter)
     {
         // The lease is stored before the write, whose answer may be lost.
         var lease = _setup.Fence.Lease ??= await _store.GrantAsync(_setup.Lease).ConfigureAwait(false);
@@ -245,24 +245,24 @@ internal sealed class JudgeActor : UntypedActor, IWithTimers
         if (_joined.Attempts > 0)
         {
             // Akka refuses this address, which cancels the previous attempt. The name appears in Akka's log line.
-            _cluster.Join(new Address(_cluster.SelfAddress.Protocol, "nobody, as this node begins anew", _cluster.SelfAddress.Host, _cluster.SelfAddress.Port));
+            _cluster.Join(new Address(_cluster.SelfAddress.Protocol, "nobody, as this node starts over", _cluster.SelfAddress.Host, _cluster.SelfAddress.Port));
         }
 
         _cluster.SendCurrentClusterState(Self);
     }
 
     /// <summary>Releases the node's registration and restarts the join. No other node depends on its lease yet, so its actors keep running.</summary>
-    private void BeginAnew()
+    private void RestartJoin()
     {
         if (_state == State.Leaving)
         {
             return;
         }
 
-        _log.Info("this node has not joined the Akka cluster yet, and begins anew: {0}", _doubt);
+        _log.Info("this node has not joined the Akka cluster yet, and starts over: {0}", _doubt);
         var lease = _setup.Fence.Lease;
         _setup.Fence.Open();
-        (_judge, _joined) = (new ClusterJudge(_self with { Attempt = ++_attempts }), default);
+        (_policy, _joined) = (new MembershipPolicy(_self with { Attempt = ++_attempts }), default);
         Ask(GiveBackAsync(lease));
     }
 

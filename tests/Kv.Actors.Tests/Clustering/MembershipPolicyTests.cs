@@ -5,126 +5,126 @@ using Xunit;
 namespace Kv.Actors.Tests.Clustering;
 
 /// <summary>Tests which nodes may start, join and leave the Akka cluster.</summary>
-public sealed class ClusterJudgeTests
+public sealed class MembershipPolicyTests
 {
     private static readonly ClusterNode _self = Node("a:1", 1);
     private static readonly MonotonicTime _start = new(0);
-    private readonly ClusterJudge _judge = new(_self);
+    private readonly MembershipPolicy _policy = new(_self);
 
     [Fact]
     public void The_first_node_starts_a_cluster_only_if_none_exists()
     {
-        var enter = Assert.IsType<JudgeStep.Enter>(Decide(View(1)));
+        var enter = Assert.IsType<PolicyStep.Enter>(Decide(View(1)));
         Assert.Null(enter.Through);
         Assert.True(enter.Node.IsIn);
-        _judge.Entered(2);
-        Assert.Empty(Assert.IsType<JudgeStep.Join>(Decide(View(2, _self with { IsIn = true }))).Through);
+        _policy.Entered(2);
+        Assert.Empty(Assert.IsType<PolicyStep.Join>(Decide(View(2, _self with { IsIn = true }))).Through);
     }
 
     [Fact]
     public void A_node_joins_through_a_member_and_records_its_admission()
     {
         var (founder, joining) = (Node("b:1", 2) with { IsIn = true }, Node("c:1", 3));
-        Assert.Equal(founder, Assert.IsType<JudgeStep.Enter>(Decide(View(3, joining, founder))).Through);
-        _judge.Entered(4);
-        Assert.Equal(["b:1"], Assert.IsType<JudgeStep.Join>(Decide(View(4, founder, joining, _self))).Through);
-        Assert.True(Assert.IsType<JudgeStep.Update>(Decide(View(4, founder, joining, _self), founder, _self)).Node.IsIn);
+        Assert.Equal(founder, Assert.IsType<PolicyStep.Enter>(Decide(View(3, joining, founder))).Through);
+        _policy.Entered(4);
+        Assert.Equal(["b:1"], Assert.IsType<PolicyStep.Join>(Decide(View(4, founder, joining, _self))).Through);
+        Assert.True(Assert.IsType<PolicyStep.Update>(Decide(View(4, founder, joining, _self), founder, _self)).Node.IsIn);
     }
 
     [Fact]
     public void No_node_starts_a_second_cluster_while_others_are_joining() =>
-        Assert.Null(Assert.IsType<JudgeStep.Wait>(Decide(View(1, Node("b:1", 2)))).Obstacle);
+        Assert.Null(Assert.IsType<PolicyStep.Wait>(Decide(View(1, Node("b:1", 2)))).Obstacle);
 
     [Fact]
     public void A_node_waits_until_the_registration_of_its_previous_run_is_gone() =>
-        Assert.IsType<JudgeStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true }, Node("a:1", 77))));
+        Assert.IsType<PolicyStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true }, Node("a:1", 77))));
 
     [Fact]
     public void A_node_whose_join_target_is_gone_releases_its_key_and_starts_over()
     {
-        _judge.Entered(2);
-        Assert.IsType<JudgeStep.BeginAnew>(Decide(View(3, _self)));
-        var again = new ClusterJudge(_self with { Attempt = 1 });
-        Assert.IsType<JudgeStep.Wait>(again.Decide(View(3, _self), [], _start));                  // the key of its first attempt
-        Assert.Null(Assert.IsType<JudgeStep.Enter>(again.Decide(View(4), [], _start)).Through);
+        _policy.Entered(2);
+        Assert.IsType<PolicyStep.RestartJoin>(Decide(View(3, _self)));
+        var again = new MembershipPolicy(_self with { Attempt = 1 });
+        Assert.IsType<PolicyStep.Wait>(again.Decide(View(3, _self), [], _start));                  // the key of its first attempt
+        Assert.Null(Assert.IsType<PolicyStep.Enter>(again.Decide(View(4), [], _start)).Through);
     }
 
     [Fact]
     public void An_admitted_node_continues_when_the_node_that_admitted_it_is_gone()
     {
-        _judge.Entered(2);
-        Assert.True(Assert.IsType<JudgeStep.Update>(Decide(View(3, _self, Node("b:1", 2)), _self, Node("c:1", 3))).Node.IsIn);
+        _policy.Entered(2);
+        Assert.True(Assert.IsType<PolicyStep.Update>(Decide(View(3, _self, Node("b:1", 2)), _self, Node("c:1", 3))).Node.IsIn);
     }
 
     [Fact]
     public void A_state_from_before_its_own_registration_says_nothing_about_a_node()
     {
-        _judge.Entered(5);
-        Assert.IsType<JudgeStep.Wait>(Decide(View(4)));
-        Assert.IsType<JudgeStep.BeginAnew>(Decide(View(5)));
-        Assert.IsType<JudgeStep.Leave>(Decide(View(5), _self));                                   // other nodes may rely on its actions
+        _policy.Entered(5);
+        Assert.IsType<PolicyStep.Wait>(Decide(View(4)));
+        Assert.IsType<PolicyStep.RestartJoin>(Decide(View(5)));
+        Assert.IsType<PolicyStep.Leave>(Decide(View(5), _self));                                   // other nodes may rely on its actions
     }
 
     [Fact]
     public void A_node_whose_lease_has_ended_is_removed_and_one_that_is_merely_unknown_is_looked_up_first()
     {
         var (self, other, late) = (_self with { IsIn = true }, Node("b:1", 2) with { IsIn = true }, Node("c:1", 3));
-        _judge.Entered(1);
-        Assert.IsType<JudgeStep.Wait>(Decide(View(2, self, other), self, other));
-        Assert.Equal("b:1", Assert.Single(Assert.IsType<JudgeStep.Down>(Decide(View(3, self), self, other)).Members).Address);
-        Assert.IsType<JudgeStep.Confirm>(Decide(View(3, self), self, late));
-        Assert.Equal("c:1", Assert.Single(Assert.IsType<JudgeStep.Down>(_judge.Decide(View(3, self), [Member(self), Member(late)], _start, isCertain: true)).Members).Address);
+        _policy.Entered(1);
+        Assert.IsType<PolicyStep.Wait>(Decide(View(2, self, other), self, other));
+        Assert.Equal("b:1", Assert.Single(Assert.IsType<PolicyStep.Down>(Decide(View(3, self), self, other)).Members).Address);
+        Assert.IsType<PolicyStep.Confirm>(Decide(View(3, self), self, late));
+        Assert.Equal("c:1", Assert.Single(Assert.IsType<PolicyStep.Down>(_policy.Decide(View(3, self), [Member(self), Member(late)], _start, isCertain: true)).Members).Address);
     }
 
     [Fact]
     public void A_new_run_at_the_address_of_a_node_does_not_count_as_that_node()
     {
         var self = _self with { IsIn = true };
-        _judge.Entered(1);
+        _policy.Entered(1);
         Decide(View(2, self, Node("b:1", 2) with { IsIn = true }), self, Node("b:1", 2));
-        Assert.Equal(2, Assert.Single(Assert.IsType<JudgeStep.Down>(Decide(View(3, self, Node("b:1", 22)), self, Node("b:1", 2))).Members).Uid);
+        Assert.Equal(2, Assert.Single(Assert.IsType<PolicyStep.Down>(Decide(View(3, self, Node("b:1", 22)), self, Node("b:1", 2))).Members).Uid);
     }
 
     [Theory]
     [InlineData("shop", "1.5.75", "kv.akka.system")]
     [InlineData("kv", "1.6.1", "1.6.1")]
     public void An_incompatible_node_stays_out_and_says_why(string system, string akka, string named) =>
-        Assert.Contains(named, Assert.IsType<JudgeStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true, System = system, Akka = akka }))).Obstacle, StringComparison.Ordinal);
+        Assert.Contains(named, Assert.IsType<PolicyStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true, System = system, Akka = akka }))).Obstacle, StringComparison.Ordinal);
 
     [Fact]
     public void A_node_with_another_patch_of_Akka_joins_and_says_so() =>
-        Assert.Contains("1.5.80", Assert.IsType<JudgeStep.Enter>(Decide(View(1, Node("b:1", 2) with { IsIn = true, Akka = "1.5.80" }))).Note, StringComparison.Ordinal);
+        Assert.Contains("1.5.80", Assert.IsType<PolicyStep.Enter>(Decide(View(1, Node("b:1", 2) with { IsIn = true, Akka = "1.5.80" }))).Note, StringComparison.Ordinal);
 
     [Fact]
     public void Of_two_nodes_that_cannot_reach_each_other_the_later_one_is_evicted()
     {
-        _judge.Entered(1);
+        _policy.Entered(1);
         ClusterNode[] nodes = [_self with { IsIn = true }, Node("b:1", 2) with { IsIn = true }, Node("c:1", 3) with { IsIn = true }];
         AkkaMember[] members = [Member(nodes[0]), Member(nodes[1]), Member(nodes[2]) with { IsReachable = false }];
-        Assert.IsType<JudgeStep.Wait>(_judge.Decide(View(3, nodes), members, _start));
-        var missing = Assert.IsType<JudgeStep.Update>(_judge.Decide(View(3, nodes), members, _start.Plus(TimeSpan.FromSeconds(10)))).Node;
+        Assert.IsType<PolicyStep.Wait>(_policy.Decide(View(3, nodes), members, _start));
+        var missing = Assert.IsType<PolicyStep.Update>(_policy.Decide(View(3, nodes), members, _start.Plus(TimeSpan.FromSeconds(10)))).Node;
         Assert.Equal(["c:1"], missing.Misses);
 
         ClusterNode[] told = [missing, nodes[1], nodes[2] with { Misses = ["a:1"] }];
-        Assert.Equal("c:1", Assert.IsType<JudgeStep.AskOut>(_judge.Decide(View(5, told), members, _start.Plus(TimeSpan.FromSeconds(11)))).Node.Address);
-        told[2] = told[2] with { IsAskedOut = true };
-        Assert.IsType<JudgeStep.Wait>(_judge.Decide(View(6, told), members, _start.Plus(TimeSpan.FromSeconds(12))));
+        Assert.Equal("c:1", Assert.IsType<PolicyStep.Evict>(_policy.Decide(View(5, told), members, _start.Plus(TimeSpan.FromSeconds(11)))).Node.Address);
+        told[2] = told[2] with { IsEvicted = true };
+        Assert.IsType<PolicyStep.Wait>(_policy.Decide(View(6, told), members, _start.Plus(TimeSpan.FromSeconds(12))));
     }
 
     [Fact]
     public void A_node_that_no_other_reaches_is_evicted_even_if_it_came_first()
     {
-        _judge.Entered(1);
+        _policy.Entered(1);
         ClusterNode[] nodes = [Node("b:1", 2) with { IsIn = true, Misses = ["a:1", "c:1"] }, _self with { IsIn = true, Misses = ["b:1"] }, Node("c:1", 3) with { IsIn = true, Misses = ["b:1"] }];
         AkkaMember[] members = [Member(nodes[0]) with { IsReachable = false }, Member(nodes[1]), Member(nodes[2])];
-        _judge.Decide(View(9, nodes), members, _start);
-        Assert.Equal("b:1", Assert.IsType<JudgeStep.AskOut>(_judge.Decide(View(9, nodes), members, _start.Plus(TimeSpan.FromSeconds(10)))).Node.Address);
+        _policy.Decide(View(9, nodes), members, _start);
+        Assert.Equal("b:1", Assert.IsType<PolicyStep.Evict>(_policy.Decide(View(9, nodes), members, _start.Plus(TimeSpan.FromSeconds(10)))).Node.Address);
     }
 
     [Fact]
     public void A_node_record_round_trips()
     {
-        var node = _self with { IsIn = true, Attempt = 3, IsAskedOut = true, Misses = ["b:1"], Created = 7, Modified = 9 };
+        var node = _self with { IsIn = true, Attempt = 3, IsEvicted = true, Misses = ["b:1"], Created = 7, Modified = 9 };
         var read = ClusterNode.Parse(System.Text.Encoding.UTF8.GetBytes(node.Key), node.ToJson(), 7, 9)!;
         Assert.Equal(node with { Misses = read.Misses }, read);
         Assert.Equal(node.Misses, read.Misses);
@@ -140,7 +140,7 @@ public sealed class ClusterJudgeTests
     {
         var key = ClusterNode.Prefix + "x";
         Assert.Null(ClusterNode.Parse(System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(value), 1, 1));
-        Assert.Contains(key, Assert.IsType<JudgeStep.Wait>(Decide(ClusterView.Of(1, [(key, null)]))).Obstacle, StringComparison.Ordinal);
+        Assert.Contains(key, Assert.IsType<PolicyStep.Wait>(Decide(ClusterView.Of(1, [(key, null)]))).Obstacle, StringComparison.Ordinal);
     }
 
     private static ClusterNode Node(string address, int uid) => new(address, uid) { System = "kv", Akka = "1.5.75", Created = uid, Modified = uid };
@@ -149,5 +149,5 @@ public sealed class ClusterJudgeTests
 
     private static ClusterView View(long revision, params ClusterNode[] nodes) => ClusterView.Of(revision, nodes.Select(static node => (node.Key, (ClusterNode?)node)));
 
-    private JudgeStep Decide(ClusterView view, params ClusterNode[] members) => _judge.Decide(view, [.. members.Select(Member)], _start);
+    private PolicyStep Decide(ClusterView view, params ClusterNode[] members) => _policy.Decide(view, [.. members.Select(Member)], _start);
 }
