@@ -1,5 +1,4 @@
 using Kv.Actors.Bootstrap;
-using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Gateway.Config;

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using Kv.Actors.Model;
-using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using WatchResponse = Kv.Actors.Watch.WatchResponse;
 
