@@ -50,7 +50,7 @@ internal sealed class ConsulAdapter
     /// <param name="log">Receives the log events of health checking.</param>
     public void Start(string address, int port, ICheckCaller caller, IHealthLog log)
     {
-        LockCleanupActor.Start(Store, Feed, ExpiredLocks);
-        HealthCheckActor.Start(new HealthCheckSetup(Store, Feed, new MemberNode(Store, address, port), new HealthWriter(Store, Sessions), caller, log));
+        var health = new HealthCheckSetup(Store, Feed, new MemberNode(Store, address, port), new HealthWriter(Store, Sessions), caller, log);
+        ConsulActorSetup.Start(health, ExpiredLocks);
     }
 }

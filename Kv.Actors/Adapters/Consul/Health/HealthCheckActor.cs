@@ -55,9 +55,6 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Starts the actor in the member's actor system.</summary>
-    public static void Start(HealthCheckSetup setup) => setup.Store.Node.System.ActorOf(ActorProps.Of(() => new HealthCheckActor(setup)), "consul-health-checks");
-
     /// <inheritdoc/>
     protected override void PreStart()
     {
@@ -73,7 +70,7 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
         base.PostStop();
     }
 
-    /// <summary>A failed heartbeat needs no handling: without a leader, the lease does not expire either.</summary>
+    /// <summary>Renews the registration. A failure needs no handling, because the next heartbeat tries again.</summary>
     private void Heartbeat() =>
         _setup.Member.HeartbeatAsync().PipeTo(Self, success: static error => new HeartbeatEnded(error is null), failure: static _ => new HeartbeatEnded(false));
 

@@ -42,7 +42,9 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     {
         var catalog = new ServiceCatalog(kv);
         var records = (changedKeys ?? []).Select(static key => CatalogKeys.RecordOf(CatalogKeys.Text(key))).ToHashSet(StringComparer.Ordinal);
-        var nodes = records.Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) && record.Length > CatalogKeys.Nodes.Length).ToList();
+        var nodes = records
+            .Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) && record.Length > CatalogKeys.Nodes.Length)
+            .ToList();
         var before = _owners;
         if (changedKeys is null || nodes.Count > 0)
         {

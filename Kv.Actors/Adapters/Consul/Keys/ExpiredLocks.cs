@@ -152,7 +152,7 @@ internal sealed class ExpiredLocks(StoreClient store)
         return lease;
     }
 
-    /// <summary>Revokes the lease on time, because leases count whole seconds and have a minimum TTL. If this fails, the lease expires a little later.</summary>
+    /// <summary>Revokes the lease on time, because leases count whole seconds and have a minimum TTL. If this fails, the lease expires by itself.</summary>
     private async Task EndDelayAsync(LeaseId lease, TimeSpan delay)
     {
         await store.PauseAsync(delay).ConfigureAwait(false);

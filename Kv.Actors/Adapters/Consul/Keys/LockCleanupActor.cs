@@ -61,10 +61,6 @@ internal sealed class LockCleanupActor : HandlerActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Starts the actor in the member's actor system.</summary>
-    public static void Start(StoreClient store, ChangeFeed feed, ExpiredLocks locks) =>
-        store.Node.System.ActorOf(ActorProps.Of(() => new LockCleanupActor(store, feed, locks)), "consul-lock-cleanup");
-
     /// <inheritdoc/>
     protected override void PostStop()
     {

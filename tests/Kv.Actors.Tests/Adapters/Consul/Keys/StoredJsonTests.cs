@@ -30,7 +30,8 @@ public sealed class StoredJsonTests : ConsulActorTest
             """;
         await Store.Node.Context.CommitAsync(new Actors.Extensions.KvTxn().Put("consul/session/s", stored).Put("consul/session/t", "{"));
         var session = Assert.Single(Session.List(State));
-        var copy = new Session(session.Id, session.Name, session.Node, session.LockDelay, session.Behavior, session.Ttl, session.NodeChecks, session.ServiceChecks);
+        var copy = new Session(
+            session.Id, session.Name, session.Node, session.LockDelay, session.Behavior, session.Ttl, session.NodeChecks, session.ServiceChecks);
         Assert.Equal(stored, Encoding.UTF8.GetString(copy.ToJson()));
     }
 }
