@@ -52,7 +52,7 @@ internal static class StartMessages
         return $"error validating peerURLs {{ClusterID:{answer.Cluster} Members:[{members}]}}: {why}";
     }
 
-    /// <summary>How to correct those flags.</summary>
+    /// <summary>The advice for correcting those flags.</summary>
     /// <param name="self">The member with this member's peer URLs; null if the cluster has none.</param>
     public static string JoinAdvice(ClusterMember? self, PeerMessage.MemberListResponse answer, KvSettings settings)
     {

@@ -4,7 +4,7 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>How a member starts. The decision is a pure function; docs/internals/start-up.md shows it as a table.</summary>
+/// <summary>The plan for a member's start. The decision is a pure function; docs/internals/start-up.md shows it as a table.</summary>
 /// <remarks>
 /// Most starts need only a few facts, and gathering the others would wait or write. So <see cref="Decide"/> returns <see cref="Gather"/> until it has
 /// the facts that it needs. <see cref="LockedDirectory"/> and <see cref="MemberStart"/> gather them and carry out the result.
