@@ -5,7 +5,6 @@ using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
-using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
@@ -13,12 +12,9 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>The first checkpoint of an initial member whose keys come from an etcd database or a backup.</summary>
 internal sealed class InitialCheckpoint
 {
-    private readonly NodeCheckpoint _content;
+    private readonly RaftEvent.Checkpoint _raft;
 
-    private InitialCheckpoint(StoreRoot root, NodeCheckpoint content, ulong basis) => (Root, _content, Basis) = (root, content, basis);
-
-    /// <summary>Sequence number of the event that the checkpoint stands for.</summary>
-    public const long SequenceNr = 1;
+    private InitialCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ulong basis) => (Root, _raft, Basis) = (root, raft, basis);
 
     /// <summary>The state.</summary>
     public StoreRoot Root { get; }
@@ -59,12 +55,12 @@ internal sealed class InitialCheckpoint
         }
 
         var basis = Math.Max(members.Aggregate(firstTerm, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
-        return new InitialCheckpoint(root, new NodeCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default)), basis);
+        return new InitialCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default), basis);
     }
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) =>
-        CheckpointFile.Write(disk, directory, new CheckpointInfo(RaftActor.Id, SequenceNr, clock.GetUtcNow().UtcTicks), _content.WriteTo);
+        ICheckpointStore.For(disk, directory, RaftActor.Id).WriteInitial(Root, _raft, clock.GetUtcNow());
 
     /// <summary>A view of a database without the members and alarms of the cluster that it was saved from.</summary>
     private sealed class WithoutMembers(IBucketSource source) : IBucketSource

@@ -4,6 +4,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
+using Kv.Actors.Snapshots;
 using Kv.Persistence.Io;
 using Kv.Persistence.Plugins;
 
@@ -170,7 +171,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
             _log.Warning("{0}", note);
         }
 
-        return new Outcome(restored.Identity, InitialCheckpoint.SequenceNr);
+        return new Outcome(restored.Identity, ICheckpointStore.InitialSequenceNr);
     }
 
     private Outcome Join(StartPlan.Join plan)

@@ -1,9 +1,9 @@
 using Kv.Actors.Membership;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
+using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
-using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Bootstrap;
@@ -36,10 +36,9 @@ internal sealed class RestoredBackup
     /// <summary>Sets aside the checkpoint of a restore that crashed before it wrote the identity, so that this start can restore again.</summary>
     public static void SetUnfinishedAside(IDisk disk, KvSettings settings, DataDirectory directory)
     {
-        if (settings.RestoreFrom.Length > 0 && disk.FileExists(MarkerIn(directory))
-            && CheckpointFile.List(disk, directory.SnapPath, RaftActor.Id) is [{ SequenceNr: InitialCheckpoint.SequenceNr } only])
+        if (settings.RestoreFrom.Length > 0 && disk.FileExists(MarkerIn(directory)))
         {
-            CheckpointFile.SetAside(disk, directory.SnapPath, RaftActor.Id, only);
+            ICheckpointStore.For(disk, directory.SnapPath, RaftActor.Id).SetInitialAside();
         }
     }
 

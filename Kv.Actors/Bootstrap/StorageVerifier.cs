@@ -3,7 +3,7 @@ using Akka.Event;
 using Kv.Actors.Membership;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
-using Kv.Persistence.Checkpoint;
+using Kv.Actors.Snapshots;
 using Kv.Persistence.Io;
 using Kv.Persistence.Journal;
 using Kv.Persistence.Plugins;
@@ -36,9 +36,7 @@ internal static class StorageVerifier
     {
         var storage = StorageExtension.For(system);
         var config = system.Settings.Config.GetConfig("kv.persistence.journal");
-        var checkpoints = CheckpointFile.List(storage.Disk, directory.SnapPath, RaftActor.Id);
-        var newest = checkpoints.Count > 0 ? checkpoints[0].SequenceNr : 0;
-        storage.Verification = checkpoints is [{ IsCompressed: false }, ..] ? CheckpointVerification.Begin(storage.Disk, checkpoints[0].Path, storage.Executor) : null;
+        var newest = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id).BeginVerification(storage);
         try
         {
             storage.Log = WalJournal.OpenLog(system, config, identity?.Log);

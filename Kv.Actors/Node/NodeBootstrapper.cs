@@ -37,7 +37,6 @@ internal sealed class NodeBootstrapper
     private readonly ActorSystemPlan _systems;
     private readonly IDisk _disk;
     private readonly DiskWait _wait;
-    private readonly ValuePlacement _values;
 
     // The resources that a failed start has to release.
     private DataDirectory? _directory;
@@ -52,7 +51,6 @@ internal sealed class NodeBootstrapper
         _configured = KvSettings.Read(config);
         _systems = new ActorSystemPlan(config, _configured, given, host);
         _disk = _configured.UnsafeNoFsync ? new UnsyncedDisk(host.Disk) : host.Disk;
-        _values = new ValuePlacement(_disk, _configured.ValueMemoryBytes);
     }
 
     /// <summary>Merges HOCON texts over the defaults. Earlier texts take precedence.</summary>
@@ -88,20 +86,24 @@ internal sealed class NodeBootstrapper
     {
         var locked = await LockedDirectory.OpenAsync(_disk, _configured, _host).ConfigureAwait(false);
         var directory = _directory = locked.Directory;
-        var preload = locked.IsUnusable ? null : CheckpointPreload.Begin(_disk, directory.SnapPath, RaftActor.Id, _values, _host.Executor);
+        var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _configured.ValueMemoryBytes);
+        if (!locked.IsUnusable)
+        {
+            checkpoints.BeginPreload(_host.Executor);
+        }
+
         var (system, transport) = await ConnectAsync(locked.Settings).ConfigureAwait(false);
 
         var start = _start = new MemberStart(locked, _disk, system, transport, _host);
         var plan = await start.DecideAsync().ConfigureAwait(false);
         if (plan is StartPlan.Rejoin { Old: not null })
         {
-            preload?.Drop();
-            preload = null;
+            checkpoints.DropPreload();
         }
 
         var member = await start.CarryOutAsync(plan).ConfigureAwait(false);
 
-        var setup = Compose(member, system, directory, transport, preload);
+        var setup = Compose(member, system, directory, transport, checkpoints);
         _transport?.Status = setup.Member.Status;
         transport.Identify(member.Identity.Cluster, member.Identity.Member, member.Incarnations.Current);
         _topLevel = new TopLevelActors(system);
@@ -147,18 +149,20 @@ internal sealed class NodeBootstrapper
         return new PeerTransport(network(settings), settings.Peers, _connectMargin + settings.ElectionTimeout, _host.Clock);
     }
 
-    private NodeSetup Compose(StartedMember started, ActorSystem system, DataDirectory directory, IPeerTransport transport, CheckpointPreload? preload)
+    private NodeSetup Compose(StartedMember started, ActorSystem system, DataDirectory directory, IPeerTransport transport, ICheckpointStore checkpoints)
     {
         var (settings, identity, clock, executor) = (started.Settings, started.Identity, _host.Clock, _host.Executor);
         var machine = new StateMachine(identity.Member, settings.QuotaBytes);
-        _values.Log = new LoggedValues(directory.WalPath, StorageExtension.For(system).Log!.Wal, RaftActor.Id);
         var member = new MemberState(
             new NodeStatus(identity.Member, identity.Cluster) { Lineage = identity.Lineage },
             new PublishedState(machine.Root, executor),
             // Request ids start at the incarnation, not at the time: a clock that was set back must not repeat them.
             new ProposalTable(identity.Member, (long)started.Incarnations.Current.Value, settings.MaxWaitingProposals),
             new PeerConnectivity(),
-            new ReceivedSnapshots(_disk, directory.SnapPath) { Values = _values });
+            new ReceivedSnapshots(_disk, directory.SnapPath) { Checkpoints = checkpoints })
+        {
+            Checkpoints = checkpoints,
+        };
         member.Status.WaitForData(() => LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
         var setup = new NodeSetup(settings, member, new SharedServices(clock, executor, _metrics), _host)
         {
@@ -166,7 +170,6 @@ internal sealed class NodeBootstrapper
             Incarnations = started.Incarnations,
             IncarnationFile = started.IncarnationFile,
             Machine = machine,
-            Preload = preload,
             Proposer = new Proposer(
                 member.Waiting, member.Status, member.PublishedState, settings.QuotaBytes, settings.MaxRequestBytes, settings.MinLeaseTtlSeconds, clock)
             {
@@ -178,7 +181,9 @@ internal sealed class NodeBootstrapper
             Transport = transport,
             HasExtensionRemoting = _systems.HasExtensionRemoting,
         };
-        _values.ReadFailed = failure => setup.Ended.TrySetResult(NodeExitReason.ValueLost(failure.Message));
+        checkpoints.Attach(
+            new LoggedValues(directory.WalPath, StorageExtension.For(system).Log!.Wal, RaftActor.Id),
+            failure => setup.Ended.TrySetResult(NodeExitReason.ValueLost(failure.Message)));
         return setup;
     }
 

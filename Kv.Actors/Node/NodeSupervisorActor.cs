@@ -109,7 +109,6 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         var storeSetup = new StoreActorSetup(setup.Member, setup.Shared, new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn))
         {
             Machine = setup.Machine,
-            Preload = setup.Preload,
             Lessor = lessor,
             WatchHub = hub,
             RaiseNoSpace = () => setup.Proposer.RaiseNoSpaceAsync(),

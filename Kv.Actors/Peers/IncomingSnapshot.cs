@@ -201,7 +201,7 @@ internal sealed class IncomingSnapshot : IDisposable
         return arrived;
     }
 
-    private IncrementalSnapshotLoader CreateLoader() => new(_snapshots.Values?.Open(_path, _aboutBytes));
+    private IncrementalSnapshotLoader CreateLoader() => new(_snapshots.Checkpoints?.KeepValuesIn(_path, _aboutBytes));
 
     private void Restart()
     {

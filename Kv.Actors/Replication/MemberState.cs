@@ -16,6 +16,9 @@ internal sealed record MemberState(NodeStatus Status, PublishedState PublishedSt
 {
     private volatile bool _hasGivenUp, _hasPeerWithoutLineage;
 
+    /// <summary>The member's checkpoints.</summary>
+    public ICheckpointStore Checkpoints { get; init; } = ICheckpointStore.For(Snapshots.Disk, Snapshots.Directory, RaftActor.Id);
+
     /// <summary>See <see cref="NodeStatus.HasCurrentData"/>.</summary>
     public bool HasCurrentData => Status.HasCurrentData;
 

@@ -22,7 +22,7 @@ internal sealed partial class RaftActor
         _schedule.Begin();
         _checkpoints.Saving(_root.Meta);
         _log.Info("triggering snapshot", [("local-member-id", _setup.Member.Status.Self), ("local-member-applied-index", _root.AppliedIndex), ("local-member-snapshot-index", _core.Log.BaseIndex)]);
-        SaveSnapshot(new NodeCheckpoint(_root, _core.Checkpoint(_checkpoints.Meta), _setup.Member.Snapshots.Values));
+        SaveSnapshot(_setup.Member.Checkpoints.Capture(_root, _core.Checkpoint(_checkpoints.Meta)));
     }
 
     private void CheckpointSaved(SnapshotMetadata metadata)

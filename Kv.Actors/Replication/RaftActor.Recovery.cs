@@ -3,9 +3,6 @@ using Akka.Persistence;
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Raft;
-using Kv.Actors.Snapshots;
-using Kv.Actors.State;
-using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Plugins;
 using Kv.Persistence.Threading;
 
@@ -29,13 +26,13 @@ internal sealed partial class RaftActor
 
     private void Restore(SnapshotOffer offer)
     {
-        var checkpoint = (OpenCheckpoint)offer.Snapshot;
-        var recorded = NodeCheckpoint.ReadRaft(checkpoint);
+        var checkpoint = _setup.Member.Checkpoints.Open(offer.Snapshot);
+        var recorded = checkpoint.Raft;
         _core.Replay(recorded);
         _checkpoints.Begin(offer.Metadata.SequenceNr, recorded.Meta);
         _applied = recorded.Meta;
-        _members = EtcdMetadataMapper.MembersIn(new BoltBucketSource(checkpoint.Reader));
-        _setup.Store.Tell(new StoreCommand.Restore(checkpoint, recorded.Meta));
+        _members = checkpoint.ReadMembers();
+        _setup.Store.Tell(new StoreCommand.Restore(checkpoint));
         if (checkpoint.IsFallback)
         {
             _schedule.Ask();                                   // the newest checkpoint is damaged and this is the only one left: write another soon

@@ -12,19 +12,8 @@ internal sealed partial class StoreActor
 {
     private void Restore(StoreCommand.Restore restore)
     {
-        StoreRoot root;
-        if (_setup.Preload?.TakeStore(restore.Checkpoint) is { } loaded)
-        {
-            _machine = _machine.CreateEmpty(loaded);
-            root = _machine.Restore(new BoltBucketSource(restore.Checkpoint.Reader), restore.Meta);
-        }
-        else
-        {
-            using var undisturbed = NoGcScope.Begin(restore.Checkpoint.Reader.Bytes);
-            root = _machine.Restore(
-                new BoltBucketSource(restore.Checkpoint.Reader), restore.Meta, _setup.Shared.Executor, _setup.Member.Snapshots.Values?.Open(restore.Checkpoint.Path, restore.Checkpoint.Reader.Bytes));
-        }
-
+        _machine = restore.Checkpoint.Load(_machine, _setup.Shared.Executor);
+        var root = _machine.Root;
         _appliedTerm = root.AppliedTerm;
         _setup.Member.PublishedState.Publish(root);
         _setup.Member.Status.PublishApplied(root.AppliedIndex);
@@ -50,7 +39,7 @@ internal sealed partial class StoreActor
     /// <summary>Builds the state of a snapshot beside the current one, so that readers are served meanwhile and this thread stays available to Raft.</summary>
     private void Install(StoreCommand.Install install)
     {
-        _setup.Preload?.Drop();
+        _setup.Member.Checkpoints.DropPreload();
         Become(Installing);
         var (snapshots, machine, executor) = (_setup.Member.Snapshots, _machine, _setup.Shared.Executor);
         executor.Run(
@@ -61,7 +50,8 @@ internal sealed partial class StoreActor
                 var staged = install.Loader?.TakeStore(reader);
                 using var undisturbed = staged is null ? NoGcScope.Begin(reader.Bytes) : null;
                 var fresh = machine.CreateEmpty(staged);
-                fresh.Restore(new BoltBucketSource(reader), install.Meta, executor, staged is null ? snapshots.Values?.Open(reader.Name, reader.Bytes) : null);
+                var values = staged is null ? snapshots.Checkpoints?.KeepValuesIn(reader.Name, reader.Bytes) : null;
+                fresh.Restore(new BoltBucketSource(reader), install.Meta, executor, values);
                 return new Installed(fresh);
             },
             CancellationToken.None).PipeTo(Self, failure: static cause => new InstallFailed(cause));

@@ -113,7 +113,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
     /// <returns>How many entries were applied, at least one.</returns>
     private int Apply(StoreCommand.Apply batch)
     {
-        _setup.Preload?.Drop();
+        _setup.Member.Checkpoints.DropPreload();
         var started = _setup.Shared.Clock.GetTimestamp();
         var lap = started;
         long bytes = 0;
@@ -143,7 +143,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         }
 
         var changes = Publish(entries.LastIndex);
-        _setup.Member.Snapshots.Values?.Applied(_machine.Root.Kv, bytes, isReplay: !IsNew(entries.LastIndex), _setup.Shared.Executor);
+        _setup.Member.Checkpoints.Applied(_machine.Root.Kv, bytes, isReplay: !IsNew(entries.LastIndex), _setup.Shared.Executor);
         _unreportedBytes += bytes;
         if (batch.IsRecovery)
         {

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
-using Kv.Actors.Snapshots;
 
 namespace Kv.Actors.Replication;
 
@@ -22,9 +21,6 @@ internal sealed record StoreActorSetup(MemberState Member, SharedServices Shared
 
     /// <summary>Raises the alarm that this member's quota is used up.</summary>
     public required Action RaiseNoSpace { get; init; }
-
-    /// <summary>The preloaded keys of the checkpoint that recovery will probably start from, if any.</summary>
-    public CheckpointPreload? Preload { get; init; }
 
     /// <summary>Receives the tokens of applied logins; null where logins are not used.</summary>
     public SimpleTokens? Tokens { get; init; }

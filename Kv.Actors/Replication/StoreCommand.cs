@@ -1,6 +1,5 @@
 using Kv.Actors.Raft;
 using Kv.Actors.Snapshots;
-using Kv.Persistence.Checkpoint;
 
 namespace Kv.Actors.Replication;
 
@@ -12,7 +11,7 @@ internal abstract record StoreCommand
     }
 
     /// <summary>Start from a checkpoint's state instead of an empty store.</summary>
-    public sealed record Restore(OpenCheckpoint Checkpoint, SnapshotMeta Meta) : StoreCommand;
+    public sealed record Restore(IRecoveredCheckpoint Checkpoint) : StoreCommand;
 
     /// <summary>Replace the state by a received snapshot.</summary>
     /// <param name="Meta">The snapshot's metadata.</param>

@@ -10,7 +10,6 @@ using Kv.Actors.Peers;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
-using Kv.Actors.Snapshots;
 
 namespace Kv.Actors.Requests;
 
@@ -35,9 +34,6 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
 
     /// <summary>The state machine, which is empty until the log is replayed.</summary>
     public required StateMachine Machine { get; init; }
-
-    /// <summary>Loads the newest checkpoint in the background; null for a small checkpoint.</summary>
-    public CheckpointPreload? Preload { get; init; }
 
     /// <summary>Replicates requests.</summary>
     public required Proposer Proposer { get; init; }

@@ -20,8 +20,8 @@ internal sealed class ReceivedSnapshots(IDisk disk, string directory)
     /// <summary>The disk.</summary>
     public IDisk Disk => disk;
 
-    /// <summary>Leaves the values of a large snapshot in its file; null to copy all into memory.</summary>
-    public ValuePlacement? Values { get; init; }
+    /// <summary>Decides whether the values of a snapshot stay in its file; null copies all of them into memory.</summary>
+    public ICheckpointStore? Checkpoints { get; init; }
 
     /// <summary>Returns the path of the snapshot that ends at an entry.</summary>
     public string PathOf(SnapshotMeta meta) => $"{directory}/{SnapshotFile.NameOf(meta.Index, meta.Term)}";
