@@ -79,20 +79,40 @@ internal static class SetAsideData
     }
 
     /// <summary>Runs a command's changes. If a crash interrupts them, a marker keeps the member from starting on the partial result.</summary>
-    public static void Exchange(IDisk disk, DataDirectory directory, string command, Action change)
+    /// <param name="command">The command, for the message of a refused start.</param>
+    /// <param name="set">The set that <c>--put-back</c> has to put back after such a crash; 0 for none.</param>
+    /// <param name="change">Makes the changes.</param>
+    public static void Exchange(IDisk disk, DataDirectory directory, string command, int set, Action change)
     {
-        SmallFile.Write(disk, MarkerIn(directory, DataLayout.Recovering), Encoding.UTF8.GetBytes(command));
+        SmallFile.Write(disk, MarkerIn(directory, DataLayout.Recovering), Encoding.UTF8.GetBytes(FormattableString.Invariant($"{command}\n{set}")));
         change();
         Delete(disk, directory, DataLayout.Recovering);
     }
 
     /// <summary>Returns the command whose changes a crash has interrupted; null if there is none.</summary>
-    public static string? InterruptedCommand(IDisk disk, DataDirectory directory) =>
-        MarkerIn(directory, DataLayout.Recovering) is var marker && disk.FileExists(marker) ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)) : null;
+    public static string? InterruptedCommand(IDisk disk, DataDirectory directory) => ReadCommand(disk, directory)?[0];
+
+    /// <summary>Returns the set that an interrupted command gave to <see cref="Exchange"/>; null if no command was interrupted.</summary>
+    public static int? InterruptedSet(IDisk disk, DataDirectory directory) => ReadCommand(disk, directory) switch
+    {
+        null => null,
+        [_, var number] when int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var set) => set,
+        _ => 0,
+    };
+
+    /// <summary>Lets the member start again after an interrupted command whose set is the data in use.</summary>
+    public static void EndInterrupted(IDisk disk, DataDirectory directory) => Delete(disk, directory, DataLayout.Recovering);
+
+    /// <summary>Whether a set has any file other than the copy of the identity.</summary>
+    public static bool HasFiles(IDisk disk, DataDirectory directory, int set) => set > 0 && !FilesOf(disk, directory, set).TrueForAll(IsIdentity);
+
+    /// <summary>Returns the number that the files in use would get as a set; 0 if there are none.</summary>
+    public static int NextSet(IDisk disk, DataDirectory directory) =>
+        Current(disk, directory).Count == 0 ? 0 : Sets(disk, directory).DefaultIfEmpty().Max() + 1;
 
     /// <summary>The reason to refuse a directory in which a command was interrupted.</summary>
     public static string Interrupted(string command, string dataDir) =>
-        $"{command} was interrupted in {DataDirectory.RootOf(dataDir)}: run it again. No data is lost: kvactors recover --put-back lists what was set aside";
+        $"{command} was interrupted in {DataDirectory.RootOf(dataDir)}: run it again. No data is lost, and kvactors recover --put-back undoes a restore";
 
     /// <summary>Refuses a directory in which a command was interrupted.</summary>
     /// <exception cref="InvalidDataException">A command was interrupted; the message names it.</exception>
@@ -176,7 +196,7 @@ internal static class SetAsideData
             return 0;
         }
 
-        var set = Sets(disk, directory) is [.., var last] ? last + 1 : 1;
+        var set = NextSet(disk, directory);
         var identity = IdentityFile.PathIn(directory.Root);
         SmallFile.Write(disk, identity + SuffixOf(set), disk.FileExists(identity) ? SmallFile.Read(disk, identity) : []);
         return set;
@@ -228,6 +248,10 @@ internal static class SetAsideData
     private static bool IsIdentity(string path) => Path.GetFileNameWithoutExtension(path) == DataLayout.Identity;
 
     private static string MarkerIn(DataDirectory directory, string name) => DataLayout.PathOf(directory.Root, name);
+
+    private static string[]? ReadCommand(IDisk disk, DataDirectory directory) => MarkerIn(directory, DataLayout.Recovering) is var marker && disk.FileExists(marker)
+        ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)).Split('\n')
+        : null;
 
     private static int? NumberIn(IDisk disk, string marker) =>
         disk.FileExists(marker) && int.TryParse(SmallFile.Read(disk, marker), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;

@@ -49,7 +49,7 @@ public sealed class MemberRecovery
     /// <summary>Whether <see cref="Restore"/> or <see cref="PutBack"/> has changed any file, even if it failed afterwards.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>Whether <see cref="ListSetAside"/> has found a set that a crash has left half put back.</summary>
+    /// <summary>Whether <see cref="ListSetAside"/> has found that an interrupted command left a set to put back.</summary>
     public bool IsPuttingBack { get; private set; }
 
     /// <summary>Names of the other members, as the data or the settings know them.</summary>
@@ -108,6 +108,13 @@ public sealed class MemberRecovery
     /// <summary>Names a backup in the member's backup directory that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>
     public string? FindLaterBackup() => LaterBackups() is [var later, ..] ? RestorePlan.Describe(later, _current!.Lineage) : null;
 
+    /// <summary>Names another member whose backups show that it has already continued alone from this member's lineage; null if there is none.</summary>
+    internal string? FindForcedMember() => LaterBackups()
+        .Where(backup => backup.Lineage.Origin == LineageOrigin.Forced && backup.Lineage.Replaces(_current!.Lineage))
+        .Where(backup => !backup.Members.All.Any(member => member.IsAt([.. _settings.AdvertisePeerUrls])))
+        .SelectMany(static backup => backup.Members.All)
+        .FirstOrDefault()?.Label;
+
     /// <summary>Reads the backup that the settings name, and changes nothing.</summary>
     /// <exception cref="InvalidDataException">There is none, it cannot be used, or this member is not in the cluster that it creates; the message says why.</exception>
     public BackupSummary ReadBackup()
@@ -146,7 +153,12 @@ public sealed class MemberRecovery
             SetAsideData.PutBack(_disk, directory, unfinished);
         }
 
-        SetAsideData.Exchange(_disk, directory, "kvactors recover --restore-from", () =>
+        // After an interrupted restore, the files in use may be part of the backup. The member's own data is then in the set that the first run named.
+        SetAsideData.Complete(_disk, directory);
+        var original = SetAsideData.InterruptedSet(_disk, directory) is { } earlier && (earlier == 0 || SetAsideData.HasFiles(_disk, directory, earlier))
+            ? earlier
+            : SetAsideData.NextSet(_disk, directory);
+        SetAsideData.Exchange(_disk, directory, "kvactors recover --restore-from", original, () =>
         {
             SetAsideData.SetAside(_disk, directory);
             backup.Save(_disk, directory.SnapPath, _clock);
@@ -154,7 +166,28 @@ public sealed class MemberRecovery
         });
     }
 
-    /// <summary>Lists the sets of files that were set aside, oldest first. After a crash in <see cref="PutBack"/>, only the set that has to be completed.</summary>
+    /// <summary>Ends an interrupted command if the data to put back is in use: a restore had moved nothing yet, or a put-back had moved everything.</summary>
+    /// <returns>Whether it has, so that there is nothing to put back.</returns>
+    /// <exception cref="StorageException">The member runs, or the directory is not one of this service.</exception>
+    internal bool TryEndInterrupted()
+    {
+        if (!_disk.DirectoryExists($"{_settings.DataDir}/member"))
+        {
+            return false;
+        }
+
+        using var directory = Open();
+        SetAsideData.Complete(_disk, directory);
+        if (SetAsideData.InterruptedSet(_disk, directory) is not > 0 || SetToComplete(directory) is not null)
+        {
+            return false;
+        }
+
+        SetAsideData.EndInterrupted(_disk, directory);
+        return true;
+    }
+
+    /// <summary>Lists the sets of files that were set aside, oldest first. After an interrupted command, lists only the set that has to be put back.</summary>
     /// <exception cref="StorageException">The member runs, or the directory is not one of this service.</exception>
     public IReadOnlyList<(int Number, string Suffix)> ListSetAside()
     {
@@ -165,7 +198,7 @@ public sealed class MemberRecovery
 
         using var directory = Open();
         SetAsideData.Complete(_disk, directory);
-        var unfinished = SetAsideData.Unfinished(_disk, directory);
+        var unfinished = SetToComplete(directory);
         IsPuttingBack = unfinished is not null;
         var sets = unfinished is { } only ? [only] : SetAsideData.Sets(_disk, directory);
         return [.. sets.Select(static set => (set, SetAsideData.SuffixOf(set)))];
@@ -186,18 +219,23 @@ public sealed class MemberRecovery
         using var directory = Open();
         HasBegun = true;
         var (displaced, back) = (IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage ?? Lineage.None, SetAsideData.LineageOf(_disk, directory, number));
-        var canStart = displaced.Id == 0 || back.Matches(displaced.Tag) || back.Replaces(displaced);
-        SetAsideData.Exchange(_disk, directory, "kvactors recover --put-back", () =>
+
+        // Once files are being renamed, the identity in use may be the set's own, and the first run has already decided about the marker.
+        var needsMarker = SetAsideData.Unfinished(_disk, directory) is null && displaced.Id != 0 && !back.Matches(displaced.Tag) && !back.Replaces(displaced);
+        SetAsideData.Exchange(_disk, directory, "kvactors recover --put-back", number, () =>
         {
-            if (!canStart)                                     // into the set, so that a crash cannot put the data back without it
+            if (needsMarker)                                   // into the set, so that a crash cannot put the data back without it
             {
                 SplitMarker.Write(_disk, _settings.DataDir, SplitMarker.PutBackReason(displaced, _settings), SetAsideData.SuffixOf(number));
             }
 
             SetAsideData.PutBack(_disk, directory, number);
         });
-        return canStart;
+        return SplitMarker.Read(_disk, _settings.DataDir) is null;
     }
+
+    private int? SetToComplete(DataDirectory directory) => SetAsideData.Unfinished(_disk, directory)
+        ?? (SetAsideData.InterruptedSet(_disk, directory) is { } set && SetAsideData.HasFiles(_disk, directory, set) ? set : null);
 
     private IReadOnlyList<StoredBackup> LaterBackups() => _current is not { } state ? [] : BackupSearch.NewerThan(
         _disk, _settings.Backup.Directory, new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members), BackupOwner.Of(_settings, state.Lineage.Cluster));

@@ -53,6 +53,12 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         var state = await ReadAsync(suffix: "").ConfigureAwait(false);
         recovery.UseCurrent(state);
         var later = recovery.FindLaterBackup() is { } backup ? $"\nThere is {backup}. To continue with that instead, answer no and add --restore-from." : "";
+        if (recovery.FindForcedMember() is { } forced)
+        {
+            later += $"\nWARNING: {forced} has already continued without this member. If it still runs, answer no and add this member to it: "
+                + "otherwise there are two clusters that both take writes.";
+        }
+
         var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
         await output.WriteLineAsync($"""
             {options.DataDir} holds {Describe(state)}.{(state.Kv.CurrentRevision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.")}
@@ -109,32 +115,30 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
 
     private async Task<bool> PutBackAsync(MemberRecovery recovery, int wanted)
     {
+        if (recovery.TryEndInterrupted())
+        {
+            await output.WriteLineAsync("A command was interrupted, but the member's data is complete and in place. Start the member as usual.")
+                .ConfigureAwait(false);
+            return true;
+        }
+
         var sets = recovery.ListSetAside();
         if (sets.Count == 0)
         {
             throw new InvalidDataException($"{options.DataDir} has no data that was set aside");
         }
 
-        var withData = new List<int>();
-        foreach (var (set, suffix) in sets.Append((0, "")))
-        {
-            var (state, content) = await TryReadAsync(suffix).ConfigureAwait(false);
-            var name = set == 0 ? "The data in use" : FormattableString.Invariant($"Set {set} (*{suffix})");
-            await output.WriteLineAsync($"{name}: {content ?? "no data"}{(state is null ? "" : $", lineage {MemberRecovery.LineageOf(state)}")}").ConfigureAwait(false);
-            if (set > 0 && (content is not null || recovery.IsPuttingBack))
-            {
-                withData.Add(set);
-            }
-        }
-
+        // The files of an interrupted command may be partly in the set and partly in use, so neither can be read.
+        var withData = recovery.IsPuttingBack ? [sets[0].Number] : await DescribeSetsAsync(sets).ConfigureAwait(false);
         var number = wanted == RecoverRequest.Newest ? withData.LastOrDefault() : wanted;
         if (!withData.Contains(number))
         {
             throw new InvalidDataException(wanted == RecoverRequest.Newest ? "no set has data" : FormattableString.Invariant($"there is no set {number} with data"));
         }
 
+        var choice = recovery.IsPuttingBack ? "a command was interrupted, and this set has the data to return to" : "--put-back=NUMBER chooses another";
         await output.WriteLineAsync(FormattableString.Invariant(
-            $"\nIf you continue, set {number} is put back (--put-back=NUMBER chooses another), and the data in use is set aside. Nothing is deleted.\n")).ConfigureAwait(false);
+            $"\nIf you continue, set {number} is put back ({choice}), and the data in use is set aside. Nothing is deleted.\n")).ConfigureAwait(false);
         if (!await ConfirmAsync().ConfigureAwait(false))
         {
             return false;
@@ -145,6 +149,26 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
             : "The data is back, and kvactors --save-snapshot saves it. Another lineage has served since, so the member does not start as it is. "
                 + "To serve this data, stop all members and run kvactors recover here.").ConfigureAwait(false);
         return true;
+    }
+
+    /// <summary>Prints the revision and lineage of each set and of the data in use.</summary>
+    /// <returns>The numbers of the sets that have data.</returns>
+    private async Task<List<int>> DescribeSetsAsync(IReadOnlyList<(int Number, string Suffix)> sets)
+    {
+        var withData = new List<int>();
+        foreach (var (set, suffix) in sets.Append((0, "")))
+        {
+            var (state, content) = await TryReadAsync(suffix).ConfigureAwait(false);
+            var name = set == 0 ? "The data in use" : FormattableString.Invariant($"Set {set} (*{suffix})");
+            var lineage = state is null ? "" : $", lineage {MemberRecovery.LineageOf(state)}";
+            await output.WriteLineAsync($"{name}: {content ?? "no data"}{lineage}").ConfigureAwait(false);
+            if (set > 0 && content is not null)
+            {
+                withData.Add(set);
+            }
+        }
+
+        return withData;
     }
 
     /// <summary>Reads the current data, or a set that was set aside. Only the state's counts and members are usable: its files are closed.</summary>

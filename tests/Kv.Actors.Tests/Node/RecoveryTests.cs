@@ -168,6 +168,52 @@ public sealed class RecoveryTests
         }
     }
 
+    /// <summary>The test follows the advice of the refused start, and runs <c>--put-back</c> without a number.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task After_a_crash_at_any_point_of_a_restore_or_a_put_back_the_original_data_comes_back(bool crashesInPutBack)
+    {
+        await using var origin = await TestCluster.FoundAsync(names: ["a"]);
+        var backup = await File.ReadAllBytesAsync(await origin.BackUpAsync("a"), TestContext.Current.CancellationToken);
+        var identity = IdentityFile.Read(PhysicalDisk.Instance, origin["a"].Settings.DataDir)!;
+        string[] files = ["/data/member/snap/1.db", "/data/member/wal/0000000000000001.kvwal", "/data/member/wal/0000000000000002.kvwal"];
+        var hocon = origin.HoconOf("a", ["a"], more: $"kv.data-dir = \"/data\"\n{ClusterPast.RestoreFrom("/data/backup.db")}");
+        for (var at = 1; ; at++)
+        {
+            var disk = new SimDisk(at);
+            DataDirectory.Open(disk, "/data").Dispose();
+            SmallFile.Write(disk, "/data/backup.db", backup);
+            IdentityFile.Write(disk, "/data", identity);
+            Array.ForEach(files, path => SmallFile.Write(disk, path, [7]));
+            var recovery = new MemberRecovery(hocon, disk, TimeProvider.System);
+            recovery.ReadBackup();
+            if (crashesInPutBack)
+            {
+                recovery.Restore();
+            }
+
+            disk.CrashAfter = disk.Operations + at;
+            if (Record.Exception(crashesInPutBack ? () => recovery.PutBack(1) : recovery.Restore) is null)
+            {
+                Assert.True(at > 20);
+                return;
+            }
+
+            disk.Crash();
+            recovery = new MemberRecovery(hocon, disk, TimeProvider.System);
+            if (!recovery.TryEndInterrupted() && recovery.ListSetAside() is [.., var newest] && (recovery.IsPuttingBack || !files.All(disk.FileExists)))
+            {
+                Assert.True(recovery.PutBack(newest.Number), $"crash at operation {at}");
+            }
+
+            using var directory = DataDirectory.Open(disk, "/data");
+            SetAsideData.RefuseInterrupted(disk, directory);
+            Assert.All(files, path => Assert.Equal([7], SmallFile.Read(disk, path)));
+            Assert.Equal(identity.Lineage, IdentityFile.Read(disk, "/data")!.Lineage);
+        }
+    }
+
     [Fact]
     public async Task A_restore_is_undone_by_putting_the_data_back()
     {
