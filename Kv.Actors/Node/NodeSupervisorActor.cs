@@ -148,7 +148,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             SnapshotStoreId = ReferenceConfig.SnapshotStoreId,
             Inspect = setup.Host.Inspect,
             // The first pod of a StatefulSet has already asked all other pods.
-            NeedsAllFounders = settings.ManagesMembers && settings.Size.StatefulSet is not { Length: > 0 },
+            NeedsAllFounders = (settings.ManagesMembers || setup.Identity.Lineage is { IsPending: true, Origin: LineageOrigin.RestoreAtStart })
+                && settings.Size.StatefulSet is not { Length: > 0 },
             ForceNewCluster = settings.ForceNewCluster,
             PeerUrls = settings.AdvertisePeerUrls,
             Known = [.. setup.Identity.Members],

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 
@@ -222,6 +223,13 @@ internal sealed partial class RaftActor
         if (!IncarnationRecord.IsFirstStart(_rollbackDetector.Doubt))
         {
             _log.Warning(text, _rollbackDetector.Doubt, awaited);
+        }
+        else if (_rollbackDetector.NeedsAllFounders && _setup.Member.Status.Lineage is { IsPending: true, Origin: LineageOrigin.RestoreAtStart })
+        {
+            _log.Warning(
+                "this member has restored a backup and waits for {0}, which may still have newer data. If they are gone for good, "
+                + "stop the other members and run kvactors recover --restore-from on each",
+                awaited);
         }
         else if (_rollbackDetector.NeedsAllFounders && _rollbackDetector.Doubt == IncarnationRecord.FirstStart)
         {

@@ -1,3 +1,5 @@
+using Kv.Actors.Node;
+
 namespace Kv.Simulation.Recovery;
 
 /// <content>The events that start a new history.</content>
@@ -30,11 +32,7 @@ internal sealed partial class Episodes
 
         foreach (var service in restored)
         {
-            RunRecover(service, backup.Path, static recovery =>
-            {
-                recovery.ReadBackup();
-                recovery.Restore();
-            });
+            RunRecover(service, backup.Path, Restore);
         }
 
         LeaveRestoreFlagSometimes(backup.Path);
@@ -42,6 +40,12 @@ internal sealed partial class Episodes
         SeparateSometimes(stale);
         Unfold(restored, down);
         return expected;
+    }
+
+    private static void Restore(MemberRecovery recovery)
+    {
+        recovery.ReadBackup();
+        recovery.Restore();
     }
 
     /// <summary>
@@ -78,7 +82,8 @@ internal sealed partial class Episodes
 
     /// <summary>
     /// All members restart on empty volumes with their usual flags, some before the backup directory is mounted. If they refuse, the operator adds
-    /// <c>--restore-from</c>. In an unmanaged cluster a minority may be down instead, and return with its data after the restore.
+    /// <c>--restore-from</c>. In an unmanaged cluster a minority may be down instead. The others then wait for it,
+    /// so the operator runs <c>recover</c> on them, and the minority returns with its data afterwards.
     /// </summary>
     private Expectation LoseAllVolumes()
     {
@@ -104,6 +109,15 @@ internal sealed partial class Episodes
             deployment.Record("restore-from added", Deployment.BackupDirectory);
             deployment.RestoreFrom = Deployment.BackupDirectory;
             lost.ForEach(static service => service.SwitchOff());
+            Unfold(lost, []);
+        }
+
+        if (down.Count > 0 && !deployment.WaitUntil(AnyServes, TimeSpan.FromSeconds(12)))
+        {
+            deployment.Record("restore", $"{Deployment.BackupDirectory} on {string.Join(' ', lost)}, which wait for the others");
+            lost.ForEach(static service => service.SwitchOff());
+            lost.ForEach(service => RunRecover(service, Deployment.BackupDirectory, Restore));
+            expected = ExpectNewHistory(basis, lost);
             Unfold(lost, []);
         }
 
