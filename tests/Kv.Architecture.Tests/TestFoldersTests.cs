@@ -17,6 +17,8 @@ public class TestFoldersTests
     /// <summary>Folders that only group others, and are left out of namespaces. The longer of two that overlap comes first.</summary>
     private static readonly string[] _groups = ["/Protocols/Etcd/", "/Protocols/", "/Transport/", "/Frontend/", "/Features/"];
 
+    private static readonly string _hocon = SourceTree.Read("hocon/reference.conf");
+
     [Theory]
     [InlineData("Kv.Actors")]
     [InlineData("Kv.Persistence")]
@@ -44,6 +46,7 @@ public class TestFoldersTests
     {
         var wrong = SourceTree.Of(path)
             .Concat(SourceTree.Of($"tests/{Path.GetFileName(path)}.Tests"))
+            .Where(static file => !KeepsReleasedName(file))
             .Select(static file => (file.Path, Declared: Declared(file.Code), Expected: NamespaceOf(file.Path)))
             .Where(static file => file.Declared is not null && file.Declared != file.Expected)
             // Extension methods stand where their callers look already, as .NET's own do, or look before they find Akka's of the same names.
@@ -53,6 +56,11 @@ public class TestFoldersTests
             .ToList();
         Assert.True(wrong.Count == 0, SourceTree.Report("A namespace is the path to its file:", wrong));
     }
+
+    /// <summary>Whether a file that has left <c>Node</c> keeps that namespace, because its type is public or is named in HOCON.</summary>
+    private static bool KeepsReleasedName(SourceFile file) =>
+        Declared(file.Code) == "Kv.Actors.Node"
+        && (file.Code.Contains("\npublic ", StringComparison.Ordinal) || _hocon.Contains($"Kv.Actors.Node.{file.Name[..^3]}", StringComparison.Ordinal));
 
     private static string NamespaceOf(string path)
     {

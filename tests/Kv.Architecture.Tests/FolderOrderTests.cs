@@ -1,0 +1,118 @@
+using Xunit;
+
+namespace Kv.Architecture.Tests;
+
+/// <summary>Checks which folders of a project may use each other.</summary>
+public sealed class FolderOrderTests
+{
+    /// <summary>
+    /// The layers of each project, from the lowest. An entry includes its subfolders, unless they have entries of their own; <c>X/*</c> makes each
+    /// subfolder of X an entry, and "" is the project's root. An entry may use only lower layers, so entries of one layer do not use each other.
+    /// </summary>
+    private static readonly Dictionary<string, string[][]> _layers = new()
+    {
+        ["Kv.Persistence"] =
+        [
+            ["Threading", "GarbageCollection", "Logging"],
+            ["Io"],
+            ["Wal"],
+            ["Bolt", "Etcd", "Journal"],
+            ["Checkpoint"],
+            ["Plugins"],
+            [""],
+        ],
+        ["Kv.Actors"] =
+        [
+            ["Protos"],
+            ["Model", "Metrics", "Messaging"],
+            ["Mvcc", "Lease", "Auth", "Membership", "Raft", "Events"],
+            ["Watch", "State"],
+            ["Apply"],
+            ["Snapshots"],
+            ["Replication"],
+            ["Peers"],
+            ["Settings", "Remoting"],
+            ["Dispatch"],
+            ["Clustering", "Backups"],
+            ["Bootstrap"],
+            ["Requests"],
+            ["Extensions"],
+            ["Features/*"],
+            ["Node"],
+            ["Adapters/Shared"],
+            ["Adapters/*"],
+        ],
+        ["Kv.Gateway"] =
+        [
+            ["Common"],
+            ["Unix", "Config"],
+            ["Logging"],
+            ["Transport"],
+            ["Frontend"],
+            ["Protocols/*"],
+            ["Ui"],
+            ["Hosting"],
+            [""],
+        ],
+        ["clients/Kv.Client"] =
+        [
+            ["", "Connections", "Watching", "Sessions", "Recipes", "Administration"],
+            ["Locks", "Discovery", "Configuration"],
+            ["Hosting"],
+        ],
+    };
+
+    [Theory]
+    [InlineData("Kv.Persistence")]
+    [InlineData("Kv.Actors")]
+    [InlineData("Kv.Gateway")]
+    [InlineData("clients/Kv.Client")]
+    public void A_folder_uses_only_lower_layers_and_is_in_no_cycle(string project)
+    {
+        var layers = _layers[project];
+        var unplaced = SourceTree.Of(project).Select(static file => file.Folder).Distinct().Where(folder => PlaceOf(folder, layers) is null).ToList();
+        Assert.True(unplaced.Count == 0, SourceTree.Report($"Give these folders of {project} a layer in {nameof(FolderOrderTests)}:", unplaced));
+
+        var uses = FolderGraph.Of(project);
+        Assert.NotEmpty(uses);
+        var findings = uses
+            .Where(use => (PlaceOf(use.File.Folder, layers), PlaceOf(use.Target, layers)) is var (from, to) && from != to && to?.Layer >= from?.Layer)
+            .Select(static use => $"{use}, which is not a lower layer")
+            .Concat(FolderGraph.InCycles(uses).Select(static use => $"{use}, in a cycle"))
+            .ToList();
+        Assert.True(findings.Count == 0, SourceTree.Report(
+            "Move the code that both folders need to the lower one, or pass it in as a delegate or as an interface of the lower one:", findings));
+    }
+
+    [Theory]
+    [InlineData("Consul", "Config/", "ProtocolList.cs")]
+    [InlineData("V2", "Config/", "ProtocolList.cs")]
+    public void Only_its_folder_the_flags_and_the_protocol_list_name_an_optional_protocol(string protocol, params string[] others)
+    {
+        var findings = SourceTree.Of("Kv.Gateway")
+            .Where(file => !others.Append($"Protocols/{protocol}/").Any(allowed => file.Path.StartsWith($"Kv.Gateway/{allowed}", StringComparison.Ordinal)))
+            .Where(file => file.Code.Contains(protocol, StringComparison.Ordinal))
+            .Select(static file => file.Path)
+            .ToList();
+        Assert.True(findings.Count == 0, SourceTree.Report($"Move the code for {protocol} into its folder, behind IProtocol:", findings));
+    }
+
+    /// <summary>Finds the most specific entry for a folder.</summary>
+    private static (string Entry, int Layer)? PlaceOf(string folder, string[][] layers)
+    {
+        var parts = folder.Split('/');
+        for (var depth = parts.Length; depth > 0; depth--)
+        {
+            var entry = string.Join('/', parts[..depth]);
+            foreach (var name in new[] { entry, string.Join('/', parts[..(depth - 1)].Append("*")) })
+            {
+                if (Array.FindIndex(layers, layer => layer.Contains(name)) is var layer and >= 0)
+                {
+                    return (entry, layer);
+                }
+            }
+        }
+
+        return null;
+    }
+}
