@@ -2,12 +2,13 @@ namespace Kv.Actors.Dispatch;
 
 /// <summary>Tells whether an actor is busy: it computes, and its mailbox is seldom empty.</summary>
 /// <remarks>
-/// Computing adds to a balance, and half of the time with an empty mailbox is taken off, so an actor that needs less than a third of a processor is not busy.
-/// One that is held back has no empty mailbox. If it needs less than a third all the same, it may catch up, or a single burst would leave it behind for good.
+/// CPU time adds to a balance, and half of the time with an empty mailbox is subtracted. An actor that needs less than a third of a processor is
+/// therefore not busy. A throttled actor never has an empty mailbox. If its new messages need less than a third of a processor, it may clear
+/// its backlog; otherwise a single burst would leave it throttled forever.
 /// </remarks>
 internal struct ActorLoad
 {
-    /// <summary>An actor that mostly blocks, and computes for less than this part of its turns, is not busy either.</summary>
+    /// <summary>An actor that computes for less than 1/50 of its turns mostly blocks, and is not busy.</summary>
     private const int LeastComputingPart = 50;
 
     private static readonly TimeSpan _busyFrom = TimeSpan.FromMilliseconds(50);
@@ -15,10 +16,10 @@ internal struct ActorLoad
     private long _balanceTicks;
     private long _catchUpTicks;
 
-    /// <summary>Whether it is busy. That ends as soon as its mailbox is empty for twice as long as its last turn has computed.</summary>
+    /// <summary>Whether the actor is busy. This ends once its mailbox has been empty for twice the CPU time of its last turn.</summary>
     public readonly bool IsBusy => _balanceTicks > _busyFrom.Ticks && _catchUpTicks == 0;
 
-    /// <summary>Notes a turn.</summary>
+    /// <summary>Records a turn.</summary>
     /// <param name="computed">Its processor time.</param>
     /// <param name="took">The time from its beginning to its end.</param>
     public void Ran(TimeSpan computed, TimeSpan took)
@@ -27,11 +28,11 @@ internal struct ActorLoad
         _catchUpTicks = Math.Max(0, _catchUpTicks - computed.Ticks);
     }
 
-    /// <summary>Notes a time in which the actor had nothing to do.</summary>
+    /// <summary>Records a period with an empty mailbox.</summary>
     public void Idled(TimeSpan time) => _balanceTicks = Math.Max(0, _balanceTicks - (time.Ticks / 2));
 
-    /// <summary>Notes a time in which the actor was held back.</summary>
-    /// <param name="time">How long that was.</param>
-    /// <param name="arrived">The processor time that the messages need which arrived meanwhile.</param>
+    /// <summary>Records a period in which the actor was throttled.</summary>
+    /// <param name="time">The length of the period.</param>
+    /// <param name="arrived">The estimated CPU time of the messages that arrived in that period.</param>
     public void Waited(TimeSpan time, TimeSpan arrived) => _catchUpTicks = arrived * 3 < time ? 2 * arrived.Ticks : 0;
 }

@@ -5,29 +5,32 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Dispatch;
 
-/// <summary>Holds back the busy actors of a member's Akka cluster while the store needs the processors, as its <see cref="BusyActorQueue{T}"/> says. Thread-safe.</summary>
-/// <remarks>A lower priority is not enough: Linux lets a thread that wakes up wait for milliseconds behind one that has it (<c>beside busy-actor</c>).</remarks>
-/// <param name="queue">Decides.</param>
-/// <param name="requests">Returns the number of requests that the store has served for others than the actors.</param>
-/// <param name="usage">Tells what a turn has cost.</param>
-/// <param name="clock">The time.</param>
+/// <summary>Throttles the busy actors of a member's Akka cluster, so that the store keeps a processor. Thread-safe.</summary>
+/// <remarks>A lower thread priority is not enough: with eight busy actors on two processors, the store loses a third of its writes.</remarks>
+/// <param name="queue">Decides which actor runs next.</param>
+/// <param name="requests">Returns the number of requests that the store has served, without those of the actors.</param>
+/// <param name="usage">Measures the CPU time of a turn.</param>
 /// <param name="heldTurns">Counts the turns that had to wait.</param>
-/// <param name="log">Names an actor that is held back, now and then.</param>
-internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> requests, ThreadUsage usage, TimeProvider clock, Counter heldTurns, ILoggingAdapter log)
+/// <param name="log">Receives the name of a throttled actor every ten minutes.</param>
+internal sealed class ActorPacer(
+    BusyActorQueue<PacedTurns> queue, Func<long> requests, ThreadUsage usage, TimeProvider clock, Counter heldTurns, ILoggingAdapter log)
 {
+    /// <summary>The interval at which waiting actors are reconsidered when no turn ends.</summary>
+    public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
+
     private static readonly TimeSpan _logInterval = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private ITimer? _check;
     private MonotonicTime _nextLog = new(long.MinValue);
 
-    /// <summary>Tells what a turn has cost.</summary>
+    /// <summary>Measures the CPU time of a turn.</summary>
     public ThreadUsage Usage => usage;
 
-    /// <summary>The time.</summary>
+    /// <summary>The clock that turns are measured with.</summary>
     public TimeProvider Clock => clock;
 
-    /// <summary>Gives a busy actor a turn, at once or later. <see cref="End"/> must follow that turn.</summary>
+    /// <summary>Gives a busy actor a turn, now or later. Call <see cref="End"/> after that turn.</summary>
     public void Ask(PacedTurns actor)
     {
         var now = MonotonicTime.Now(clock);
@@ -40,7 +43,7 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
                 return;
             }
 
-            _check ??= clock.CreateTimer(static pacer => ((ActorPacer)pacer!).Check(), this, BusyActorQueue<PacedTurns>.Window, BusyActorQueue<PacedTurns>.Window);
+            _check ??= clock.CreateTimer(static pacer => ((ActorPacer)pacer!).Check(), this, CheckInterval, CheckInterval);
             heldTurns.Add();
             if (now < _nextLog)
             {
@@ -50,30 +53,16 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
             _nextLog = now.Plus(_logInterval);
         }
 
-        log.Info("actor {0} computes all the time, and gives way to the store: there are too few processors for both", actor.Path);
+        log.Info("actor {0} computes continuously and is throttled, so that the store keeps a processor", actor.Path);
     }
 
-    /// <summary>Ends a busy actor's turn, on its thread.</summary>
-    /// <param name="preemptionsBefore">The thread's preemptions when the turn began.</param>
-    public void End(long preemptionsBefore)
+    /// <summary>Ends a busy actor's turn.</summary>
+    public void End()
     {
-        bool isAtWork;
         lock (_gate)
         {
-            isAtWork = NoteRequests(MonotonicTime.Now(clock));
-        }
-
-        if (isAtWork)
-        {
-            usage.Yield();                                     // a thread that waits behind this one would go unnoticed until the kernel's next tick
-        }
-
-        var (preemptions, now) = (isAtWork ? usage.Preemptions() - preemptionsBefore : 0, MonotonicTime.Now(clock));
-        lock (_gate)
-        {
-            NoteRequests(now);
-            queue.End(preemptions, now);
-            StartTurns(now);
+            queue.End();
+            StartTurns(MonotonicTime.Now(clock));
         }
     }
 
@@ -90,11 +79,9 @@ internal sealed class ActorPacer(BusyActorQueue<PacedTurns> queue, Func<long> re
         }
     }
 
-    private bool NoteRequests(MonotonicTime now) => queue.NoteRequests(requests(), now);
-
     private void StartTurns(MonotonicTime now)
     {
-        NoteRequests(now);
+        queue.RecordRequests(requests(), now);
         while (queue.TryBegin(now, out var actor))
         {
             actor.Start();

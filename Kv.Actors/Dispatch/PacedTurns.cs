@@ -3,17 +3,16 @@ using Akka.Dispatch;
 
 namespace Kv.Actors.Dispatch;
 
-/// <summary>The turns of one user actor: measures each, and asks the <see cref="ActorPacer"/> for the next one while the actor is busy.</summary>
-/// <param name="mailbox">Running it is a turn.</param>
-/// <param name="path">The actor's.</param>
+/// <summary>Runs and measures the turns of one user actor. While the actor is busy, each turn needs the permission of the <see cref="ActorPacer"/>.</summary>
+/// <param name="mailbox">One run of the mailbox is one turn.</param>
 /// <param name="threads">Run the turns.</param>
-/// <param name="pacer">Holds busy actors back.</param>
+/// <param name="pacer">Throttles busy actors.</param>
 internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorService threads, ActorPacer pacer) : IRunnable
 {
-    /// <summary>Time after which a turn takes no further message. A busy actor with shorter turns asks the pacer once for as many as fill half of it.</summary>
+    /// <summary>A turn takes no further message after this time. Shorter turns are added up until they reach half of it.</summary>
     private static readonly TimeSpan _longestTurn = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>A turn below this counts as having computed throughout: reading the thread's time costs more than a small message.</summary>
+    /// <summary>A shorter turn counts entirely as CPU time, because reading the thread's CPU time costs more than a small message.</summary>
     private static readonly TimeSpan _shortTurn = TimeSpan.FromMicroseconds(100);
 
     /// <summary>The last reading of this thread's processor time.</summary>
@@ -27,10 +26,10 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
     private TimeSpan _computed;
     private TimeSpan _computedSincePaced;
 
-    /// <summary>The length of the mailbox when the pacer was asked for this turn; null for a turn that it was not asked for.</summary>
+    /// <summary>The length of the mailbox when this turn was requested from the pacer; null if the turn is not throttled.</summary>
     private int? _backlogWhenPaced;
 
-    /// <summary>Turns that were asked for and have not ended. A mailbox asks for its next one before its current one has returned.</summary>
+    /// <summary>The number of requested turns that have not ended. A mailbox requests its next turn before the current one returns.</summary>
     private int _asked;
 
     /// <summary>The actor's path.</summary>
@@ -39,10 +38,10 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
     /// <summary>Whether the current turn should end before the next message.</summary>
     public bool IsOver => _messages > 0 && pacer.Clock.GetElapsedTime(_began) >= _longestTurn;
 
-    /// <summary>Notes that the current turn handles one more message.</summary>
+    /// <summary>Records that the current turn handles one more message.</summary>
     public void CountMessage() => _messages++;
 
-    /// <summary>Asks for a turn.</summary>
+    /// <summary>Requests a turn.</summary>
     public void Ask()
     {
         if (Interlocked.Increment(ref _asked) == 1)
@@ -71,13 +70,12 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
             _reading = (_began, pacer.Usage.Time());
         }
 
-        var preemptionsBefore = _backlogWhenPaced is null ? 0 : pacer.Usage.Preemptions();
         _messages = 0;
         try
         {
             mailbox.Run();
 
-            // A turn that the pacer gave is used up, however few messages the dispatcher hands out at a time.
+            // Use the whole granted turn, even if the dispatcher delivers only a few messages for each run.
             while (_backlogWhenPaced is not null && clock.GetElapsedTime(_began) < _longestTurn && Interlocked.CompareExchange(ref _asked, 1, 2) == 2)
             {
                 mailbox.Run();
@@ -88,7 +86,7 @@ internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorServic
             Measure();
             if (_backlogWhenPaced is not null)
             {
-                pacer.End(preemptionsBefore);
+                pacer.End();
             }
 
             if (Interlocked.Decrement(ref _asked) > 0)

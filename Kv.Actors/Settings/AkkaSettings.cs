@@ -23,7 +23,7 @@ public sealed partial record AkkaSettings
     /// <summary>How long after a node's last heartbeat the others consider it gone. The node has stopped itself by then.</summary>
     public required TimeSpan Lease { get; init; }
 
-    /// <summary>The back-off: how long busy actors leave a processor to the store each time one of them delayed it; zero disables it.</summary>
+    /// <summary>The time after the last request for which busy actors leave a processor to the store; zero disables throttling.</summary>
     public required TimeSpan BusyActorRest { get; init; }
 
     [GeneratedRegex("^[a-zA-Z0-9][a-zA-Z0-9_-]*$")]

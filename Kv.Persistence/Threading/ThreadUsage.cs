@@ -20,6 +20,7 @@ public partial class ThreadUsage
     }
 
     /// <summary>The number of involuntary context switches.</summary>
+    [Obsolete("Throttling does not use preemptions.")]
     public virtual long Preemptions()
     {
         Span<nint> usage = stackalloc nint[UsageFields];
@@ -27,6 +28,7 @@ public partial class ThreadUsage
     }
 
     /// <summary>Yields the processor to a waiting thread, which counts as a preemption.</summary>
+    [Obsolete("Throttling does not use preemptions.")]
     public virtual void Yield() => Thread.Yield();
 
     [LibraryImport("libc", EntryPoint = "clock_gettime")]

@@ -9,7 +9,7 @@ namespace Kv.Actors.AkkaCluster;
 /// <summary>Connects an <see cref="ActorPacer"/> with the store of this member.</summary>
 internal static class MemberPacer
 {
-    /// <summary>Creates the pacer; null where it is turned off, or the operating system does not tell what it needs.</summary>
+    /// <summary>Creates the pacer; null if throttling is off, or the operating system does not report the CPU time of threads.</summary>
     /// <param name="setup">The member.</param>
     /// <param name="system">The node's own actor system, for the log.</param>
     public static ActorPacer? Create(NodeSetup setup, ActorSystem system)
@@ -20,7 +20,7 @@ internal static class MemberPacer
             return null;
         }
 
-        var queue = new BusyActorQueue<PacedTurns>(Environment.ProcessorCount, rest);
+        var queue = new BusyActorQueue<PacedTurns>(Math.Max(1, Environment.ProcessorCount - 1), rest);
         return new ActorPacer(queue, () => metrics.ServedRequests.Value, usage, setup.Shared.Clock, metrics.HeldTurns, Logging.GetLogger(system, nameof(ActorPacer)));
     }
 }

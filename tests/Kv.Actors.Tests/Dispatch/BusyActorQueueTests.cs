@@ -7,72 +7,64 @@ namespace Kv.Actors.Tests.Dispatch;
 /// <summary>Tests when busy actors get their turns.</summary>
 public sealed class BusyActorQueueTests
 {
-    private static readonly TimeSpan _rest = TimeSpan.FromMilliseconds(200);
+    private const int Milliseconds = 10_000;
+
+    private static readonly TimeSpan _idleAfter = TimeSpan.FromMilliseconds(200);
 
     private static MonotonicTime At(int milliseconds) => new(milliseconds * 1_000_000L);
 
     [Fact]
-    public void Actors_that_are_in_nobodys_way_never_wait() =>
-        Assert.Equal(8 * 10_000, Turns(processors: 2, actors: 8, requests: static _ => 2, preemptions: static _ => 0).Sum());
+    public void Actors_within_the_limit_never_wait() => Assert.Equal(4 * Milliseconds, Turns(limit: 15, actors: 4, requests: static _ => 2).Sum());
 
     [Fact]
-    public void Nobody_waits_for_an_idle_store() =>
-        Assert.Equal(8 * 10_000, Turns(processors: 2, actors: 8, requests: static _ => 0, preemptions: static _ => 1).Sum());
+    public void No_actor_waits_while_the_store_is_idle() => Assert.Equal(8 * Milliseconds, Turns(limit: 1, actors: 8, requests: static _ => 0).Sum());
 
-    [Fact]
-    public void A_rare_preemption_on_a_large_machine_holds_nobody_back() =>
-        Assert.Equal(4 * 10_000, Turns(processors: 16, actors: 4, requests: static _ => 2, preemptions: static now => now % 100 == 0 ? 1 : 0).Sum());
-
-    [Fact]
-    public void A_store_that_needs_every_processor_leaves_each_one_turn_for_each_rest_and_all_actors_share_them()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Actors_share_the_limit_equally_while_the_store_has_requests(int limit)
     {
-        var turns = Turns(processors: 2, actors: 8, requests: static _ => 2, preemptions: static _ => 1);
-        Assert.InRange(turns.Sum(), 100, 120);           // some of them before the requests were first counted
+        var turns = Turns(limit, actors: 8, requests: static now => now % 100 == 0 ? 1 : 0);
+        Assert.Equal(limit * Milliseconds, turns.Sum());
         Assert.InRange(turns.Max() - turns.Min(), 0, 1);
     }
 
     [Fact]
-    public void A_store_with_300_requests_a_second_leaves_the_actors_one_processor_however_often_they_are_in_its_way() =>
-        Assert.InRange(Turns(processors: 2, actors: 8, requests: static now => now % 10 < 3 ? 1 : 0, preemptions: static _ => 5).Sum(), 9_900, 10_100);
+    public void The_limit_is_lifted_when_the_store_has_been_idle_long_enough() =>
+        Assert.Equal(200 + (8 * (Milliseconds - 200)), Turns(limit: 1, actors: 8, requests: static now => now == 0 ? 1 : 0).Sum());
 
     [Fact]
-    public void No_actor_waits_for_more_than_a_second() =>
-        Assert.All(Turns(processors: 2, actors: 100, requests: static _ => 2, preemptions: static _ => 1), static turns => Assert.InRange(turns, 10, 11));
-
-    [Theory]
-    [InlineData(1, 1, 200)]
-    [InlineData(1, 3, 600)]
-    [InlineData(1, 100, 1000)]
-    [InlineData(2, 7, 400)]                                    // a second of one processor, and the remainder of the other
-    public void A_long_turn_is_followed_by_a_rest_for_each_preemption(int processors, int preemptions, int until)
+    public void No_actor_waits_for_more_than_a_second_behind_one_that_blocks()
     {
-        var queue = new BusyActorQueue<string>(processors, _rest);
-        queue.Add("a", At(0));
+        var queue = new BusyActorQueue<string>(limit: 1, _idleAfter);
+        queue.Add("blocks", At(0));
+        queue.Add("waits", At(0));
+        queue.RecordRequests(1, At(0));
         Assert.True(queue.TryBegin(At(0), out _));
-        queue.NoteRequests(1, At(0));
-        queue.End(preemptions, At(0));
-        queue.Add("a", At(100));
-        queue.NoteRequests(10_000, At(until - 1));
-        Assert.False(queue.TryBegin(At(until - 1), out _));
-        Assert.True(queue.TryBegin(At(until), out _));
+
+        queue.RecordRequests(2, At(999));
+        Assert.False(queue.TryBegin(At(999), out _));
+        Assert.True(queue.TryBegin(At(1000), out var next));
+        Assert.Equal("waits", next);
     }
 
-    /// <summary>Counts the turns, of a millisecond each, that actors who always want one get in ten seconds. The functions take the millisecond.</summary>
-    private static int[] Turns(int processors, int actors, Func<int, int> requests, Func<int, int> preemptions)
+    /// <summary>Counts each actor's turns of one millisecond. Every actor always wants another turn.</summary>
+    /// <param name="requests">Returns the number of requests in a given millisecond.</param>
+    private static int[] Turns(int limit, int actors, Func<int, int> requests)
     {
-        var (queue, turns, served) = (new BusyActorQueue<int>(processors, _rest), new int[actors], 0L);
+        var (queue, turns, served) = (new BusyActorQueue<int>(limit, _idleAfter), new int[actors], 0L);
         var running = new List<int>();
         for (var actor = 0; actor < actors; actor++)
         {
             queue.Add(actor, At(0));
         }
 
-        for (var now = 0; now < 10_000; now++)
+        for (var now = 0; now < Milliseconds; now++)
         {
-            queue.NoteRequests(served += requests(now), At(now));
+            queue.RecordRequests(served += requests(now), At(now));
             foreach (var actor in running)
             {
-                queue.End(preemptions(now), At(now));
+                queue.End();
                 queue.Add(actor, At(now));
             }
 

@@ -14,21 +14,21 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Dispatch;
 
-/// <summary>Tests real actors beside a store that needs the only processor. Time passes only while an actor computes, or when a test says so.</summary>
+/// <summary>Tests real actors with a limit of zero, so that a single busy actor is throttled. Time passes only while an actor computes, or when a test says so.</summary>
 public sealed class PacedExecutorTests : IDisposable
 {
-    private static readonly TimeSpan _rest = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan _longestWait = BusyActorQueue<PacedTurns>.LongestWait;
 
     private readonly FakeTimeProvider _clock = new();
     private readonly Counter _held = new MetricsRegistry().Counter("held_total", "Held turns.");
-    private readonly CrowdedProcessor _processor;
+    private readonly FakeProcessor _processor;
     private readonly ActorSystem _system;
     private long _idleFrom = long.MaxValue;
 
     public PacedExecutorTests()
     {
-        _processor = new CrowdedProcessor(_clock);
-        var pacer = new ActorPacer(new BusyActorQueue<PacedTurns>(processors: 1, _rest), Requests, _processor, _clock, _held, NoLogger.Instance);
+        _processor = new FakeProcessor(_clock);
+        var pacer = new ActorPacer(new BusyActorQueue<PacedTurns>(limit: 0, ActorPacer.CheckInterval), Requests, _processor, _clock, _held, NoLogger.Instance);
         var config = ConfigurationFactory.ParseString("""
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local, actor.default-dispatcher.executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors" }
             own-thread.executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
@@ -45,17 +45,17 @@ public sealed class PacedExecutorTests : IDisposable
     [Theory]
     [InlineData("akka.actor.default-dispatcher")]
     [InlineData("own-thread")]
-    public async Task A_busy_actor_gets_one_turn_for_each_rest_while_another_on_its_threads_answers_at_once(string dispatcher)
+    public async Task A_busy_actor_gets_one_turn_a_second_while_another_on_its_threads_answers_at_once(string dispatcher)
     {
         await StartBusyAsync(dispatcher, messages: 1000);
         var before = _processor.Messages;
         Assert.InRange(before, 51, 54);
-        _clock.Advance(_rest - BusyActorQueue<PacedTurns>.Window);
+        _clock.Advance(_longestWait - ActorPacer.CheckInterval);
         var other = _system.ActorOf(Props.Create(() => new Worker(_processor)).WithDispatcher(dispatcher));
         Assert.Equal("there?", await other.Ask<string>("there?", PatientTestKit.Patience));
         Assert.Equal(before, _processor.Messages);
 
-        _clock.Advance(BusyActorQueue<PacedTurns>.Window);
+        _clock.Advance(ActorPacer.CheckInterval);
         await TestCluster.UntilAsync(() => _held.Value == 2);
         Assert.Equal(before + 1, _processor.Messages);
     }
@@ -78,7 +78,7 @@ public sealed class PacedExecutorTests : IDisposable
             busy.Tell(1);
         }
 
-        _clock.Advance(_rest);
+        _clock.Advance(_longestWait);
         await TestCluster.UntilAsync(() => _processor.Messages == 80);
         Assert.Equal(1, _held.Value);
     }
@@ -90,7 +90,7 @@ public sealed class PacedExecutorTests : IDisposable
         var (before, ended) = (_processor.Messages, busy.WatchAsync());
         _system.Stop(busy);
         await _system.ActorSelection("/user").ResolveOne(PatientTestKit.Patience);        // the guardian has passed the order on
-        _clock.Advance(_rest);
+        _clock.Advance(_longestWait);
         await ended.WaitAsync(PatientTestKit.Patience);
         Assert.Equal(before, _processor.Messages);
     }
@@ -101,8 +101,8 @@ public sealed class PacedExecutorTests : IDisposable
     private void IdleStore()
     {
         Volatile.Write(ref _idleFrom, Requests());
-        _clock.Advance(BusyActorQueue<PacedTurns>.Window);     // this one still had requests
-        _clock.Advance(BusyActorQueue<PacedTurns>.Window);
+        _clock.Advance(ActorPacer.CheckInterval);     // this one still had requests
+        _clock.Advance(ActorPacer.CheckInterval);
     }
 
     /// <summary>Starts an actor that has so many messages to handle, and waits until it is held back.</summary>
@@ -114,11 +114,10 @@ public sealed class PacedExecutorTests : IDisposable
         return busy;
     }
 
-    /// <summary>A processor for which another thread always waits.</summary>
-    private sealed class CrowdedProcessor(FakeTimeProvider clock) : ThreadUsage
+    /// <summary>A processor on which each message takes one millisecond.</summary>
+    private sealed class FakeProcessor(FakeTimeProvider clock) : ThreadUsage
     {
         private long _messages;
-        private long _yields;
 
         public long Messages => Volatile.Read(ref _messages);
 
@@ -129,16 +128,12 @@ public sealed class PacedExecutorTests : IDisposable
         }
 
         public override TimeSpan Time() => TimeSpan.FromMilliseconds(Messages);
-
-        public override long Preemptions() => Volatile.Read(ref _yields);
-
-        public override void Yield() => Interlocked.Increment(ref _yields);
     }
 
     /// <summary>Counts a number down, a message and a millisecond for each step, and returns a text at no cost.</summary>
     private sealed class Worker : ReceiveActor
     {
-        public Worker(CrowdedProcessor processor)
+        public Worker(FakeProcessor processor)
         {
             Receive<string>(text => Sender.Tell(text));
             Receive<int>(left =>
