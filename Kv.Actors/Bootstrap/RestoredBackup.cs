@@ -72,6 +72,8 @@ internal sealed class RestoredBackup
         {
             FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, clock.GetUtcNow().ToUnixTimeMilliseconds()),
             Token = plan.Token,
+            MayHideNewerData = origin == LineageOrigin.RestoreAtStart
+                && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
         }.RestoredFrom(saved, revision);
         return new RestoredBackup(initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);
     }

@@ -72,6 +72,12 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>The part that messages carry.</summary>
     public LineageTag Tag => new(Id, Basis);
 
+    /// <summary>Whether an automatic restore has started it on machines that the backup lists. A machine that is down may then have newer data.</summary>
+    public bool MayHideNewerData { get; init; }
+
+    /// <summary>Whether all initial members must have started before this lineage elects a leader.</summary>
+    public bool WaitsForAllMembers => IsPending && MayHideNewerData;
+
     /// <summary>Whether this is a new lineage whose members have not agreed on an id yet.</summary>
     public bool IsPending => Id == 0 && Origin != LineageOrigin.Update;
 
@@ -141,7 +147,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <inheritdoc/>
     public bool Equals(Lineage? other) =>
         other is not null && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
-        && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks);
+        && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks) && MayHideNewerData == other.MayHideNewerData;
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Id, Basis);

@@ -10,7 +10,7 @@ namespace Kv.Actors.Membership;
 ///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"firstRevision":3103200000000,
 ///   "cluster":"cdf818194e3a8c32","createdAt":1798257600000,"token":"etcd-cluster"}
 /// </code>
-/// After an automatic restore it also has <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c>.
+/// After an automatic restore it also has <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c>, and may have <c>"mayHideNewerData":true</c>.
 /// </remarks>
 internal static class LineageJson
 {
@@ -39,6 +39,11 @@ internal static class LineageJson
         json.WriteString("cluster", Hex(lineage.Cluster.Value));
         json.WriteNumber("createdAt", lineage.CreatedAt);
         json.WriteString("token", lineage.Token);
+        if (lineage.MayHideNewerData)
+        {
+            json.WriteBoolean("mayHideNewerData", true);
+        }
+
         if (!lineage.Forks.IsEmpty)
         {
             json.WriteStartArray("forks");
@@ -68,6 +73,7 @@ internal static class LineageJson
         {
             Ancestors = MemberJson.Field(json, "ancestors", JsonValueKind.Array) is { } ancestors ? [.. ancestors.EnumerateArray().Select(static id => Id(id))] : [],
             Forks = MemberJson.Field(json, "forks", JsonValueKind.Array) is { } forks ? [.. forks.EnumerateArray().Select(Fork)] : [],
+            MayHideNewerData = MemberJson.Field(json, "mayHideNewerData", JsonValueKind.True, JsonValueKind.False) is { ValueKind: JsonValueKind.True },
             FirstRevision = Number(json, "firstRevision"),
             Cluster = new ClusterId(Id(MemberJson.Field(json, "cluster", JsonValueKind.String))),
             CreatedAt = Number(json, "createdAt"),

@@ -5,7 +5,6 @@ using Kv.Actors.Apply;
 using Kv.Actors.AutoCompaction;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Lease;
-using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Monitoring;
@@ -148,8 +147,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             SnapshotStoreId = ReferenceConfig.SnapshotStoreId,
             Inspect = setup.Host.Inspect,
             // The first pod of a StatefulSet has already asked all other pods.
-            NeedsAllFounders = (settings.ManagesMembers || setup.Identity.Lineage is { IsPending: true, Origin: LineageOrigin.RestoreAtStart })
-                && settings.Size.StatefulSet is not { Length: > 0 },
+            NeedsAllFounders = (settings.ManagesMembers || setup.Identity.Lineage.WaitsForAllMembers) && settings.Size.StatefulSet is not { Length: > 0 },
             ForceNewCluster = settings.ForceNewCluster,
             PeerUrls = settings.AdvertisePeerUrls,
             Known = [.. setup.Identity.Members],

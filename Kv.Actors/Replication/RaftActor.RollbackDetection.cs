@@ -224,7 +224,7 @@ internal sealed partial class RaftActor
         {
             _log.Warning(text, _rollbackDetector.Doubt, awaited);
         }
-        else if (_rollbackDetector.NeedsAllFounders && _setup.Member.Status.Lineage is { IsPending: true, Origin: LineageOrigin.RestoreAtStart })
+        else if (_rollbackDetector.NeedsAllFounders && _setup.Member.Status.Lineage.WaitsForAllMembers)
         {
             _log.Warning(
                 "this member has restored a backup and waits for {0}, which may still have newer data. If they are gone for good, "
