@@ -5,6 +5,7 @@ using Kv.Actors.Apply;
 using Kv.Actors.AutoCompaction;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Lease;
+using Kv.Actors.Membership;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Monitoring;

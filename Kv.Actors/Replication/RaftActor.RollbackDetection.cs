@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 

@@ -49,7 +49,10 @@ internal static class FolderGraph
                     continue;
                 }
 
-                var targets = Resolve(model, name).SelectMany(static symbol => symbol.DeclaringSyntaxReferences).Select(part => files[part.SyntaxTree].Folder);
+                // A partial type belongs to the folder of its main file, which has the shortest name. Its methods belong to the part that declares them.
+                var targets = Resolve(model, name)
+                    .Select(symbol => symbol.DeclaringSyntaxReferences.Select(part => files[part.SyntaxTree]).MinBy(static part => part.Name.Length)?.Folder)
+                    .OfType<string>();
                 uses.AddRange(targets.Where(known.Add).Select(target => new FolderUse(file, file.LineOf(name.SpanStart), name.Identifier.ValueText, target)));
             }
         }
@@ -80,6 +83,8 @@ internal static class FolderGraph
             DelegateDeclarationSyntax type => type.Identifier.ValueText,
             MethodDeclarationSyntax { ParameterList.Parameters: [var first, ..] } method when first.Modifiers.Any(SyntaxKind.ThisKeyword) =>
                 method.Identifier.ValueText,
+            MethodDeclarationSyntax { Parent: TypeDeclarationSyntax type } method
+                when type.Modifiers.Any(SyntaxKind.PartialKeyword) && type.Modifiers.Any(SyntaxKind.StaticKeyword) => method.Identifier.ValueText,
             _ => null,
         })
         .OfType<string>();
