@@ -28,7 +28,7 @@ internal sealed record MigratedEtcdData(ulong Index, ulong Term, long Revision, 
 /// </remarks>
 internal static class EtcdDataMigration
 {
-    /// <summary>Converts the directory if etcd made it; null if it did not.</summary>
+    /// <summary>Converts the directory if etcd created it; null otherwise.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="settings">The settings, with the directory and the members of the cluster.</param>
     /// <param name="clock">Provides the checkpoint's timestamp.</param>
@@ -104,5 +104,5 @@ internal static class EtcdDataMigration
         }
     }
 
-    private static ForeignDirectoryException Refused(string path, string why) => new(path, $"etcd made it and it cannot be taken over: {why}");
+    private static ForeignDirectoryException Refused(string path, string why) => new(path, $"it was created by etcd and cannot be taken over: {why}");
 }

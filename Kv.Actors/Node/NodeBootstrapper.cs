@@ -33,7 +33,7 @@ internal sealed class NodeBootstrapper
 
     private readonly HostServices _host;
     private readonly NodeMetrics _metrics;
-    private readonly KvSettings _configured;
+    private readonly KvSettings _settings;
     private readonly ActorSystemPlan _systems;
     private readonly IDisk _disk;
     private readonly DiskWait _wait;
@@ -48,9 +48,9 @@ internal sealed class NodeBootstrapper
     private NodeBootstrapper(Config config, ActorSystem? given, NodeMetrics metrics, HostServices host)
     {
         (_host, _metrics, _wait) = (host, metrics, new DiskWait(host.Clock));
-        _configured = KvSettings.Read(config);
-        _systems = new ActorSystemPlan(config, _configured, given, host);
-        _disk = _configured.UnsafeNoFsync ? new UnsyncedDisk(host.Disk) : host.Disk;
+        _settings = KvSettings.Read(config);
+        _systems = new ActorSystemPlan(config, _settings, given, host);
+        _disk = _settings.UnsafeNoFsync ? new UnsyncedDisk(host.Disk) : host.Disk;
     }
 
     /// <summary>Merges HOCON texts over the defaults. Earlier texts take precedence.</summary>
@@ -84,9 +84,9 @@ internal sealed class NodeBootstrapper
 
     private async Task<KvNode> StartAsync()
     {
-        var locked = await LockedDirectory.OpenAsync(_disk, _configured, _host).ConfigureAwait(false);
+        var locked = await LockedDirectory.OpenAsync(_disk, _settings, _host).ConfigureAwait(false);
         var directory = _directory = locked.Directory;
-        var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _configured.ValueMemoryBytes);
+        var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _settings.ValueMemoryBytes);
         if (!locked.IsUnusable)
         {
             checkpoints.BeginPreload(_host.Executor);
