@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Bootstrap;
 
-/// <summary>Tests on real file systems that a data directory restored from a copy of its files is noticed, and that nothing else is taken for one.</summary>
+/// <summary>Tests on real file systems that a data directory restored from a file copy is detected, and that nothing else is mistaken for a copy.</summary>
 public sealed class CopiedDirectoryTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("kv-copied-").FullName;
@@ -18,7 +18,7 @@ public sealed class CopiedDirectoryTests : IDisposable
     [Fact]
     public async Task On_the_file_system_of_the_temporary_folder() => await TryAllAsync(_root, remount: null);
 
-    /// <summary>Runs as root where the machine has loop devices and the programs that make these file systems; otherwise it says why it did not.</summary>
+    /// <summary>Runs as root if the machine has loop devices and the tools to create these file systems. Otherwise it reports why it did not run.</summary>
     [Theory]
     [InlineData("ext4")]
     [InlineData("ext4 without birth times")]
@@ -72,7 +72,7 @@ public sealed class CopiedDirectoryTests : IDisposable
             Expect(copy, identity != default);
         }
 
-        // Over the old files, which keep their birth times and inodes: the copy is older than the last run.
+        // Copy over the old files, which keep their birth times and inodes. The copy is older than the last run.
         string[] restores =
         [
             "cp -a copy/. data",
@@ -85,14 +85,14 @@ public sealed class CopiedDirectoryTests : IDisposable
             _clock.Advance(TimeSpan.FromDays(1));
             Begin(data);
             await ShellAsync(folder, restore);
-            Expect(restore, identity.Born != 0);                // a new file may have got the inode of the one before
+            Expect(restore, identity.Born != 0);                // a new file may reuse the inode of the previous file
         }
 
         void Expect(string how, bool isNoticed)
         {
             var doubt = Begin(data);
             Assert.True(!isNoticed || doubt?.Contains("copied", StringComparison.Ordinal) == true, $"{how}: {doubt ?? "not noticed"}");
-            Assert.Null(Begin(data));                          // in these tests nobody keeps the doubt
+            Assert.Null(Begin(data));                          // these tests do not keep the doubt
         }
     }
 

@@ -22,7 +22,7 @@ public sealed class IncarnationFileTests
     }
 
     [Fact]
-    public void A_crash_at_any_point_leaves_runs_that_count_up()
+    public void Run_numbers_keep_increasing_after_a_crash_at_any_point()
     {
         for (var crashAfter = 0; ; crashAfter++)
         {
@@ -52,7 +52,7 @@ public sealed class IncarnationFileTests
     }
 
     [Fact]
-    public async Task What_is_saved_last_is_there_at_the_next_start()
+    public async Task The_last_saved_record_is_read_at_the_next_start()
     {
         var disk = new SimDisk(1);
         using (var directory = DataDirectory.Open(disk, "/data"))
@@ -66,7 +66,7 @@ public sealed class IncarnationFileTests
     }
 
     [Fact]
-    public async Task A_save_that_fails_tells_so_and_the_next_one_is_tried()
+    public async Task A_failed_save_is_reported_and_the_next_save_is_attempted()
     {
         var disk = new SimDisk(1);
         using var directory = DataDirectory.Open(disk, "/data");
@@ -79,7 +79,7 @@ public sealed class IncarnationFileTests
     [Theory]
     [InlineData(true, "copied")]
     [InlineData(false, null)]
-    public void Files_put_back_are_noticed_and_an_image_of_the_disk_is_not(bool asFiles, string? doubt)
+    public void Restored_files_are_detected_and_a_disk_image_is_not(bool asFiles, string? doubt)
     {
         var disk = new SimDisk(1);
         Begin(disk, isFirst: true);
@@ -89,11 +89,11 @@ public sealed class IncarnationFileTests
         Assert.Contains(doubt ?? "", found ?? "", StringComparison.Ordinal);
     }
 
-    /// <summary>The log may lie on a disk of its own, and one of the two may be put back to last night's state.</summary>
+    /// <summary>The log may be on its own disk, and either disk may be rolled back to last night's state.</summary>
     [Theory]
     [InlineData("/data/member/wal")]
     [InlineData("/data/member")]
-    public void One_disk_of_two_that_went_back_in_time_is_noticed(string directory)
+    public void A_rollback_of_one_of_two_disks_is_detected(string directory)
     {
         var disk = new SimDisk(1);
         Begin(disk, isFirst: true);
@@ -111,7 +111,7 @@ public sealed class IncarnationFileTests
     }
 
     [Fact]
-    public void A_record_that_cannot_be_read_makes_doubt_and_not_a_failed_start()
+    public void An_unreadable_record_causes_doubt_and_not_a_failed_start()
     {
         var disk = new SimDisk(1);
         Begin(disk, isFirst: true);
@@ -139,7 +139,7 @@ public sealed class IncarnationFileTests
         Assert.Contains("log's directory was copied", Begin(disk).Doubt, StringComparison.Ordinal);
     }
 
-    /// <summary>Earlier releases did not record which file the record is in, and go on to leave that out when they open the directory again.</summary>
+    /// <summary>Earlier releases did not record the identity of the record's file, and omit it again when they reopen the directory.</summary>
     [Fact]
     public void A_record_of_an_earlier_release_proves_no_copy_and_the_next_one_does()
     {

@@ -14,7 +14,7 @@ public class ReleaseFileTests
     public ReleaseFileTests() => _disk.CreateDirectory("data/member");
 
     [Fact]
-    public void An_older_program_is_told_which_release_the_data_need()
+    public void An_older_program_reports_which_release_the_data_needs()
     {
         SmallFile.Write(_disk, "data/member/kvactors-release", Encoding.UTF8.GetBytes($"{DataVersion.Latest + 1} 9.8.7\n"));
         var refused = Assert.Throws<InvalidDataException>(() => ReleaseFile.Check(_disk, "data"));

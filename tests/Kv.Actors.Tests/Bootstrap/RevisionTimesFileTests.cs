@@ -37,7 +37,7 @@ public sealed class RevisionTimesFileTests
     }
 
     [Fact]
-    public void A_full_disk_stops_nothing_and_the_next_note_mends_the_file()
+    public void A_full_disk_stops_nothing_and_the_next_note_repairs_the_file()
     {
         var (file, times) = Open();
         Write(file, times, 1, 5);
@@ -49,7 +49,7 @@ public sealed class RevisionTimesFileTests
     }
 
     [Fact]
-    public void A_damaged_or_foreign_file_is_put_aside_and_begun_anew()
+    public void A_damaged_or_foreign_file_is_set_aside_and_recreated()
     {
         var (file, times) = Open();
         Write(file, times, 1, 40);
@@ -71,7 +71,7 @@ public sealed class RevisionTimesFileTests
         }
     }
 
-    /// <summary>Whatever happens to the bytes, the notes read are the first of those written.</summary>
+    /// <summary>However the bytes are damaged, the notes read are a prefix of those written.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(20261224)]

@@ -13,7 +13,7 @@ public sealed class SetAsideDataTests
     private readonly SimDisk _disk = new(1);
 
     [Fact]
-    public void Data_gets_other_names_and_files_of_others_stay()
+    public void Data_is_renamed_and_unrelated_files_stay()
     {
         using var directory = DataDirectory.Open(_disk, "/data", "/log");
         string[] own = [Checkpoint, "/log/0000000000000001.kvwal", "/log/kvactors-run", "/data/member/kvactors-run"];

@@ -16,8 +16,7 @@ public sealed class StorageVerifierTests
     private const int Keys = 60;
 
     /// <summary>
-    /// Damage to the disk, the words of the refusal at the next start, and the number of keys of a forced new cluster; -1 if none
-    /// can be founded.
+    /// The damage to the disk, the expected refusal at the next start, and the number of keys of a forced new cluster; -1 if none can be forced.
     /// </summary>
     public static TheoryData<string, string, int> Accidents => new()
     {
@@ -37,7 +36,7 @@ public sealed class StorageVerifierTests
 
     [Theory]
     [MemberData(nameof(Accidents))]
-    public async Task A_member_that_lost_a_part_does_not_start_and_a_forced_one_goes_on_with_what_is_left(string accident, string refusal, int left)
+    public async Task A_member_that_lost_a_part_does_not_start_and_a_forced_member_continues_with_the_rest(string accident, string refusal, int left)
     {
         var disk = await MemberAsync(accident);
         var refused = await Assert.ThrowsAsync<LostStateException>(() => KvNodeTests.StartAsync("/data", Settings, disk));
@@ -65,7 +64,7 @@ public sealed class StorageVerifierTests
     [InlineData("newest checkpoint gone")]
     [InlineData("run record gone")]
     [InlineData("directories moved")]
-    public async Task What_is_complete_without_the_part_starts_with_everything(string accident)
+    public async Task A_member_whose_data_is_complete_without_the_lost_part_starts_with_everything(string accident)
     {
         var disk = await MemberAsync(accident);
         await using var node = await KvNodeTests.StartAsync("/data", Settings, disk);
@@ -73,7 +72,7 @@ public sealed class StorageVerifierTests
     }
 
     [Fact]
-    public async Task In_a_cluster_a_member_without_its_log_is_refused_and_the_others_go_on()
+    public async Task In_a_cluster_a_member_without_its_log_is_refused_and_the_others_continue()
     {
         var disk = new SimDisk(3);
         await using var cluster = new TestCluster();
@@ -126,7 +125,7 @@ public sealed class StorageVerifierTests
         }
     }
 
-    /// <summary>A lone member of 60 keys, of which the newest checkpoint has 40 and the one before 20, after an accident.</summary>
+    /// <summary>Creates a single member with 60 keys, 40 of them in the newest checkpoint and 20 in the previous, and applies an accident.</summary>
     private static async Task<SimDisk> MemberAsync(string accident)
     {
         var disk = new SimDisk(1);

@@ -11,7 +11,7 @@ public sealed class UnusableDataTests
     private readonly SimDisk _disk = new(1);
 
     [Fact]
-    public void A_member_that_was_forced_to_go_on_alone_keeps_to_its_data()
+    public void A_member_that_was_forced_to_continue_alone_keeps_its_data()
     {
         _disk.CreateDirectory("/data/member");
         UnusableData.Mark(_disk, "/data", "they differ");

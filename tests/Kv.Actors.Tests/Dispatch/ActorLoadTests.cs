@@ -34,7 +34,7 @@ public sealed class ActorLoadTests
     }
 
     [Fact]
-    public void A_short_pause_ends_it_however_long_the_actor_was_busy()
+    public void A_short_pause_ends_the_busy_state_however_long_it_lasted()
     {
         var load = After(turns: 100_000);
         load.Idled(Ms(2));
@@ -45,7 +45,7 @@ public sealed class ActorLoadTests
     [InlineData(0, 0)]                                         // it feeds itself, or works through a batch
     [InlineData(20, 40)]                                       // a tenth of a processor would do
     [InlineData(100, 0)]                                       // it has too much to do
-    public void An_actor_that_falls_behind_only_because_it_is_held_back_may_catch_up(double arrived, int freeTurns)
+    public void An_actor_that_falls_behind_only_because_it_is_throttled_may_catch_up(double arrived, int freeTurns)
     {
         var load = After(turns: 100);
         load.Waited(Ms(200), Ms(arrived));

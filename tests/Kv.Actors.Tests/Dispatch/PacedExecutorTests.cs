@@ -89,7 +89,7 @@ public sealed class PacedExecutorTests : IDisposable
         var busy = await StartBusyAsync("akka.actor.default-dispatcher", messages: 1000);
         var (before, ended) = (_processor.Messages, busy.WatchAsync());
         _system.Stop(busy);
-        await _system.ActorSelection("/user").ResolveOne(PatientTestKit.Patience);        // the guardian has passed the order on
+        await _system.ActorSelection("/user").ResolveOne(PatientTestKit.Patience);        // the guardian has forwarded the stop request
         _clock.Advance(_longestWait);
         await ended.WaitAsync(PatientTestKit.Patience);
         Assert.Equal(before, _processor.Messages);
@@ -105,7 +105,7 @@ public sealed class PacedExecutorTests : IDisposable
         _clock.Advance(ActorPacer.CheckInterval);
     }
 
-    /// <summary>Starts an actor that has so many messages to handle, and waits until it is held back.</summary>
+    /// <summary>Starts an actor with the given number of messages to handle, and waits until it is throttled.</summary>
     private async Task<IActorRef> StartBusyAsync(string dispatcher, int messages)
     {
         var busy = _system.ActorOf(Props.Create(() => new Worker(_processor)).WithDispatcher(dispatcher));
@@ -130,7 +130,7 @@ public sealed class PacedExecutorTests : IDisposable
         public override TimeSpan Time() => TimeSpan.FromMilliseconds(Messages);
     }
 
-    /// <summary>Counts a number down, a message and a millisecond for each step, and returns a text at no cost.</summary>
+    /// <summary>Counts down with one message and one millisecond per step, and echoes a text at no cost.</summary>
     private sealed class Worker : ReceiveActor
     {
         public Worker(FakeProcessor processor)

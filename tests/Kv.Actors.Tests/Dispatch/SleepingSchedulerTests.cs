@@ -25,7 +25,7 @@ public sealed class SleepingSchedulerTests()
     }
 
     [Fact]
-    public void A_repeated_timer_runs_until_it_is_cancelled_and_an_action_that_throws_ends_no_other()
+    public void A_repeated_timer_runs_until_it_is_cancelled_and_a_throwing_action_stops_no_other()
     {
         using var cancelled = new Cancelable(Sys.Scheduler);
         Sys.Scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, static () => throw new InvalidOperationException("on purpose"));
@@ -41,7 +41,7 @@ public sealed class SleepingSchedulerTests()
 
     /// <summary>Actors that restart a long timer with each message would fill the memory otherwise.</summary>
     [Fact]
-    public void Many_cancelled_timers_leave_the_others()
+    public void Cancelling_many_timers_does_not_affect_the_others()
     {
         Sys.Scheduler.ScheduleTellOnce(Ms(200), TestActor, "kept", ActorRefs.NoSender);
         for (var i = 0; i < 10_000; i++)

@@ -9,7 +9,7 @@ namespace Kv.Actors.Tests.Dispatch;
 public sealed class WorkerThreadsTests
 {
     [Fact]
-    public async Task Work_goes_on_when_every_thread_is_blocked()
+    public async Task Work_continues_when_every_thread_is_blocked()
     {
         var threads = new WorkerThreads("test");
         var unblock = new ManualResetEventSlim();

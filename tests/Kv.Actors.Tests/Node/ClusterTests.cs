@@ -14,7 +14,7 @@ namespace Kv.Actors.Tests.Node;
 public sealed class ClusterTests
 {
     [Fact]
-    public async Task Three_members_elect_one_and_each_takes_writes_and_linearizable_reads()
+    public async Task Three_members_elect_a_leader_and_each_serves_writes_and_linearizable_reads()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         await cluster.LeaderAsync();
@@ -33,7 +33,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task When_the_leader_is_gone_the_others_go_on_and_it_catches_up_when_it_is_back()
+    public async Task When_the_leader_is_gone_the_others_continue_and_it_catches_up_on_its_return()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -65,7 +65,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Leadership_is_handed_over_when_it_is_asked_for_and_when_the_leader_stops()
+    public async Task Leadership_is_transferred_on_request_and_when_the_leader_stops()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -82,7 +82,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Leases_are_kept_alive_and_looked_at_through_any_member()
+    public async Task Leases_are_renewed_and_queried_through_any_member()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -98,9 +98,9 @@ public sealed class ClusterTests
         Assert.Equal(KvError.LeaseNotFound, (await cluster[follower].Leases.TimeToLiveAsync(new LeaseId(8), withKeys: false)).Error);
     }
 
-    /// <summary>It has no deadlines then, which said nothing about the lease but was told as if it did not exist.</summary>
+    /// <summary>Regression: such a member has no lease deadlines, and so reported that the lease did not exist.</summary>
     [Fact]
-    public async Task A_member_that_has_just_lost_its_leadership_does_not_take_a_living_lease_for_unknown()
+    public async Task A_member_that_has_just_lost_leadership_does_not_report_a_live_lease_as_unknown()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -110,9 +110,9 @@ public sealed class ClusterTests
         Assert.Equal(KvError.LeaderChanged, (await cluster[leader].Leases.TimeToLiveAsync(new LeaseId(7), withKeys: false)).Error);
     }
 
-    /// <summary>It failed as unknown, which etcd's client does not try again.</summary>
+    /// <summary>Regression: it failed with code Unknown, which etcd's client does not retry.</summary>
     [Fact]
-    public async Task A_keep_alive_under_way_when_another_member_takes_over_is_answered_by_that_one()
+    public async Task A_keep_alive_in_flight_during_a_leader_change_is_answered_by_the_new_leader()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -124,7 +124,7 @@ public sealed class ClusterTests
         Assert.Equal(new KeepAliveReply(KvError.None, 60), await kept.WaitAsync(TestCluster.Patience));
     }
 
-    /// <summary>The shortest TTL follows from the election timeout, which may differ while it is changed on one member after the other.</summary>
+    /// <summary>The minimum TTL follows from the election timeout, which may differ between members during a rolling change.</summary>
     [Fact]
     public async Task A_lease_has_on_every_member_the_ttl_that_its_client_was_told()
     {
@@ -142,9 +142,9 @@ public sealed class ClusterTests
         }
     }
 
-    /// <summary>Chaos run, seed 200: a follower had answered the revocation while the leader was still to apply it, and the leader renewed the lease.</summary>
+    /// <summary>Chaos run, seed 200: a follower answered the revocation before the leader had applied it, and the leader renewed the lease.</summary>
     [Fact]
-    public async Task A_lease_whose_revocation_was_answered_by_any_member_is_kept_alive_by_none()
+    public async Task No_member_renews_a_lease_once_any_member_has_answered_its_revocation()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -159,12 +159,14 @@ public sealed class ClusterTests
         }
     }
 
-    /// <summary>Reference, lease semantics 8 and 9: a new leader goes on from the last checkpoint, and without checkpoints from the full TTL;
-    /// either way with an election timeout on top. A keep-alive takes the checkpoint back first.</summary>
+    /// <summary>
+    /// Lease semantics §8 and §9: a new leader continues from the last checkpoint, or from the full TTL without checkpoints, plus an election timeout
+    /// in both cases. A keep-alive first clears the checkpoint.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_a_lease_had_left_outlives_its_leader_only_where_checkpoints_are_on(bool checkpoints)
+    public async Task The_remaining_ttl_of_a_lease_survives_a_leader_change_only_with_checkpoints(bool checkpoints)
     {
         const int ElectionSeconds = 1;
         await using var cluster = await TestCluster.FoundAsync(hocon: checkpoints ? "kv.lease { checkpoint = true, checkpoint-interval = 1s }" : "", names: ["a", "b", "c"]);
@@ -242,7 +244,7 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_snapshot_that_breaks_off_or_is_damaged_on_the_way_is_completed_nonetheless(bool damage)
+    public async Task An_interrupted_or_damaged_snapshot_transfer_still_completes(bool damage)
     {
         await using var cluster = await TestCluster.FoundAsync(
             hocon: "kv { raft.catch-up-entries = 10, peer { snapshot-chunk-bytes = 4096, snapshot-window-chunks = 2 } }", names: ["a", "b", "c"]);
@@ -271,7 +273,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Without_a_majority_nothing_is_acknowledged_and_everybody_is_told_in_time()
+    public async Task Without_a_majority_nothing_is_acknowledged_and_every_caller_fails_in_time()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();

@@ -18,16 +18,16 @@ internal sealed class FakeNetwork
     /// <summary>Called for every message; may change it.</summary>
     public Func<PeerMessage, PeerMessage> Rewrite { get; set; } = static message => message;
 
-    /// <summary>Called when a node begins to listen, also to ask the others before it starts.</summary>
+    /// <summary>Called when a node starts to listen, including for its queries to the others before it starts.</summary>
     public Action Attached { get; set; } = static () => { };
 
-    /// <summary>The way out of the node at a URL.</summary>
+    /// <summary>The outgoing transport of the node at a URL.</summary>
     public IPeerTransport From(string url) => new Transport(this, url);
 
     /// <summary>Disconnects a node.</summary>
     public void Detach(string url) => _endpoints.TryRemove(url, out _);
 
-    /// <summary>Cuts a node off from all others, or lets it back.</summary>
+    /// <summary>Cuts a node off from all others, or reconnects it.</summary>
     public void Isolate(string url, IEnumerable<string> others, bool cut)
     {
         foreach (var other in others)

@@ -14,7 +14,7 @@ public sealed class FullDiskTests : IDisposable
     public void Dispose() => Directory.Delete(_dir, recursive: true);
 
     [Fact]
-    public async Task A_full_disk_ends_the_node_and_what_was_acknowledged_is_there_after_it()
+    public async Task A_full_disk_stops_the_node_and_acknowledged_writes_survive()
     {
         var disk = new FullDisk();
         var acknowledged = 0;

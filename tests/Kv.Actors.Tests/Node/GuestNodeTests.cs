@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Node;
 
-/// <summary>Tests a node in an actor system that is not its own.</summary>
+/// <summary>Tests a node hosted in an application's actor system.</summary>
 public sealed class GuestNodeTests : IDisposable
 {
     private readonly string _dir = Directory.CreateTempSubdirectory("kv-guest-").FullName;
@@ -38,7 +38,7 @@ public sealed class GuestNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_system_without_the_node_s_configuration_is_refused_with_what_to_do()
+    public async Task A_system_without_the_node_configuration_is_refused_with_a_remedy()
     {
         using var system = ActorSystem.Create("bare");
         var refused = await Assert.ThrowsAsync<InvalidDataException>(() => KvNode.StartAsync(system, new NodeMetrics(new MetricsRegistry()), HostServices.Real));

@@ -7,17 +7,17 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 
-/// <summary>Tests a disk that does not answer: the member waits for it without a time-out, and another one leads meanwhile.</summary>
+/// <summary>Tests a disk that hangs: the member waits for it without a time-out, and another member leads meanwhile.</summary>
 public sealed class HungDiskTests
 {
     [Fact]
-    public async Task A_lone_member_tells_its_clients_and_goes_on_when_the_disk_does()
+    public async Task A_single_member_reports_the_hang_to_its_clients_and_continues_when_the_disk_does()
     {
         var disk = new SimDisk(1);
         await using var node = await KvNodeTests.StartAsync("/data", "kv.raft { heartbeat-interval = 20ms, election-timeout = 100ms }", disk);
         await KvNodeTests.PutAsync(node, "a", "1");
         disk.Answers = false;
-        // Each of them waits for etcd's time-out of 5 s. Three pass Akka.Persistence's own limit of 10 s for a write.
+        // Each waits for etcd's time-out of 5 s. Three of them exceed Akka.Persistence's own write limit of 10 s.
         for (var i = 0; i < TestLength.Of(1, 3); i++)
         {
             Assert.Equal(KvError.Timeout, (await node.ProposeAsync<PutResponse>(Put("b", "2")).WaitAsync(PatientTestKit.Patience)).Error);
@@ -34,7 +34,7 @@ public sealed class HungDiskTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task In_a_cluster_the_others_go_on_and_the_member_follows_them_afterwards(bool isLeader)
+    public async Task In_a_cluster_the_others_continue_and_the_member_follows_them_afterwards(bool isLeader)
     {
         var disks = new Dictionary<string, SimDisk> { ["a"] = new(1), ["b"] = new(2), ["c"] = new(3) };
         await using var cluster = new TestCluster();

@@ -57,7 +57,7 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task What_was_put_is_there_after_a_restart_and_revisions_go_on()
+    public async Task Written_keys_survive_a_restart_and_revisions_continue()
     {
         ulong index;
         await using (var node = await StartAsync(_dir))
@@ -78,7 +78,7 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_checkpoint_lets_go_of_the_log_before_the_one_before_it()
+    public async Task A_checkpoint_releases_the_log_up_to_the_previous_checkpoint()
     {
         await using (var node = await StartAsync(_dir))
         {
@@ -102,9 +102,9 @@ public sealed class KvNodeTests : IDisposable
         }
     }
 
-    /// <summary>Entries of before the start were told from later ones by a commit index that went back when only a part of them had been handed over.</summary>
+    /// <summary>Regression: replayed entries were recognized by a commit index, which went back when only some of them had been handed over.</summary>
     [Fact]
-    public async Task A_token_of_before_a_restart_is_not_good_again_however_long_the_log_is()
+    public async Task A_token_from_before_a_restart_stays_invalid_however_long_the_log_is()
     {
         string token;
         await using (var node = await StartAsync(_dir))
@@ -134,8 +134,9 @@ public sealed class KvNodeTests : IDisposable
     }
 
     /// <summary>
-    /// The member that is asked applies a request as it was decoded; all others, and itself after a restart, decode it from the log, where it lies one level deeper. Protobuf
-    /// takes a hundred levels by default: one transaction ended each member that was not asked, at every start again.
+    /// The receiving member applies the request that it decoded. The other members, and that member after a restart, decode it from the log, where it
+    /// is nested one level deeper. Protobuf allows a hundred levels by default. Regression: one transaction crashed all other members, also at every
+    /// restart.
     /// </summary>
     [Theory]
     [InlineData(49)]
@@ -160,8 +161,10 @@ public sealed class KvNodeTests : IDisposable
     }
 
     /// <param name="seed">Says which byte is damaged.</param>
-    /// <param name="times">Checkpoints without a write between them. Two of one sequence number were taken for two to fall back to once, and
-    /// the events between the older file and the newer were removed: simulation, seed 1289.</param>
+    /// <param name="times">
+    /// Checkpoints without a write between them. Regression (simulation, seed 1289): two checkpoints with the same sequence number counted as two
+    /// fallbacks, and the events between the older and the newer file were removed.
+    /// </param>
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 1)]
@@ -205,7 +208,7 @@ public sealed class KvNodeTests : IDisposable
         }
     }
 
-    /// <summary>Otherwise the node would begin again with old terms and votes.</summary>
+    /// <summary>Otherwise the node would restart with old terms and votes.</summary>
     [Fact]
     public async Task A_node_whose_checkpoints_are_all_damaged_does_not_start()
     {
@@ -230,9 +233,9 @@ public sealed class KvNodeTests : IDisposable
         Assert.Equal(0, again.PublishedState.Current.Kv.Stats.Keys);
     }
 
-    /// <summary>An older release is started on data that all members, of a later one, have begun to write in its way.</summary>
+    /// <summary>An older release is started on data that all members, running a later release, have begun to write in the newer format.</summary>
     [Fact]
-    public async Task A_release_that_does_not_know_the_clusters_version_of_data_stops_and_says_which_to_start()
+    public async Task A_release_that_does_not_know_the_data_version_stops_and_names_the_release_to_start()
     {
         var reason = $"the cluster's data has version {DataVersion.Latest + 1}, but this program supports only versions up to {DataVersion.Latest}: start the release that this member ran before, or a later one";
         await using (var node = await StartAsync(_dir))
@@ -247,7 +250,7 @@ public sealed class KvNodeTests : IDisposable
         Assert.Equal(reason, (await again.Ended.WaitAsync(TimeSpan.FromMinutes(1))).Reason);
     }
 
-    /// <summary>Simulation, seeds 40, 342 and 343 after 0148173: of a member's two checkpoints one rotted, and long afterwards the other.</summary>
+    /// <summary>Simulation, seeds 40, 342 and 343 after 0148173: one of a member's two checkpoints was corrupted, and the other much later.</summary>
     [Fact]
     public async Task A_start_from_the_older_checkpoint_saves_a_new_one_so_that_there_are_two_again()
     {
@@ -293,7 +296,7 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_stops_answers_who_waits_and_refuses_who_comes()
+    public async Task A_stopping_node_answers_waiting_callers_and_refuses_new_ones()
     {
         var node = await StartAsync(_dir);
         var puts = Enumerable.Range(0, 200).Select(i => node.ProposeAsync<PutResponse>(Put($"k{i}", "v"))).ToList();
@@ -303,7 +306,7 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_a_failed_part_ended_answers_at_once_whatever_is_asked()
+    public async Task A_node_stopped_by_a_failed_component_answers_every_request_at_once()
     {
         await using var node = await StartAsync(_dir);
         await PutAsync(node, "a", "1");
@@ -316,7 +319,7 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_s_file_goes_with_its_stream_and_one_left_by_a_crash_with_the_next_start()
+    public async Task A_snapshot_file_is_deleted_with_its_stream_or_at_the_next_start_after_a_crash()
     {
         Directory.CreateDirectory(SnapDir);
         await using (var node = await StartAsync(_dir))
@@ -339,7 +342,7 @@ public sealed class KvNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_with_data_starts_whatever_the_state_says_and_whatever_is_listed()
+    public async Task A_member_with_data_starts_regardless_of_the_initial_cluster_flags()
     {
         await (await StartAsync(_dir)).DisposeAsync();
         await (await StartAsync(_dir, "kv.cluster { initial-state = existing, initial-members = [\"other=http://127.0.0.1:1\"] }")).DisposeAsync();

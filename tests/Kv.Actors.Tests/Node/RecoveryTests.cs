@@ -50,7 +50,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public async Task A_member_that_is_not_in_the_backup_does_not_restore_it_unless_all_are_told_so()
+    public async Task A_member_that_is_not_in_the_backup_does_not_restore_it_unless_all_members_are_told_to()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
         await cluster.PutAsync("a", "k", "saved");
@@ -108,7 +108,7 @@ public sealed class RecoveryTests
     }
 
     [Fact]
-    public async Task A_flag_does_not_beat_a_newer_backup_and_an_empty_cluster_waits_for_the_backup_directory()
+    public async Task A_flag_does_not_override_a_newer_backup_and_an_empty_cluster_waits_for_the_backup_directory()
     {
         await using var cluster = new TestCluster(hocon: "kv.peer.ping-interval = 100ms");
         var (directory, unmounted) = (cluster.PathOf("backups"), cluster.PathOf("unmounted"));

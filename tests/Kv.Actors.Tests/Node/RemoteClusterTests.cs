@@ -15,7 +15,7 @@ namespace Kv.Actors.Tests.Node;
 public sealed class RemoteClusterTests
 {
     [Fact]
-    public async Task Members_elect_one_take_writes_everywhere_lose_one_go_on_and_take_it_back()
+    public async Task Members_elect_a_leader_accept_writes_survive_losing_one_member_and_take_it_back()
     {
         await using var cluster = await TestCluster.FoundAsync(remote: true, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -58,9 +58,9 @@ public sealed class RemoteClusterTests
         await cluster.PutAsync(leader, "after", "1");
     }
 
-    /// <summary>While a flag is raised on one member after the other, those that have it yet to come must take what the others allow.</summary>
+    /// <summary>During a rolling increase of a flag, members that still have the old value must accept what the others allow.</summary>
     [Fact]
-    public async Task A_request_that_only_one_member_allows_reaches_all_and_holds_up_nobody()
+    public async Task A_request_that_only_one_member_allows_reaches_all_and_blocks_none()
     {
         await using var cluster = new TestCluster(remote: true);
         string[] names = ["a", "b", "c"];
@@ -87,9 +87,9 @@ public sealed class RemoteClusterTests
         Assert.All(await Task.WhenAll(puts).WaitAsync(TestCluster.Patience), static put => Assert.Equal(KvError.None, put.Error));
     }
 
-    /// <summary>Members trust each other's systems in no more than a few paths: those must be all that a cluster of systems needs.</summary>
+    /// <summary>Members trust each other's actor systems on a few paths only. Those must cover everything that an Akka cluster needs.</summary>
     [Fact]
-    public async Task The_members_systems_form_one_cluster_and_hear_each_other_s_heartbeats()
+    public async Task The_actor_systems_of_the_members_form_one_cluster_and_exchange_heartbeats()
     {
         await using var cluster = await TestCluster.FoundAsync(
             remote: true, hocon: "akka { loggers = [], loglevel = DEBUG, actor.provider = cluster, cluster.debug.verbose-heartbeat-logging = on }", names: ["a", "b", "c"]);

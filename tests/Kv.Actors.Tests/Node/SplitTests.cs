@@ -9,13 +9,13 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Node;
 
-/// <summary>Tests that two histories with the same ids are never taken for one, and that a split ends.</summary>
+/// <summary>Tests that two histories with the same ids are never confused, and that a split ends.</summary>
 public sealed class SplitTests
 {
     private const string Managed = "kv.cluster.manage = on\nkv.peer.ping-interval = 200ms";
     private static readonly string[] _names = ["a", "b", "c"];
 
-    /// <summary>The stale member lists the ids that the restore brings back as removed. Over TCP, as the streams name members too.</summary>
+    /// <summary>The stale member lists the restored ids as removed. The test uses TCP, because streams name members too.</summary>
     [Fact]
     public async Task A_stale_member_is_refused_by_a_restored_cluster_and_cannot_end_it()
     {
@@ -110,7 +110,7 @@ public sealed class SplitTests
     }
 
     [Fact]
-    public async Task A_backup_in_an_old_flag_does_not_replace_a_cluster_that_can_go_on()
+    public async Task A_backup_in_an_old_flag_does_not_replace_a_cluster_that_can_continue()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
         var flag = ClusterPast.RestoreFrom(await cluster.BackUpAsync("a"));
@@ -168,7 +168,7 @@ public sealed class SplitTests
         Assert.Equal("kept", await cluster.GetAsync("a", "k"));
     }
 
-    /// <summary>The only member that answers has missed that the id has acknowledged writes.</summary>
+    /// <summary>The only member that answers does not know that this id has acknowledged writes.</summary>
     [Fact]
     public async Task A_member_that_joins_again_without_its_data_waits_for_the_one_that_knows_it()
     {

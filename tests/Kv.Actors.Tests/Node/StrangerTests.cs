@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Node;
 
-/// <summary>Tests an attacker with an actor system of the same kind that connects to a member's. Here the member listens on Akka's own transport.</summary>
+/// <summary>Tests an attacker whose actor system of the same kind connects to a member's system. Here the member listens on Akka's own transport.</summary>
 public sealed class StrangerTests
 {
     /// <summary>The actors without which a node cannot run.</summary>
@@ -60,7 +60,7 @@ public sealed class StrangerTests
     }
 
     [Fact]
-    public async Task An_extension_s_actor_is_reached_from_elsewhere_where_its_path_is_listed()
+    public async Task An_extension_actor_is_reachable_remotely_if_its_path_is_listed()
     {
         var port = FreePorts.Next();
         await using var cluster = await TestCluster.FoundAsync(remote: true, hocon: DotNetty(port), names: ["a"]);
@@ -75,11 +75,11 @@ public sealed class StrangerTests
         await elsewhere.Terminate().WaitAsync(TestCluster.Patience);
     }
 
-    /// <summary>Each part with the number of its life: one that was restarted under its name is another.</summary>
+    /// <summary>Each component with its incarnation number, which changes when it is restarted under the same name.</summary>
     private static async Task<IActorRef[]> PartsAsync(KvNode node) =>
         await Task.WhenAll(s_vital.Select(path => node.System.ActorSelection(path).ResolveOne(TestCluster.Patience)));
 
-    /// <summary>A node whose system is reached over Akka's DotNetty transport, on a port of its own, as an operator may have it.</summary>
+    /// <summary>Starts a node whose system is reached over Akka's DotNetty transport on its own port, as an operator may configure it.</summary>
     private static string DotNetty(int port) => $$"""
         kv.peer.extension-paths = ["/user/listed"]
         akka.remote {
@@ -88,7 +88,7 @@ public sealed class StrangerTests
         }
         """;
 
-    /// <summary>An actor system that speaks Akka.Remote, and has a type of its own to say.</summary>
+    /// <summary>An actor system that uses Akka.Remote and can send a type of its own.</summary>
     private const string Hocon = """
         akka {
           loglevel = OFF
@@ -103,7 +103,7 @@ public sealed class StrangerTests
         }
         """;
 
-    /// <summary>A type that no node knows, and that none binds to a serializer.</summary>
+    /// <summary>A type that no node knows or binds to a serializer.</summary>
     public sealed record Nonsense;
 
     /// <summary>Writes messages as the package's JSON serializer does: under its number, with the type's name.</summary>

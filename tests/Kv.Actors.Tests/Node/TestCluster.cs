@@ -25,19 +25,19 @@ internal sealed class TestCluster : IAsyncDisposable
     private readonly Dictionary<string, string> _urls = [];
     private readonly Dictionary<string, KvNode> _nodes = [];
 
-    /// <summary>A cluster that is not founded yet.</summary>
+    /// <summary>Creates a cluster that is not bootstrapped yet.</summary>
     /// <param name="remote">Over loopback ports, rather than over <see cref="Network"/>.</param>
     /// <param name="hocon">Over everything.</param>
     public TestCluster(bool remote = false, string hocon = "") => (_remote, _hocon) = (remote, hocon);
 
     public FakeNetwork Network { get; } = new();
 
-    /// <summary>Disks of members that are not to use the real one, by name. To be given before they start.</summary>
+    /// <summary>Replacement disks by member name. They must be set before the members start.</summary>
     public Dictionary<string, IDisk> Disks { get; } = [];
 
     public IReadOnlyDictionary<string, KvNode> Nodes => _nodes;
 
-    /// <summary>What Kubernetes says, for members whose number it decides.</summary>
+    /// <summary>The answer of Kubernetes, for members whose number it decides.</summary>
     public Func<string, CancellationToken, Task<WantedMembers>>? ReadStatefulSet { get; init; }
 
     public KvNode this[string name] => _nodes[name];
@@ -55,7 +55,7 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Founds a cluster of these members and waits until every one of them is published.</summary>
+    /// <summary>Bootstraps a cluster of these members and waits until all are published.</summary>
     public static async Task<TestCluster> FoundAsync(bool remote = false, string hocon = "", params string[] names)
     {
         var cluster = new TestCluster(remote, hocon);
@@ -71,7 +71,7 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts one and waits until it is published.</summary>
+    /// <summary>Starts a member and waits until it is published.</summary>
     public async Task<KvNode> StartAsync(string name, IReadOnlyList<string>? members = null, string state = "new", bool publish = true, string more = "")
     {
         var hocon = HoconOf(name, members, state, more);
@@ -92,7 +92,7 @@ internal sealed class TestCluster : IAsyncDisposable
         return node;
     }
 
-    /// <summary>The settings of a member, the strongest first.</summary>
+    /// <summary>The settings of a member, highest priority first.</summary>
     public IReadOnlyList<string> HoconOf(string name, IReadOnlyList<string>? members = null, string state = "new", string more = "")
     {
         string url, initial;
@@ -119,7 +119,7 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>The data directory of a member, or another folder that is deleted with the cluster.</summary>
     public string PathOf(string name) => $"{_root}/{name}";
 
-    /// <summary>Stops one as a process that is asked to end.</summary>
+    /// <summary>Stops a member gracefully.</summary>
     public async Task StopAsync(string name)
     {
         var node = _nodes[name];
@@ -128,20 +128,20 @@ internal sealed class TestCluster : IAsyncDisposable
         Network.Detach(Url(name));
     }
 
-    /// <summary>Removes the data of one that is stopped.</summary>
+    /// <summary>Removes the data of a stopped member.</summary>
     public void LoseData(string name) => Directory.Delete($"{_root}/{name}", recursive: true);
 
-    /// <summary>Gives one the data of another; both are stopped.</summary>
+    /// <summary>Gives a member the data of another member; both are stopped.</summary>
     public void MoveData(string from, string to) => Directory.Move($"{_root}/{from}", $"{_root}/{to}");
 
-    /// <summary>Writes over a part of the log of one that is stopped.</summary>
+    /// <summary>Overwrites part of a stopped member's log.</summary>
     public void Damage(string name)
     {
         using var log = File.OpenWrite(Directory.GetFiles($"{_root}/{name}/member/wal", "*.kvwal").Order(StringComparer.Ordinal).First());
         log.Write(new byte[4096]);
     }
 
-    /// <summary>Cuts one off from the others.</summary>
+    /// <summary>Cuts a member off from the others.</summary>
     public void Isolate(string name, bool cut = true) => Network.Isolate(Url(name), _urls.Values.Where(url => url != Url(name)).ToList(), cut);
 
     /// <summary>Waits until all of these follow one leader among them.</summary>
@@ -165,7 +165,7 @@ internal sealed class TestCluster : IAsyncDisposable
         while (true)
         {
             var put = await _nodes[on].ProposeAsync<PutResponse>(Put(key, value)).WaitAsync(Patience);
-            // On a busy machine a leader may be lost at any time; whether the put was done is not known then, so it is done again.
+            // On a busy machine a leader may be lost at any time. The put's outcome is then unknown, so it is repeated.
             if (put.Error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost))
             {
                 Assert.Equal(KvError.None, put.Error);
@@ -174,7 +174,7 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Changes the membership through one of them, and tells how many members there are then.</summary>
+    /// <summary>Changes the membership through a member, and returns the new number of members.</summary>
     public async Task<int> ChangeAsync(string on, ConfChange change)
     {
         for (var again = false; ; again = true)
@@ -187,7 +187,7 @@ internal sealed class TestCluster : IAsyncDisposable
 
             if (again && changed.Error is (KvError.MemberExist or KvError.MemberNotFound))
             {
-                return _nodes[on].PublishedState.Current.Members.Count; // the one before was done after all
+                return _nodes[on].PublishedState.Current.Members.Count; // the previous attempt succeeded after all
             }
 
             Assert.Equal(KvError.None, changed.Error);
@@ -200,7 +200,7 @@ internal sealed class TestCluster : IAsyncDisposable
         while (true)
         {
             var root = await _nodes[on].Reads.LinearizableAsync(CancellationToken.None).AsTask().WaitAsync(Patience);
-            if (root.Error is not (KvError.LeaderChanged or KvError.Timeout))      // which clients try again by themselves
+            if (root.Error is not (KvError.LeaderChanged or KvError.Timeout))      // clients retry this error themselves
             {
                 Assert.Equal(KvError.None, root.Error);
                 return Value(root.Value!, key);
@@ -208,7 +208,7 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until all of these have applied the same, and checks that it is the same.</summary>
+    /// <summary>Waits until these members have applied the same index, and checks that their states are equal.</summary>
     public async Task ConvergedAsync()
     {
         await UntilAsync(() => _nodes.Values.Select(static node => node.Status.AppliedIndex).Distinct().Count() == 1);
@@ -218,7 +218,7 @@ internal sealed class TestCluster : IAsyncDisposable
         Assert.Single(states);
     }
 
-    /// <summary>Waits for what the nodes do on their own.</summary>
+    /// <summary>Waits for background work of the nodes.</summary>
     public static async Task UntilAsync(Func<bool> holds)
     {
         using var patience = new CancellationTokenSource(Patience);

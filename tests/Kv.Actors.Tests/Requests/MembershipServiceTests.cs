@@ -54,7 +54,7 @@ public sealed class MembershipServiceTests
     }
 
     [Fact]
-    public async Task A_leader_that_is_removed_makes_way()
+    public async Task A_removed_leader_gives_up_leadership()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: Lax, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -66,7 +66,7 @@ public sealed class MembershipServiceTests
         await cluster.PutAsync(other, "still", "here");
     }
 
-    /// <summary>Links of less than 5 s prove nothing: a cluster that has just started takes no change.</summary>
+    /// <summary>Links younger than 5 s prove nothing, so a cluster that has just started accepts no change.</summary>
     [Fact]
     public async Task The_strict_check_is_on_by_default()
     {
@@ -78,7 +78,7 @@ public sealed class MembershipServiceTests
     }
 
     [Fact]
-    public async Task A_member_that_was_lost_with_the_quorum_goes_on_alone_when_forced_to()
+    public async Task A_member_that_lost_its_quorum_continues_alone_when_forced()
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -105,7 +105,7 @@ public sealed class MembershipServiceTests
     [Theory]
     [InlineData("new")]
     [InlineData("existing")]
-    public async Task A_member_that_lost_its_data_neither_founds_its_cluster_again_nor_joins_as_who_it_was(string state)
+    public async Task A_member_that_lost_its_data_neither_bootstraps_again_nor_joins_under_its_old_id(string state)
     {
         await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -121,7 +121,9 @@ public sealed class MembershipServiceTests
         await cluster.PutAsync(leader, "still", "here");
     }
 
-    /// <summary>An operator's next try, with the flags of the first start: it would take part under the id that was removed, and be told that it was.</summary>
+    /// <summary>
+    /// An operator retries with the flags of the first start. The member would take part under its removed id, and only be told that it was removed.
+    /// </summary>
     [Fact]
     public async Task A_removed_member_that_comes_without_data_is_told_how_to_join()
     {

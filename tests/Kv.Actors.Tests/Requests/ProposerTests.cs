@@ -13,7 +13,10 @@ namespace Kv.Actors.Tests.Requests;
 
 public sealed class ProposerTests
 {
-    /// <summary>"If no value is x, put" over a million values of 1 KiB kept every member from sending heartbeats for longer than an election timeout.</summary>
+    /// <summary>
+    /// Regression: "if no value is x, put" over a million values of 1 KiB kept every member from sending heartbeats for longer than an election
+    /// timeout.
+    /// </summary>
     [Theory]
     [InlineData(Compare.Types.CompareResult.NotEqual, 0, 256, true)]
     [InlineData(Compare.Types.CompareResult.NotEqual, 0, 257, false)]

@@ -30,7 +30,7 @@ public sealed class CheckpointPreloadTests
         Assert.Equal(_machine.Store.Stats, root.Stats);
         Assert.Equal(memoryBytes == 0, root.Get(Key(7))!.InFile is not null);
         Assert.All(_machine.Store.Root.Records().Zip(root.Records()), static pair => Assert.True(pair.First.ReadValue().Span.SequenceEqual(pair.Second.ReadValue().Span)));
-        Assert.Null(preload.TakeStore(checkpoint));            // it is given away once
+        Assert.Null(preload.TakeStore(checkpoint));            // it is handed out only once
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class CheckpointPreloadTests
     }
 
     [Fact]
-    public void A_file_without_pages_is_left_to_who_verifies_it()
+    public void A_file_without_pages_is_left_to_the_verifier()
     {
         Put(Keys);
         var path = Write(1);

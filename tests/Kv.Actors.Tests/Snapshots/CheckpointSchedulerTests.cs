@@ -5,8 +5,7 @@ using Xunit;
 namespace Kv.Actors.Tests.Snapshots;
 
 /// <summary>
-/// Tests the schedule of checkpoints: one at a time, by policy or on request; a request completes with one that contains the
-/// caller's writes.
+/// Tests the checkpoint schedule: one at a time, by policy or on request. A request completes with a checkpoint that contains the caller's writes.
 /// </summary>
 public sealed class CheckpointSchedulerTests
 {
@@ -16,7 +15,7 @@ public sealed class CheckpointSchedulerTests
     [InlineData(9, 99, CheckpointPhase.Idle)]
     [InlineData(10, 0, CheckpointPhase.Due)]
     [InlineData(1, 100, CheckpointPhase.Due)]
-    public void One_is_due_when_the_log_has_grown_by_enough(int entries, int bytes, CheckpointPhase phase)
+    public void A_checkpoint_is_due_when_the_log_has_grown_enough(int entries, int bytes, CheckpointPhase phase)
     {
         _schedule.Applied(entries / 2, bytes / 2, stateBytes: 50);
         _schedule.Applied(entries - (entries / 2), bytes - (bytes / 2), stateBytes: 50);
@@ -27,7 +26,7 @@ public sealed class CheckpointSchedulerTests
     [InlineData(1000, 0, CheckpointPhase.Due)]
     [InlineData(1000, 50, CheckpointPhase.Idle)]               // the load goes on
     [InlineData(150, 0, CheckpointPhase.Idle)]                 // little to gain
-    public void A_store_that_rests_after_a_load_writes_one_more_so_that_its_log_can_go(int loadedBytes, int laterBytes, CheckpointPhase phase)
+    public void A_store_that_is_idle_after_a_load_writes_one_more_checkpoint_to_release_its_log(int loadedBytes, int laterBytes, CheckpointPhase phase)
     {
         _schedule.Applied(1, loadedBytes, stateBytes: 0);
         _schedule.Begin();
@@ -47,7 +46,7 @@ public sealed class CheckpointSchedulerTests
     }
 
     [Fact]
-    public void What_is_applied_while_one_is_written_counts_for_the_next()
+    public void Entries_applied_during_a_checkpoint_count_for_the_next()
     {
         _schedule.Applied(10, 0, 0);
         _schedule.Begin();
@@ -61,7 +60,7 @@ public sealed class CheckpointSchedulerTests
 
     /// <summary>A checkpoint that was under way already may lack what the caller has just written.</summary>
     [Fact]
-    public async Task One_under_way_does_not_answer_who_asks_for_a_later_state()
+    public async Task A_running_checkpoint_does_not_answer_a_request_for_a_later_state()
     {
         var (first, second) = (new TaskCompletionSource(), new TaskCompletionSource());
         _schedule.Ask(first);
@@ -76,9 +75,12 @@ public sealed class CheckpointSchedulerTests
         Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
     }
 
-    /// <summary>After a moment without room on the disk the log grew by as much again as the state has, and what was asked for after a damaged checkpoint was forgotten.</summary>
+    /// <summary>
+    /// Regression: after the disk was briefly full, the log grew again by the size of the state, and the request that followed a damaged checkpoint
+    /// was forgotten.
+    /// </summary>
     [Fact]
-    public void One_that_fails_is_tried_again_soon_and_then_less_and_less_often()
+    public void A_failed_checkpoint_is_retried_soon_and_then_with_growing_delays()
     {
         const long large = 1_000_000;
         _schedule.Ask();
@@ -99,7 +101,7 @@ public sealed class CheckpointSchedulerTests
     }
 
     [Fact]
-    public void A_node_that_stops_cancels_who_waits()
+    public void A_stopping_node_cancels_waiting_callers()
     {
         var (first, second) = (new TaskCompletionSource(), new TaskCompletionSource());
         _schedule.Ask(first);
@@ -110,5 +112,5 @@ public sealed class CheckpointSchedulerTests
     }
 
     [Fact]
-    public void None_is_begun_that_is_not_due() => Assert.Throws<InvalidOperationException>(_schedule.Begin);
+    public void No_checkpoint_starts_before_it_is_due() => Assert.Throws<InvalidOperationException>(_schedule.Begin);
 }

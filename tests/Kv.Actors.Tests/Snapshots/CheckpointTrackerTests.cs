@@ -9,16 +9,16 @@ public sealed class CheckpointTrackerTests
     private readonly CheckpointTracker _ledger = new();
 
     [Fact]
-    public void Events_go_once_two_checkpoints_are_newer()
+    public void Events_are_deleted_once_two_checkpoints_are_newer()
     {
         Assert.Equal(default, Save(number: 100, index: 90));
         Assert.Equal(new CheckpointTracker.Obsolete(100, 90), Save(number: 200, index: 180));
         Assert.Equal(new CheckpointTracker.Obsolete(200, 180), Save(number: 300, index: 270));
     }
 
-    /// <summary>Simulation, seed 1289: two of one number passed for two to fall back to.</summary>
+    /// <summary>Simulation, seed 1289: two checkpoints with the same number counted as two fallbacks.</summary>
     [Fact]
-    public void One_of_the_same_number_replaces_the_last_and_lets_nothing_go()
+    public void A_checkpoint_with_the_same_number_replaces_the_last_and_releases_nothing()
     {
         Save(number: 100, index: 90);
         Save(number: 200, index: 180);
@@ -27,7 +27,7 @@ public sealed class CheckpointTrackerTests
     }
 
     [Fact]
-    public void A_start_goes_on_from_the_checkpoint_it_began_with()
+    public void A_start_continues_from_the_checkpoint_that_it_loaded()
     {
         _ledger.Begin(100, new SnapshotMeta(90, 1, new ConfState([1])));
         Assert.Equal(new CheckpointTracker.Obsolete(100, 90), Save(number: 200, index: 180));

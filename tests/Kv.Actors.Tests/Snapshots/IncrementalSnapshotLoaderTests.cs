@@ -20,7 +20,7 @@ namespace Kv.Actors.Tests.Snapshots;
 public sealed class IncrementalSnapshotLoaderTests
 {
     [Fact]
-    public void What_is_loaded_piece_by_piece_is_what_the_file_holds()
+    public void The_state_loaded_chunk_by_chunk_equals_the_file()
     {
         for (var seed = 1; seed <= 60; seed++)
         {
@@ -68,7 +68,7 @@ public sealed class IncrementalSnapshotLoaderTests
             Assert.Equal(Write(loaded.Root, new EtcdMetadata()), Write(staged.Root, new EtcdMetadata()));
             Assert.Equal(loaded.Root.History.Count, staged.Root.History.Count);
 
-            // It goes on like any other.
+            // It works like any other state.
             var (one, two) = (new KvApplier(loaded, new LeaseTable()), new KvApplier(staged, new LeaseTable()));
             var next = new PutRequest { Key = ByteString.CopyFromUtf8("b"), PrevKv = true };
             Assert.Equal(one.Apply(next), two.Apply(next));
@@ -76,16 +76,16 @@ public sealed class IncrementalSnapshotLoaderTests
         }
     }
 
-    /// <summary>A user may be called as a record of a key is; a guess that takes him for one is seen through.</summary>
+    /// <summary>A user's name may look like the record of a key. A guess that mistakes it for a key is detected.</summary>
     [Theory]
     [InlineData("an entry_that is ", false)]                   // no record: the stage gives up
     [InlineData("\0\0\0\0\0\0\0\u0001_\0\0\0\0\0\0\0\0", true)]
-    public void What_only_looks_like_a_key_is_not_taken_for_one(string name, bool readsAsOne)
+    public void A_record_that_only_looks_like_a_key_is_not_loaded_as_a_key(string name, bool readsAsOne)
     {
         var user = new User { Name = ByteString.CopyFromUtf8(name) };
         if (readsAsOne)
         {
-            // Its name stands where a KeyValue has its key; behind it, as fields no user has, a modification and a version.
+            // Its name is in the position of a KeyValue's key. A mod revision and a version follow, in fields that no user has.
             user = User.Parser.ParseFrom([.. user.ToByteArray(), 0x18, 1, 0x20, 1]);
         }
 
@@ -103,7 +103,7 @@ public sealed class IncrementalSnapshotLoaderTests
     }
 
     [Fact]
-    public void A_piece_that_is_missing_or_damaged_spoils_it_and_what_comes_then_changes_nothing()
+    public void A_missing_or_damaged_chunk_fails_the_load_and_later_chunks_change_nothing()
     {
         var store = new MvccStore();
         for (var i = 0; i < 500; i++)
@@ -121,7 +121,7 @@ public sealed class IncrementalSnapshotLoaderTests
         Assert.True(gap.IsInvalid);
         var bytes = body.ToArray();
         var key = bytes.AsSpan().IndexOf("\0\0\0\0\0\0\0\u0020_"u8);
-        bytes[key + 7] = 1;                                    // a revision that was before
+        bytes[key + 7] = 1;                                    // an earlier revision
         damaged.Append(bytes);
         Assert.True(damaged.IsInvalid);
         late.Append(body[..8]);

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Snapshots;
 
-/// <summary>Tests that snapshots for clients leave the log its room: clients that read slowly had filled the disk with them.</summary>
+/// <summary>Tests that snapshots for clients leave space for the log. Regression: slow readers filled the disk with them.</summary>
 public sealed class TemporarySnapshotsTests
 {
     private readonly SimDisk _disk = new(1);
@@ -21,7 +21,7 @@ public sealed class TemporarySnapshotsTests
     }
 
     [Fact]
-    public async Task Only_a_few_are_written_at_a_time_and_who_has_given_up_takes_no_place()
+    public async Task Only_a_few_are_written_at_a_time_and_a_cancelled_caller_takes_no_slot()
     {
         using var mayWrite = new ManualResetEventSlim();
         var writing = Enumerable.Range(0, TemporarySnapshots.MaxWrites).Select(_ => _snapshots.CreateAsync(
@@ -45,7 +45,7 @@ public sealed class TemporarySnapshotsTests
     }
 
     [Fact]
-    public async Task Who_reads_slowly_keeps_nobody_waiting()
+    public async Task A_slow_reader_delays_no_other_client()
     {
         var open = new List<Stream>();
         for (var i = 0; i <= TemporarySnapshots.MaxWrites; i++)
@@ -59,7 +59,7 @@ public sealed class TemporarySnapshotsTests
     }
 
     [Fact]
-    public async Task None_is_written_that_would_leave_too_little_to_the_log()
+    public async Task No_snapshot_is_written_that_would_leave_the_log_too_little_space()
     {
         _disk.CapacityBytes = 20_000;
         for (var i = 0; i <= TemporarySnapshots.MaxWrites; i++)

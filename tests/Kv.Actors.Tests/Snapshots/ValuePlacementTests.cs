@@ -20,7 +20,7 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Snapshots;
 
-/// <summary>Values of a store of a thousand keys with a kilobyte each, after checkpoints with more and with less memory than they need.</summary>
+/// <summary>Tests a store of a thousand one-kilobyte values after checkpoints, with enough and with too little memory for them.</summary>
 public sealed class ValuePlacementTests
 {
     private const int Keys = 1000, ValueBytes = 1000;
@@ -33,7 +33,7 @@ public sealed class ValuePlacementTests
     private MvccStore Store => _machine.Store;
 
     [Fact]
-    public void Values_that_stay_leave_the_segments_of_those_that_went()
+    public void Values_that_stay_in_memory_move_out_of_the_segments_of_evicted_values()
     {
         Put(static _ => true);
         var full = InMemory().Segments;
@@ -47,12 +47,12 @@ public sealed class ValuePlacementTests
         Checkpoint(Plenty);
         Assert.InRange(InMemory().Segments, 1, full + 1);
         Assert.Equal(Keys * ValueBytes, InMemory().Bytes);
-        Assert.True(reading.Span.SequenceEqual(Value(0)));     // whoever was reading keeps what he had
+        Assert.True(reading.Span.SequenceEqual(Value(0)));     // an existing reader keeps its data
         CheckAll();
     }
 
     [Fact]
-    public void What_does_not_fit_is_read_from_the_newest_checkpoint()
+    public void Values_that_do_not_fit_are_read_from_the_newest_checkpoint()
     {
         Put(static _ => true);
         Checkpoint(Some);
@@ -71,7 +71,7 @@ public sealed class ValuePlacementTests
         CheckAll();
     }
 
-    /// <summary>The history goes on showing a part of what was compacted, which must not keep a file of the whole state.</summary>
+    /// <summary>The history still shows part of the compacted data, which must not keep a file of the whole state in use.</summary>
     [Fact]
     public void No_file_but_the_newest_stays_in_use()
     {
@@ -90,7 +90,7 @@ public sealed class ValuePlacementTests
     }
 
     [Fact]
-    public async Task What_was_written_since_the_last_checkpoint_is_read_from_the_log()
+    public async Task Values_written_since_the_last_checkpoint_are_read_from_the_log()
     {
         const int unlogged = 205;                              // as the value that a put takes over from an older version
         using (var log = WalWriter.Open(_disk, "/wal", Log(200_000)))
@@ -120,7 +120,7 @@ public sealed class ValuePlacementTests
         CheckAll();
     }
 
-    /// <summary>The search for one value took as long as the product of its length and the log's, and no checkpoint could end meanwhile.</summary>
+    /// <summary>Regression: the search for one value took time proportional to its length times the log's, and no checkpoint could finish meanwhile.</summary>
     [Fact]
     public async Task Values_that_look_like_each_other_are_found_as_fast_as_others()
     {
@@ -175,7 +175,7 @@ public sealed class ValuePlacementTests
     }
 
     [Fact]
-    public void A_value_that_rots_on_the_disk_is_never_returned()
+    public void A_value_that_is_corrupted_on_disk_is_never_returned()
     {
         Put(static _ => true);
         Checkpoint(0);
@@ -189,7 +189,7 @@ public sealed class ValuePlacementTests
     }
 
     [Fact]
-    public void A_checkpoint_that_is_not_what_was_written_takes_no_value()
+    public void No_value_is_moved_to_a_checkpoint_that_differs_from_what_was_written()
     {
         Put(static _ => true);
         var records = Store.Root.Records().ToArray();

@@ -8,11 +8,11 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 
 namespace Kv.Actors.Tests.Integrity;
 
-/// <summary>Three members, one of which answers as if its data were others.</summary>
+/// <summary>Tests three members, one of which answers as if its data had diverged.</summary>
 public sealed class CorruptionCheckTests
 {
     [Fact]
-    public async Task A_member_whose_data_differ_from_the_others_says_so_before_it_serves()
+    public async Task A_diverged_member_reports_it_before_it_serves()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: "kv.corruption.initial-check = true", names: ["a", "b", "c"]);
         await cluster.PutAsync("a", "k", "v");
@@ -25,7 +25,7 @@ public sealed class CorruptionCheckTests
     [Theory]
     [InlineData("check-interval = 200ms", false)]
     [InlineData("compaction-check = true, compaction-check-interval = 200ms", true)]
-    public async Task The_leader_raises_the_alarm_for_a_member_whose_data_differ_and_writes_stop(string hocon, bool compacts)
+    public async Task The_leader_raises_the_alarm_for_a_diverged_member_and_writes_stop(string hocon, bool compacts)
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: $"kv.corruption {{ {hocon} }}", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
@@ -43,7 +43,7 @@ public sealed class CorruptionCheckTests
     }
 
     [Fact]
-    public async Task A_member_whose_data_differ_fetches_the_others_where_the_cluster_looks_after_itself()
+    public async Task In_a_managed_cluster_a_diverged_member_fetches_the_data_of_the_others()
     {
         string[] names = ["a", "b", "c"];
         await using var cluster = await TestCluster.FoundAsync(hocon: "kv { cluster.manage = on, corruption.check-interval = 200ms }", names: names);
@@ -59,7 +59,7 @@ public sealed class CorruptionCheckTests
         await cluster.ConvergedAsync();
     }
 
-    /// <summary>The members compare their keys all the time, whatever is set.</summary>
+    /// <summary>The members compare their keys continuously, regardless of the settings.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -97,7 +97,7 @@ public sealed class CorruptionCheckTests
         Assert.Equal("v", await cluster.GetAsync(name, "k7"));
     }
 
-    /// <summary>From now on its hashes are others than those of its data.</summary>
+    /// <summary>From now on it reports hashes that do not match its data.</summary>
     private static void PretendCorruption(TestCluster cluster, string name)
     {
         var node = cluster[name];

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Repair;
 
-/// <summary>Tests that a cluster takes members in again which have lost their data, or cannot use them, and nobody else.</summary>
+/// <summary>Tests that a cluster readmits members that have lost their data or cannot use it, and no others.</summary>
 public sealed class RejoinTests
 {
     private static readonly string[] _names = ["a", "b", "c"];
@@ -51,11 +51,11 @@ public sealed class RejoinTests
         Assert.Equal(back, cluster[lost].Status.Self);
     }
 
-    /// <summary>A busy machine answers late: whether a member without data is refused or taken in again must not depend on that.</summary>
+    /// <summary>A busy machine answers late. That must not decide whether a member without data is refused or readmitted.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_member_without_data_whom_nobody_answers_at_first_does_not_go_on_under_its_old_id(bool isManaged)
+    public async Task A_member_without_data_that_gets_no_answer_at_first_does_not_continue_under_its_old_id(bool isManaged)
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: $"kv.cluster.manage = {(isManaged ? "on" : "off")}", names: _names);
         var leader = await cluster.LeaderAsync();
@@ -83,7 +83,7 @@ public sealed class RejoinTests
     }
 
     [Fact]
-    public async Task A_learner_that_has_lost_its_data_stays_one()
+    public async Task A_learner_that_has_lost_its_data_stays_a_learner()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
         var leader = await cluster.LeaderAsync();
@@ -116,7 +116,7 @@ public sealed class RejoinTests
     }
 
     [Fact]
-    public async Task A_cluster_that_lacks_members_takes_none_in_that_an_operator_removed()
+    public async Task A_cluster_that_lacks_members_does_not_readmit_a_member_that_an_operator_removed()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster { manage = on, size = 3, strict-reconfig-check = off }", names: _names);
         var leader = await cluster.LeaderAsync();
@@ -135,7 +135,7 @@ public sealed class RejoinTests
 
     /// <summary>The API server may be away when the first pod starts.</summary>
     [Fact]
-    public async Task The_first_pod_founds_the_cluster_as_soon_as_Kubernetes_says_how_many_there_are()
+    public async Task The_first_pod_bootstraps_the_cluster_as_soon_as_Kubernetes_reports_the_pod_count()
     {
         var asked = 0;
         await using var cluster = new TestCluster(hocon: "kv.cluster { manage = on, size = \"statefulset/n\" }")
@@ -148,7 +148,7 @@ public sealed class RejoinTests
 
     /// <summary>Two of three volumes are lost, and the member that has the data answers late.</summary>
     [Fact]
-    public async Task A_majority_without_data_founds_no_empty_cluster()
+    public async Task A_majority_without_data_does_not_bootstrap_an_empty_cluster()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
         await cluster.PutAsync(await cluster.LeaderAsync(), "before", "1");
@@ -170,7 +170,7 @@ public sealed class RejoinTests
     }
 
     [Fact]
-    public async Task The_first_pod_founds_no_cluster_until_every_pod_has_said_that_it_has_no_data()
+    public async Task The_first_pod_does_not_bootstrap_until_every_pod_has_reported_that_it_has_no_data()
     {
         string[] pods = ["n-0", "n-1", "n-2"];
         var askedAgain = new TaskCompletionSource();
@@ -195,7 +195,7 @@ public sealed class RejoinTests
 
     /// <summary>A volume may be mounted in the wrong place.</summary>
     [Fact]
-    public async Task Data_of_another_member_or_cluster_are_refused_and_left_alone()
+    public async Task Data_of_another_member_or_cluster_is_refused_and_left_unchanged()
     {
         await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
         await cluster.StartAsync("x", ["x"]);
