@@ -60,7 +60,7 @@ internal sealed class InitialCheckpoint
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) =>
-        ICheckpointStore.For(disk, directory, RaftActor.Id).WriteInitial(Root, _raft, clock.GetUtcNow());
+        ICheckpointStore.For(disk, directory, RaftActor.Id).WriteInitial(Root, _raft, clock);
 
     /// <summary>A view of a database without the members and alarms of the cluster that it was saved from.</summary>
     private sealed class WithoutMembers(IBucketSource source) : IBucketSource

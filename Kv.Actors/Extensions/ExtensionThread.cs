@@ -5,7 +5,7 @@ namespace Kv.Actors.Extensions;
 /// <summary>Measures how long an extension's thread has been blocked and how much it has allocated, by queuing a probe on that thread.</summary>
 internal sealed class ExtensionThread
 {
-    /// <summary>How long a probe may be pending before the thread counts as blocked.</summary>
+    /// <summary>The time that a probe may be pending before the thread counts as blocked.</summary>
     private static readonly TimeSpan _warnAfter = TimeSpan.FromSeconds(10);
 
     private long _blockedTicks;
@@ -14,7 +14,7 @@ internal sealed class ExtensionThread
     private MonotonicTime _askedAt;
     private TimeSpan _nextWarning = _warnAfter;
 
-    /// <summary>How long the current probe has been pending; zero if there is none.</summary>
+    /// <summary>The age of the pending probe; zero if there is none.</summary>
     public TimeSpan Blocked => new(Interlocked.Read(ref _blockedTicks));
 
     /// <summary>Bytes allocated since the thread started, as of the last probe.</summary>

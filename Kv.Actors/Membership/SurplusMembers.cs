@@ -16,7 +16,7 @@ namespace Kv.Actors.Membership;
 /// </code></remarks>
 internal static class SurplusMembers
 {
-    /// <summary>How long a member must be silent to count as gone.</summary>
+    /// <summary>The time after which a silent member counts as gone.</summary>
     public static readonly TimeSpan Gone = TimeSpan.FromMinutes(1);
 
     /// <summary>Lists the surplus members in the order in which they should leave.</summary>

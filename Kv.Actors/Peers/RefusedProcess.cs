@@ -11,7 +11,7 @@ namespace Kv.Actors.Peers;
 /// <param name="incarnation">This process's incarnation.</param>
 internal sealed class RefusedProcess(ulong incarnation)
 {
-    /// <summary>How long to wait for the other process to exit.</summary>
+    /// <summary>The time to wait for the other process to exit.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     /// <summary>A member that refuses this process is asked again every second.</summary>

@@ -35,7 +35,7 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     private const int MaxPromptBytes = 64 * 1024;
 
     /// <summary>
-    /// How long a member must be silent before another process may take its place. It pings once a second, and is checked every <see cref="CheckInterval"/>.
+    /// The time after which another process may take the place of a silent member. It pings once a second, and is checked every <see cref="CheckInterval"/>.
     /// </summary>
     private static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(5);
 

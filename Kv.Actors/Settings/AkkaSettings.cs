@@ -20,7 +20,7 @@ public sealed partial record AkkaSettings
     /// <summary>Addresses from which processes may join without presenting a certificate.</summary>
     public required IReadOnlyList<IPNetwork> Nodes { get; init; }
 
-    /// <summary>How long after a node's last heartbeat the others consider it gone. The node has stopped itself by then.</summary>
+    /// <summary>The time from a node's last heartbeat until the others consider it gone. The node has stopped itself by then.</summary>
     public required TimeSpan Lease { get; init; }
 
     /// <summary>The time after the last request for which busy actors leave a processor to the store; zero disables throttling.</summary>

@@ -145,13 +145,13 @@ public sealed record KvSettings
     /// <summary>The duration above which applying a batch is logged as slow; <see cref="TimeSpan.MaxValue"/> for never.</summary>
     public required TimeSpan SlowApply { get; init; }
 
-    /// <summary>How long the store applies entries before it yields its thread.</summary>
+    /// <summary>The time for which the store applies entries before it yields its thread.</summary>
     public required TimeSpan ApplyTurn { get; init; }
 
     /// <summary>Limit of callers that wait for consensus.</summary>
     public required int MaxWaitingProposals { get; init; }
 
-    /// <summary>How long a start waits for another process to release the data directory.</summary>
+    /// <summary>The time that a start waits for another process to release the data directory.</summary>
     public required TimeSpan DataDirWait { get; init; }
 
     /// <summary>Number of applied entries kept in memory for followers that lag.</summary>

@@ -19,8 +19,8 @@ internal sealed class BoltCheckpointStore(IDisk disk, string directory, string p
     private CheckpointPreload? _preload;
 
     /// <inheritdoc/>
-    public void WriteInitial(StoreRoot root, RaftEvent.Checkpoint raft, DateTimeOffset now) => CheckpointFile.Write(
-        disk, directory, new CheckpointInfo(persistenceId, ICheckpointStore.InitialSequenceNr, now.UtcTicks), new NodeCheckpoint(root, raft).WriteTo);
+    public void WriteInitial(StoreRoot root, RaftEvent.Checkpoint raft, TimeProvider clock) => CheckpointFile.Write(
+        disk, directory, new CheckpointInfo(persistenceId, ICheckpointStore.InitialSequenceNr, clock.GetUtcNow().UtcTicks), new NodeCheckpoint(root, raft).WriteTo);
 
     /// <inheritdoc/>
     public void SetInitialAside()

@@ -29,7 +29,7 @@ internal interface ICheckpointStore
         new BoltCheckpointStore(disk, directory, persistenceId, memoryBytes);
 
     /// <summary>Writes the first checkpoint of a member that starts from a backup or from etcd's data. It is durable when this returns.</summary>
-    void WriteInitial(StoreRoot root, RaftEvent.Checkpoint raft, DateTimeOffset now);
+    void WriteInitial(StoreRoot root, RaftEvent.Checkpoint raft, TimeProvider clock);
 
     /// <summary>Sets the checkpoint of <see cref="WriteInitial"/> aside if it is the only one.</summary>
     void SetInitialAside();

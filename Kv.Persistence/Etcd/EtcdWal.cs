@@ -65,7 +65,7 @@ public sealed class EtcdWal
     public static bool IsSegment(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return name.Length == 37 && name[16] == '-' && name.EndsWith(".wal", StringComparison.Ordinal);
+        return DataLayout.IsEtcdSegment(name);
     }
 
     /// <summary>Reads the log in <paramref name="directory"/>, without changing it.</summary>

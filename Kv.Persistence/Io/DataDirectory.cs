@@ -145,7 +145,7 @@ public sealed class DataDirectory : IDisposable
 
         foreach (var name in disk.List(wal))
         {
-            if (Etcd.EtcdWal.IsSegment(name))
+            if (DataLayout.IsEtcdSegment(name))
             {
                 throw new ForeignDirectoryException(path, $"it was created by etcd ({wal} holds {name})");
             }

@@ -70,4 +70,7 @@ internal static class DataLayout
             disk.SyncDirectory($"{dataDir}/member");
         }
     }
+
+    /// <summary>Whether a file name is that of a segment of etcd's log.</summary>
+    public static bool IsEtcdSegment(string name) => name.Length == 37 && name[16] == '-' && name.EndsWith(".wal", StringComparison.Ordinal);
 }

@@ -73,7 +73,7 @@ internal static class FolderGraph
     {
         // Packages are not referenced, so the compiler often has only candidates for a call.
         var info = model.GetSymbolInfo(name);
-        return info.Symbol is { } symbol ? [symbol] : info.CandidateSymbols;
+        return (info.Symbol is { } symbol ? [symbol] : info.CandidateSymbols).Where(static found => found is not INamespaceSymbol);
     }
 
     private static IEnumerable<string> DeclaredNames(SyntaxTree tree) => tree.GetRoot().DescendantNodes(static node => node is not BlockSyntax)

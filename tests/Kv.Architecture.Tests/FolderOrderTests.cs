@@ -56,7 +56,8 @@ public sealed class FolderOrderTests
         ],
         ["clients/Kv.Client"] =
         [
-            ["", "Connections", "Watching", "Sessions", "Recipes", "Administration"],
+            ["", "Connections"],
+            ["Watching", "Sessions", "Recipes", "Administration"],
             ["Locks", "Discovery", "Configuration"],
             ["Hosting"],
         ],
@@ -73,7 +74,9 @@ public sealed class FolderOrderTests
         var unplaced = SourceTree.Of(project).Select(static file => file.Folder).Distinct().Where(folder => PlaceOf(folder, layers) is null).ToList();
         Assert.True(unplaced.Count == 0, SourceTree.Report($"Give these folders of {project} a layer in {nameof(FolderOrderTests)}:", unplaced));
 
-        var uses = FolderGraph.Of(project);
+        // The client's root is its public API. It has both the entry points and the values that all folders use, so it is outside the order.
+        var isClient = project.StartsWith(SourceTree.Clients, StringComparison.Ordinal);
+        var uses = FolderGraph.Of(project).Where(use => !isClient || (use.File.Folder.Length > 0 && use.Target.Length > 0)).ToList();
         Assert.NotEmpty(uses);
         var findings = uses
             .Where(use => (PlaceOf(use.File.Folder, layers), PlaceOf(use.Target, layers)) is var (from, to) && from != to && to?.Layer >= from?.Layer)

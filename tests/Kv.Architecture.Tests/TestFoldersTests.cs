@@ -9,7 +9,7 @@ public class TestFoldersTests
     private static readonly Dictionary<string, string[]> _extra = new()
     {
         ["Kv.Actors"] = ["Raft/Scripts"],
-        ["Kv.Gateway"] = ["Process"],
+        ["Kv.Gateway"] = ["Process", "Reference"],
         ["Kv.Persistence"] = [],
         ["Kv.Client"] = ["Akka", "Aspire", "Testing"],
     };
@@ -17,7 +17,16 @@ public class TestFoldersTests
     /// <summary>Folders that only group others, and are left out of namespaces. The longer of two that overlap comes first.</summary>
     private static readonly string[] _groups = ["/Protocols/Etcd/", "/Protocols/", "/Transport/", "/Frontend/", "/Features/"];
 
-    private static readonly string _hocon = SourceTree.Read("hocon/reference.conf");
+    /// <summary>Files and folders with released types, which keep their namespace when they move.</summary>
+    private static readonly (string Path, string Namespace)[] _released =
+    [
+        ("Kv.Actors/Dispatch/", "Kv.Actors.Node"),
+        ("Kv.Actors/Requests/", "Kv.Actors.Node"),
+        ("Kv.Actors/Features/", "Kv.Actors.Node"),
+        ("Kv.Gateway/Frontend/ErrorMap.cs", "Kv.Gateway.Grpc"),
+        ("Kv.Gateway/Protocols/Status/", "Kv.Gateway.Http"),
+        ("Kv.Gateway/Protocols/Consul/Requests/Log.Consul.cs", "Kv.Gateway.Logging"),
+    ];
 
     [Theory]
     [InlineData("Kv.Actors")]
@@ -57,15 +66,13 @@ public class TestFoldersTests
         Assert.True(wrong.Count == 0, SourceTree.Report("A namespace is the path to its file:", wrong));
     }
 
-    /// <summary>Whether a file that has left <c>Node</c> keeps that namespace, because its type is public or is named in HOCON.</summary>
     private static bool KeepsReleasedName(SourceFile file) =>
-        Declared(file.Code) == "Kv.Actors.Node"
-        && (file.Code.Contains("\npublic ", StringComparison.Ordinal) || _hocon.Contains($"Kv.Actors.Node.{file.Name[..^3]}", StringComparison.Ordinal));
+        _released.Any(released => file.Path.StartsWith(released.Path, StringComparison.Ordinal) && Declared(file.Code) == released.Namespace);
 
     private static string NamespaceOf(string path)
     {
-        var folder = _groups.Aggregate(path[..path.LastIndexOf('/')], static (rest, group) => rest.Replace(group, "/", StringComparison.Ordinal));
-        return string.Join('.', folder.Split('/').SkipWhile(static part => part is "tests" or "clients"));
+        var folder = _groups.Aggregate(path[..(path.LastIndexOf('/') + 1)], static (rest, group) => rest.Replace(group, "/", StringComparison.Ordinal));
+        return string.Join('.', folder.TrimEnd('/').Split('/').SkipWhile(static part => part is "tests" or "clients"));
     }
 
     private static string? Declared(string code)

@@ -3,7 +3,7 @@ using Kv.Actors.Model;
 using Kv.Gateway.Grpc;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Grpc;
+namespace Kv.Gateway.Tests;
 
 public class ErrorMapTests
 {

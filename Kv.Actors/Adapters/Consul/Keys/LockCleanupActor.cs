@@ -16,7 +16,7 @@ internal sealed class LockCleanupActor : HandlerActor, IWithTimers
     /// <summary>Default limit of the deleted lock keys that wait in the queue.</summary>
     private const int MaxQueuedKeys = 4096;
 
-    /// <summary>How long followers wait for the leader to clean up. They cannot rely on it, because the leader may not serve Consul's API.</summary>
+    /// <summary>The time that followers wait for the leader to clean up. They cannot rely on it, because the leader may not serve Consul's API.</summary>
     private static readonly TimeSpan _followerDelay = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan _retryDelay = TimeSpan.FromSeconds(1);

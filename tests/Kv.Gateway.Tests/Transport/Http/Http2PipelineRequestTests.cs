@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
+using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
@@ -10,7 +11,7 @@ using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Http2.RawHttp2;
 
-namespace Kv.Gateway.Tests.Http2;
+namespace Kv.Gateway.Tests.Http;
 
 /// <summary>Tests page requests on a connection whose client reads no response.</summary>
 public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposable
