@@ -102,7 +102,7 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
             if (silent.Length == 0)
             {
                 // A single pod leaves out the other initial members, but keeps the cluster id that the full list gives.
-                return (null, wanted.Count > 1 ? initial : initial with { Founders = [initial.Founders.First(member => member.Id == initial.Member)] });
+                return (null, wanted.Count > 1 ? initial : initial with { InitialMembers = [initial.InitialMembers.First(member => member.Id == initial.Member)] });
             }
 
             if (silent != reported)

@@ -56,7 +56,7 @@ internal static class EtcdDataMigration
             Check(path, wal, metadata, isRestored);
             var members = isRestored ? wal.AddedMembers.Select(static json => ClusterMember.FromJson(json.Span)) : EtcdMetadataMapper.MembersOf(metadata).All;
             var identity = new MemberIdentity(new NodeId(wal.NodeId), new ClusterId(wal.ClusterId), [.. members.OrderBy(static member => member.Id.Value)], []);
-            if (!identity.Founders.Any(member => member.Id == identity.Member))
+            if (!identity.InitialMembers.Any(member => member.Id == identity.Member))
             {
                 throw Refused(path, $"its log belongs to member {identity.Member}, which is not among its members");
             }

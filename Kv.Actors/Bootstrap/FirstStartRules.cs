@@ -90,7 +90,7 @@ internal sealed class FirstStartRules(DiskFacts disk, KvSettings settings, PeerA
             return followed;
         }
 
-        var doubt = initial.Founders.Length == 1 ? null
+        var doubt = initial.InitialMembers.Length == 1 ? null
             : answer is not null && disk.Stored is { HasServed: true } ? IncarnationRecord.LateStart
             : IncarnationRecord.FirstStart;
         if (!Restores)

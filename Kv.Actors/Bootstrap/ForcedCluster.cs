@@ -40,7 +40,7 @@ public static class ForcedCluster
         }
 
         var self = new ClusterMember(MemberIds.Added(settings.AdvertisePeerUrls, now.ToUnixTimeMilliseconds()), settings.Name, [.. settings.AdvertisePeerUrls], [], IsLearner: false);
-        return identity with { Member = self.Id, Removed = false, Founders = [], Known = [self] };
+        return identity with { Member = self.Id, Removed = false, InitialMembers = [], Known = [self] };
     }
 
     /// <summary>Returns the settings for this start, in which <c>--force-new-cluster</c> is set only if it takes effect.</summary>

@@ -26,7 +26,7 @@ internal static class ForeignData
         $"{Holds(identity, settings)} of cluster {identity.Cluster}, and the other members in the settings belong to cluster {configured}: "
         + Remedy(settings);
 
-    private static IEnumerable<ClusterMember> Known(MemberIdentity identity) => identity.Founders.Concat(identity.Known);
+    private static IEnumerable<ClusterMember> Known(MemberIdentity identity) => identity.InitialMembers.Concat(identity.Known);
 
     private static bool IsHere(ClusterMember member, KvSettings settings) => member.PeerUrls.Intersect(settings.AdvertisePeerUrls).Any();
 

@@ -32,7 +32,7 @@ internal sealed class InitialCheckpoint
     /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
     public static InitialCheckpoint Create(IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm)
     {
-        var members = identity.Founders;
+        var members = identity.InitialMembers;
         var machine = new StateMachine(identity.Member, quotaBytes: 0);
         machine.Restore(
             isRestored ? new WithoutMembers(source) : source,

@@ -101,7 +101,7 @@ internal sealed record RestorePlan
     }
 
     /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
-    public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.Founders };
+    public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.InitialMembers };
 
     /// <summary>Why the flags may differ between the members; null if there is no sign of that.</summary>
     private static string? WhyNotByFlags(KvSettings settings, List<InitialMember> present) =>

@@ -24,7 +24,7 @@ internal sealed class FencedDequeMailbox(Akka.Actor.Settings settings, Config co
 }
 
 /// <summary>A queue behind a <see cref="ClusterFence"/>.</summary>
-internal class FencedQueue(IMessageQueue queue, JudgeActorSetup setup, IActorRef owner) : IMessageQueue, IPacedQueue, IUnboundedMessageQueueSemantics
+internal class FencedQueue(IMessageQueue queue, MembershipPolicyActorSetup setup, IActorRef owner) : IMessageQueue, IPacedQueue, IUnboundedMessageQueueSemantics
 {
     /// <inheritdoc/>
     public IActorRef Owner => owner;
@@ -42,9 +42,9 @@ internal class FencedQueue(IMessageQueue queue, JudgeActorSetup setup, IActorRef
     public int Count => queue.Count;
 
     /// <summary>Finds the setup with an actor's fence; null for Akka's own actors, and in a system that has no fence.</summary>
-    public static JudgeActorSetup? SetupFor(IActorRef? owner, ActorSystem system)
+    public static MembershipPolicyActorSetup? SetupFor(IActorRef? owner, ActorSystem system)
     {
-        var setup = system.Settings.Setup.Get<JudgeActorSetup>();
+        var setup = system.Settings.Setup.Get<MembershipPolicyActorSetup>();
         return setup.HasValue && owner?.Path.Elements is [var root, var top, ..] path && (root == "user" || (path.Count > 2 && top == system.Settings.Config.GetString("akka.cluster.sharding.guardian-name", "sharding")))
             ? setup.Value
             : null;
@@ -71,7 +71,7 @@ internal class FencedQueue(IMessageQueue queue, JudgeActorSetup setup, IActorRef
 }
 
 /// <summary>A queue with two ends behind a <see cref="ClusterFence"/>.</summary>
-internal sealed class FencedDeque(UnboundedDequeMessageQueue queue, JudgeActorSetup setup, IActorRef owner)
+internal sealed class FencedDeque(UnboundedDequeMessageQueue queue, MembershipPolicyActorSetup setup, IActorRef owner)
     : FencedQueue(queue, setup, owner), IUnboundedDequeBasedMessageQueueSemantics
 {
     /// <inheritdoc/>

@@ -68,7 +68,7 @@ internal sealed class MembershipPolicy(ClusterNode self)
         var isMember = members.Any(member => member.Address == self.Address);
         return own is null || !isOwnEntry ? Out("the store has ended its lease")
             : own.IsEvicted ? Out("other nodes cannot reach it")
-            : isMember ? Judge(view, own, members, now, isCertain)
+            : isMember ? DecideAsMember(view, own, members, now, isCertain)
             : Join(view, own);
 
         PolicyStep Out(string reason) => isMember ? new PolicyStep.Leave(reason) : new PolicyStep.RestartJoin(reason);
@@ -116,7 +116,7 @@ internal sealed class MembershipPolicy(ClusterNode self)
         return through.Count > 0 ? new PolicyStep.Join(through) : new PolicyStep.RestartJoin("the nodes that it was joining are gone");
     }
 
-    private PolicyStep Judge(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain)
+    private PolicyStep DecideAsMember(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain)
     {
         if (!own.IsIn)
         {
@@ -159,11 +159,11 @@ internal sealed class MembershipPolicy(ClusterNode self)
             return new PolicyStep.Update(own with { Misses = missed });
         }
 
-        return FindOutcast(view) is { } outcast && !view.Nodes.Any(static node => node.IsEvicted) ? new PolicyStep.Evict(outcast with { IsEvicted = true }, view) : new PolicyStep.Wait();
+        return FindNodeToEvict(view) is { } evicted && !view.Nodes.Any(static node => node.IsEvicted) ? new PolicyStep.Evict(evicted with { IsEvicted = true }, view) : new PolicyStep.Wait();
     }
 
     /// <summary>Finds the node with the most broken connections, and among those the newest; null if all nodes reach each other.</summary>
-    private static ClusterNode? FindOutcast(ClusterView view)
+    private static ClusterNode? FindNodeToEvict(ClusterView view)
     {
         var broken = view.Nodes.SelectMany(node => node.Misses.Select(view.Find).OfType<ClusterNode>().Select(missed => (node, missed))).ToList();
         return broken.SelectMany(static pair => (ClusterNode[])[pair.node, pair.missed])

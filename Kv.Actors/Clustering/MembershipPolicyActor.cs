@@ -23,7 +23,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     private static readonly TimeSpan _joinAgain = TimeSpan.FromSeconds(2);
 
     private readonly Cluster _cluster;
-    private readonly JudgeActorSetup _setup;
+    private readonly MembershipPolicyActorSetup _setup;
     private readonly ClusterNode _self;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<int> _quarantined = [];
@@ -39,7 +39,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     private (string Through, MonotonicTime At, int Attempts) _joined;
 
     /// <summary>Waits for the store.</summary>
-    public MembershipPolicyActor(Cluster cluster, JudgeActorSetup setup)
+    public MembershipPolicyActor(Cluster cluster, MembershipPolicyActorSetup setup)
     {
         (_cluster, _setup) = (cluster, setup);
         _self = new ClusterNode(NameOf(cluster.SelfAddress), cluster.SelfUniqueAddress.Uid)

@@ -16,7 +16,7 @@ internal sealed class StoreDowning(ActorSystem system, Cluster cluster) : IDowni
     {
         get
         {
-            var setup = system.Settings.Setup.Get<JudgeActorSetup>().Value;
+            var setup = system.Settings.Setup.Get<MembershipPolicyActorSetup>().Value;
             return ActorProps.Of(() => new MembershipPolicyActor(cluster, setup)).WithDispatcher(MembershipPolicyActor.Dispatcher);
         }
     }

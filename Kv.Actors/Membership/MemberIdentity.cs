@@ -15,11 +15,11 @@ namespace Kv.Actors.Membership;
 /// </code></remarks>
 /// <param name="Member">The member's id.</param>
 /// <param name="Cluster">The cluster's id.</param>
-/// <param name="Founders">The initial members of a new cluster; empty for a member that joined.</param>
+/// <param name="InitialMembers">The initial members of a new cluster; empty for a member that joined.</param>
 /// <param name="Known">The members that this member was told about when it joined or, if it was removed, the last members that it knew.</param>
 /// <param name="Removed">Whether the member was removed from its cluster, and may not start again.</param>
 internal sealed record MemberIdentity(
-    NodeId Member, ClusterId Cluster, ImmutableArray<ClusterMember> Founders, ImmutableArray<ClusterMember> Known, bool Removed = false)
+    NodeId Member, ClusterId Cluster, ImmutableArray<ClusterMember> InitialMembers, ImmutableArray<ClusterMember> Known, bool Removed = false)
 {
     /// <summary>The identity of its log; null before the first start on a directory that was taken over from etcd.</summary>
     public Guid? Log { get; init; }
@@ -43,7 +43,7 @@ internal sealed record MemberIdentity(
     public bool MayHaveServed { get; init; }
 
     /// <summary>The members that the identity names, this one included.</summary>
-    public IEnumerable<ClusterMember> Members => Known.Concat(Founders).DistinctBy(static member => member.Id);
+    public IEnumerable<ClusterMember> Members => Known.Concat(InitialMembers).DistinctBy(static member => member.Id);
 
     /// <summary>Writes the identity as JSON.</summary>
     public byte[] ToJson() => MemberJson.Bytes(json =>
@@ -57,7 +57,7 @@ internal sealed record MemberIdentity(
             json.WriteNumber("logAfter", LogAfter);
         }
 
-        Write(json, "founders", Founders);
+        Write(json, "founders", InitialMembers);
         Write(json, "known", Known);
         if (Removed)
         {

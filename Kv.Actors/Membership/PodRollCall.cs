@@ -5,8 +5,8 @@ namespace Kv.Actors.Membership;
 /// pod may hold the only copy of an existing cluster.
 /// </summary>
 /// <param name="self">Name of the first pod.</param>
-/// <param name="founders">The names of the initial members.</param>
-internal sealed class PodRollCall(string self, IReadOnlyCollection<string> founders)
+/// <param name="initialMembers">The names of the initial members.</param>
+internal sealed class PodRollCall(string self, IReadOnlyCollection<string> initialMembers)
 {
     private readonly HashSet<string> _empty = new(StringComparer.Ordinal) { self };
 
@@ -16,7 +16,7 @@ internal sealed class PodRollCall(string self, IReadOnlyCollection<string> found
     /// cluster exists.</param>
     public void Note(string name, bool rejoins)
     {
-        if (!rejoins || !founders.Contains(name))
+        if (!rejoins || !initialMembers.Contains(name))
         {
             _empty.Add(name);
         }

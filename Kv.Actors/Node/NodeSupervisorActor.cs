@@ -140,7 +140,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             Random = new Prng((setup.Host.Seed ?? setup.Incarnations.Current.Value) ^ self),
             Store = store,
             Peers = peers,
-            Bootstrap = [.. setup.Identity.Founders.Select(static member => (member.Id.Value, (ReadOnlyMemory<byte>)member.ToJson()))],
+            Bootstrap = [.. setup.Identity.InitialMembers.Select(static member => (member.Id.Value, (ReadOnlyMemory<byte>)member.ToJson()))],
             Incarnations = setup.Incarnations,
             SaveIncarnations = setup.IncarnationFile.SaveAsync,
             WasRecordOpened = setup.IncarnationFile.WasOpened,
@@ -148,7 +148,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             SnapshotStoreId = ReferenceConfig.SnapshotStoreId,
             Inspect = setup.Host.Inspect,
             // The first pod of a StatefulSet has already asked all other pods.
-            NeedsAllFounders = (settings.ManagesMembers || setup.Identity.Lineage.WaitsForAllMembers) && settings.Size.StatefulSet is not { Length: > 0 },
+            NeedsAllInitialMembers = (settings.ManagesMembers || setup.Identity.Lineage.WaitsForAllMembers) && settings.Size.StatefulSet is not { Length: > 0 },
             ForceNewCluster = settings.ForceNewCluster,
             PeerUrls = settings.AdvertisePeerUrls,
             Known = [.. setup.Identity.Members],

@@ -20,7 +20,7 @@ namespace Kv.Actors.Raft;
 /// this member is in doubt, the others' terms and last entries show which promises (votes and acknowledgements) it may have lost. It resumes with
 /// <see cref="RaftCore.ResumeInDoubt"/> once all others have answered, or once enough to form a majority have answered and remember all their promises. If a
 /// majority has lost its promises, the data that only they had is lost: after a grace period they continue with the data of the reachable members. The initial
-/// members of a new cluster count as such a majority, unless <see cref="NeedsAllFounders"/> is set.
+/// members of a new cluster count as such a majority, unless <see cref="NeedsAllInitialMembers"/> is set.
 /// <para>
 /// The members of such a majority may not come back at the same time. So a member that resumed in this way does not vouch for others until a leader has
 /// committed an entry with it. Otherwise the next member to return would mistake it for one that remembers its promises, and would wait for the missing
@@ -45,7 +45,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     /// Whether an initial member waits for all other initial members, instead of continuing with a majority after the grace period. A majority that has lost
     /// its volumes cannot distinguish that from a first start; only the missing member knows the difference.
     /// </summary>
-    public bool NeedsAllFounders { get; init; }
+    public bool NeedsAllInitialMembers { get; init; }
 
     /// <summary>Whether only handshakes are exchanged, until it is known which votes and acknowledgements may have been lost.</summary>
     public bool IsInDoubt => Doubt is not null;
@@ -287,7 +287,7 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var forgetful = heard.Count(static peer => peer.InDoubt);
         var hasMajorityForgotten = voters.Count > 0 && forgetful + 1 >= majority;
         // At a first start, this member has lost nothing. Only the missing members may have data, so a shorter wait is enough.
-        var isGraceOver = IncarnationRecord.IsFirstStart(Doubt) ? !NeedsAllFounders && _ticksInDoubt >= graceTicks / 2 : _ticksInDoubt >= graceTicks;
+        var isGraceOver = IncarnationRecord.IsFirstStart(Doubt) ? !NeedsAllInitialMembers && _ticksInDoubt >= graceTicks / 2 : _ticksInDoubt >= graceTicks;
         if (heard.Count < voters.Count && heard.Count - forgetful < majority && !(hasMajorityForgotten && isGraceOver))
         {
             return false;

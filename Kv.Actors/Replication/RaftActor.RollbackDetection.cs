@@ -223,14 +223,14 @@ internal sealed partial class RaftActor
         {
             _log.Warning(text, _rollbackDetector.Doubt, awaited);
         }
-        else if (_rollbackDetector.NeedsAllFounders && _setup.Member.Status.Lineage.WaitsForAllMembers)
+        else if (_rollbackDetector.NeedsAllInitialMembers && _setup.Member.Status.Lineage.WaitsForAllMembers)
         {
             _log.Warning(
                 "this member has restored a backup and waits for {0}, which may still have newer data. If they are gone for good, "
                 + "stop the other members and run kvactors recover --restore-from on each",
                 awaited);
         }
-        else if (_rollbackDetector.NeedsAllFounders && _rollbackDetector.Doubt == IncarnationRecord.FirstStart)
+        else if (_rollbackDetector.NeedsAllInitialMembers && _rollbackDetector.Doubt == IncarnationRecord.FirstStart)
         {
             _log.Info(
                 "this member has no data and waits for {0}. A new cluster begins when all its members have started. "

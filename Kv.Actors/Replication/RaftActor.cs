@@ -37,7 +37,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         _setup = setup;
         (JournalPluginId, SnapshotPluginId) = (setup.JournalId, setup.SnapshotStoreId);
         _core = new RaftCore(setup.Config with { Incarnation = setup.Incarnations.Current.Value }, setup.Random);
-        _rollbackDetector = new RollbackDetector(setup.Config.Id, setup.Incarnations, 2 * setup.Config.ElectionTicks) { NeedsAllFounders = setup.NeedsAllFounders };
+        _rollbackDetector = new RollbackDetector(setup.Config.Id, setup.Incarnations, 2 * setup.Config.ElectionTicks) { NeedsAllInitialMembers = setup.NeedsAllInitialMembers };
         _reads = new ReadIndexBatcher(setup.Incarnations.Current, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);
         _forwards = new ForwardWindow(setup.Config.MaxInflightBytes, setup.Member.Waiting.Contains);

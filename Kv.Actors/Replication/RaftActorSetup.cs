@@ -67,7 +67,7 @@ internal sealed record RaftActorSetup(MemberState Member, SharedServices Shared,
     public bool IsCopy { get; init; }
 
     /// <summary>Whether a new cluster starts only when all its initial members have met.</summary>
-    public bool NeedsAllFounders { get; init; }
+    public bool NeedsAllInitialMembers { get; init; }
 
     /// <summary>Whether the wait for the first election is shortened once other members are heard from.</summary>
     public bool InitialElectionTickAdvance { get; init; }

@@ -61,7 +61,7 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         }
 
         client ??= _ownClient = new KvClient(new KvClientOptions { Endpoints = [.. _options.Endpoints] }, logs.CreateLogger<KvClient>());
-        _store = new ClientClusterStore(client, _nodes, Cluster.Judge.Store);
+        _store = new ClientClusterStore(client, _nodes, Cluster.Policy.Store);
     }
 
     /// <inheritdoc/>

@@ -15,7 +15,7 @@ namespace Kv.Hosting;
 internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSpan lease)
 {
     /// <summary>Receives the store, and reports why the node had to leave.</summary>
-    public JudgeActorSetup Judge { get; } = new(lease, TimeProvider.System) { IsApplication = true };
+    public MembershipPolicyActorSetup Policy { get; } = new(lease, TimeProvider.System) { IsApplication = true };
 
     /// <summary>Adds the configuration and the components that Akka creates by name.</summary>
     public void AddTo(AkkaConfigurationBuilder akka)
@@ -24,7 +24,7 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
             .AddHocon(ReferenceConfig.ClusterDefaults, HoconAddMode.Append)
             .AddHocon(ConfigurationFactory.ParseString("akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 60s"), HoconAddMode.Append)
             .AddSetup(new AkkaTransportSetup(streams, maxBytes))
-            .AddSetup(Judge);
+            .AddSetup(Policy);
     }
 
     /// <summary>Checks that the application's configuration does not conflict with the store's control of the cluster.</summary>
@@ -48,13 +48,13 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
         }
 
         // A node can only rejoin as a new process. A failure exit code makes the service manager restart it.
-        _ = Judge.Left.Task.ContinueWith(static _ => Environment.ExitCode = 1, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        _ = Policy.Left.Task.ContinueWith(static _ => Environment.ExitCode = 1, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     /// <summary>Waits until the actor system has terminated, then notifies the other nodes.</summary>
     public async Task LeaveAsync(ActorSystem system)
     {
         await system.WhenTerminated.ConfigureAwait(false);
-        await Judge.ReleaseAsync().ConfigureAwait(false);
+        await Policy.ReleaseAsync().ConfigureAwait(false);
     }
 }

@@ -223,7 +223,7 @@ internal sealed class EmbeddedMember
         : KvNode.StartAsync(
             [_options.HoconOverlay, _options.HoconText, LoggersOfHost],
             _metrics,
-            host with { Akka = new AkkaSide(system, _streams!, _cluster.Judge, new LoggerFactorySetup(logs)) });
+            host with { Akka = new AkkaSide(system, _streams!, _cluster.Policy, new LoggerFactorySetup(logs)) });
 
     /// <summary>Passes the listeners' log lines on to the host's loggers.</summary>
     private sealed class HostLoggers(ILoggerFactory host) : ILoggerProvider

@@ -49,7 +49,7 @@ public sealed class HarmTests
         var processor = File.ReadLines("/proc/self/status").Single(static line => line.StartsWith("Cpus_allowed_list:", StringComparison.Ordinal)).Split('\t', '-', ',')[1];
         await using var server = await KvServer.StartUnderAsync(["taskset", "--cpu-list", processor], "--akka-cluster", "--hocon", hocon);
         using var client = new HttpClient { BaseAddress = new Uri(server.Url) };
-        var named = server.LogHasAsync("/user/extensions/Restless computes continuously and is throttled");
+        var named = server.LogHasAsync("computes continuously and is throttled");
         while (!named.IsCompleted)
         {
             using var put = await client.PostAsync("/v3/kv/put", new StringContent("{\"key\":\"YQ==\",\"value\":\"YQ==\"}"));
@@ -57,6 +57,7 @@ public sealed class HarmTests
         }
 
         await named;
+        Assert.Matches("/user/extensions/Restless(/child)? computes continuously", server.Log);
         Assert.Matches("\nkvactors_akka_held_turns_total [1-9]", await client.GetStringAsync("/metrics"));
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
         Assert.DoesNotContain("does not stop", server.Log, StringComparison.Ordinal);

@@ -50,11 +50,16 @@ public sealed class Endless : ReceiveActor
     public Endless() => Thread.Sleep(Timeout.Infinite);
 }
 
-/// <summary>Always has another message to handle.</summary>
+/// <summary>Always has another message to handle. So has its child, which makes them more than one processor's share.</summary>
 public sealed class Restless : ReceiveActor
 {
     public Restless()
     {
+        if (Self.Path.Name == nameof(Restless))
+        {
+            Context.ActorOf(Props.Create(() => new Restless()), "child");
+        }
+
         Receive<long>(count => Self.Tell(count + 1));
         Self.Tell(0L);
     }

@@ -28,13 +28,13 @@ internal sealed class AkkaClusterFeature(NodeParts node, AkkaClusterParts? parts
             _host = new AkkaClusterHost(parts, store, MemberPacer.Create(setup, node.System), setup.Shared.Clock, node.Logger(nameof(AkkaClusterHost)));
         }
 
-        setup.Host.Akka?.Judge.Pacer = MemberPacer.Create(setup, node.System);
+        setup.Host.Akka?.Policy.Pacer = MemberPacer.Create(setup, node.System);
     }
 
     /// <inheritdoc/>
     public override void AfterPublish()
     {
-        node.Setup.Host.Akka?.Judge.Store.TrySetResult(new MemberClusterStore(extensions.Services));
+        node.Setup.Host.Akka?.Policy.Store.TrySetResult(new MemberClusterStore(extensions.Services));
         _host?.Start(cluster =>
         {
             attach(cluster);

@@ -67,14 +67,14 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
     /// <summary>Runs one actor system until it ends, or the member stops.</summary>
     private async Task RunOnceAsync(Action<ActorSystem> started)
     {
-        var judge = new JudgeActorSetup(parts.Lease, clock) { Pacer = pacer };
-        var system = new ActorSystemImpl(parts.Name, parts.Config, ActorSystemSetup.Create(new AkkaTransportSetup(parts.Streams, parts.MaxBytes), judge));
+        var policy = new MembershipPolicyActorSetup(parts.Lease, clock) { Pacer = pacer };
+        var system = new ActorSystemImpl(parts.Name, parts.Config, ActorSystemSetup.Create(new AkkaTransportSetup(parts.Streams, parts.MaxBytes), policy));
         system.Start();
         try
         {
             System = system;
             started(system);
-            judge.Store.SetResult(store);
+            policy.Store.SetResult(store);
             await system.WhenTerminated.WaitAsync(_stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!system.WhenTerminated.IsCompleted)
             {
@@ -87,7 +87,7 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
             System = null;
             if (await TerminateAsync(system).ConfigureAwait(false))
             {
-                await judge.ReleaseAsync().ConfigureAwait(false);
+                await policy.ReleaseAsync().ConfigureAwait(false);
             }
         }
     }

@@ -66,14 +66,14 @@ public sealed class RestoreTests : IDisposable
     public async Task Three_members_start_from_one_file()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
-        await using (var old = await TestCluster.FoundAsync(hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
+        await using (var old = await TestCluster.BootstrapAsync(hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
         {
             await old.PutAsync(await old.LeaderAsync(), "kept", "yes");
             await UntilAsync(() => Directory.GetFiles(backups, "*-2.db").Length > 0);
         }
 
         var file = Directory.GetFiles(backups, "*-2.db")[0];
-        await using var restored = await TestCluster.FoundAsync(hocon: $"kv.cluster {{ restore-from = \"{file}\", restore-bump-revision = off }}", names: ["a", "b", "c"]);
+        await using var restored = await TestCluster.BootstrapAsync(hocon: $"kv.cluster {{ restore-from = \"{file}\", restore-bump-revision = off }}", names: ["a", "b", "c"]);
         Assert.Equal(3, await restored.PutAsync(await restored.LeaderAsync(), "more", "1"));
         Assert.All(restored.Nodes.Values, static node => Assert.Equal(3, node.PublishedState.Current.Members.Count));
     }

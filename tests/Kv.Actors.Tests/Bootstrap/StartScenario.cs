@@ -33,7 +33,7 @@ internal sealed class StartScenario
         Stored = new DiskFacts.StoredIdentity(null),
         Log = new DiskFacts.OpenedLog(),
         IsRejoining = false,
-        Backup = Usable(new RestorePlan { Backup = _backup, Damaged = [], Newer = [], Members = _initial.Founders, Token = "", Initial = _initial }),
+        Backup = Usable(new RestorePlan { Backup = _backup, Damaged = [], Newer = [], Members = _initial.InitialMembers, Token = "", Initial = _initial }),
         EarlierBackups = new DiskFacts.FoundBackups(null),
     };
 
@@ -90,7 +90,7 @@ internal sealed class StartScenario
 
     /// <summary>The member list of a cluster. In a running one, b and c have served and a has not.</summary>
     private static PeerMessage.MemberListResponse Answer(Lineage lineage, bool isRunning) =>
-        new([.. _initial.Founders.Select(member => isRunning && member.Name != "a" ? Served(member) : member)], [], 1)
+        new([.. _initial.InitialMembers.Select(member => isRunning && member.Name != "a" ? Served(member) : member)], [], 1)
         {
             Cluster = _initial.Cluster,
             SenderLineage = lineage,

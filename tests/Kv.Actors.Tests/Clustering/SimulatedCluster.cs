@@ -355,12 +355,12 @@ internal sealed class SimulatedCluster
             (Runs, Self, _fence) = (true, ++cluster._nextUid, new ClusterFence());
             cluster._addresses[Self] = _address;
             (_welcome, _attempt) = (null, 0);
-            Judge();
+            CreatePolicy();
             Known.Clear();
             Removed.Clear();
         }
 
-        private void Judge() => _policy = new MembershipPolicy(new ClusterNode(_address, Self) { System = "kv", Akka = "1", Attempt = _attempt });
+        private void CreatePolicy() => _policy = new MembershipPolicy(new ClusterNode(_address, Self) { System = "kv", Akka = "1", Attempt = _attempt });
 
         /// <summary>Any admission from now on is ignored.</summary>
         private void RestartJoin(string reason)
@@ -372,7 +372,7 @@ internal sealed class SimulatedCluster
             }
 
             (_lease, _welcome, _fence, _attempt) = (null, null, new ClusterFence(), _attempt + 1);
-            Judge();
+            CreatePolicy();
         }
 
         private void Leave(string reason)

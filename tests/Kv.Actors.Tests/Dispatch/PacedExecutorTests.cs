@@ -33,7 +33,7 @@ public sealed class PacedExecutorTests : IDisposable
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local, actor.default-dispatcher.executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors" }
             own-thread.executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
             """).WithFallback(ReferenceConfig.ClusterRequirements);
-        _system = ActorSystem.Create("paced", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new JudgeActorSetup(TimeSpan.FromSeconds(3), _clock) { Pacer = pacer }));
+        _system = ActorSystem.Create("paced", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new MembershipPolicyActorSetup(TimeSpan.FromSeconds(3), _clock) { Pacer = pacer }));
     }
 
     public void Dispose()

@@ -25,7 +25,7 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
     [Fact]
     public async Task When_the_event_quota_is_used_up_events_are_rejected_and_other_writes_continue()
     {
-        _cluster = await TestCluster.FoundAsync(hocon: "kv.events.quota-bytes = 64 KiB", names: ["a"]);
+        _cluster = await TestCluster.BootstrapAsync(hocon: "kv.events.quota-bytes = 64 KiB", names: ["a"]);
         var (node, answer) = (_cluster["a"], "");
         var cart = Start(node.System, "cart");
         while (!answer.StartsWith("rejected", StringComparison.Ordinal))
@@ -44,7 +44,7 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
     [Fact]
     public async Task Actors_with_events_in_the_local_log_of_a_member_keep_using_it()
     {
-        _cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        _cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         foreach (var name in new[] { "a", "b" })
         {
             var old = Start(_cluster[name].System, "ledger", ReferenceConfig.JournalId, ReferenceConfig.SnapshotStoreId);
@@ -72,7 +72,7 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
 
     protected override async Task<(ActorSystem One, ActorSystem Other)> StartAsync()
     {
-        _cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        _cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         return (_cluster["a"].System, _cluster["b"].System);
     }
 }

@@ -166,7 +166,7 @@ public sealed class ExtensionsTests : IDisposable
     [Fact]
     public async Task A_leader_only_extension_moves_with_leadership_and_releases_its_lease()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: Hocon("Holder"), names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: Hocon("Holder"), names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await UntilAsync(() => Get(cluster[leader], "holder") is not null);
         var (first, lease) = (Get(cluster[leader], "holder"), cluster[leader].Context.State.Get("holder")!.Value.Lease);
@@ -201,7 +201,7 @@ public sealed class ExtensionsTests : IDisposable
     [Fact]
     public async Task A_lease_that_cannot_be_renewed_is_lost_for_its_holder()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await using var lease = await cluster[leader].Context.HoldLeaseAsync(TimeSpan.FromSeconds(3));
         cluster.Isolate(leader);

@@ -12,7 +12,7 @@ public sealed class MessageTests
     [Fact]
     public async Task Extensions_of_two_members_send_each_other_their_own_marked_types()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, hocon: "kv.peer.extension-paths = [\"/user/counter\"]", names: ["a", "b"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, hocon: "kv.peer.extension-paths = [\"/user/counter\"]", names: ["a", "b"]);
         var (here, there) = (cluster["a"].System, cluster["b"].System);
         var (asker, counter) = (new Recorder(here), new Recorder(there, "counter"));
         var count = new Count("stock/", [1, 2], TimeSpan.FromSeconds(5), "k", asker.Ref);

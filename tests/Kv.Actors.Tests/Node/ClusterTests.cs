@@ -16,7 +16,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Three_members_elect_a_leader_and_each_serves_writes_and_linearizable_reads()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         await cluster.LeaderAsync();
         foreach (var name in (string[])["a", "b", "c"])
         {
@@ -35,7 +35,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task When_the_leader_is_gone_the_others_continue_and_it_catches_up_on_its_return()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "before", "1");
         cluster.Isolate(leader);
@@ -52,7 +52,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task A_member_that_restarts_needs_no_list_of_members()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var follower = cluster.Follower(leader);
         await cluster.PutAsync(leader, "k", "1");
@@ -67,7 +67,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Leadership_is_transferred_on_request_and_when_the_leader_stops()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var heir = cluster.Follower(leader);
         var target = cluster[heir].Status.Self;
@@ -84,7 +84,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Leases_are_renewed_and_queried_through_any_member()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var follower = cluster.Follower(leader);
         var grant = await cluster[follower].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
@@ -102,7 +102,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task A_member_that_has_just_lost_leadership_does_not_report_a_live_lease_as_unknown()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         Assert.Equal(KvError.NotLeader, (await cluster[cluster.Follower(leader)].Leases.TimeToLiveAsLeaderAsync(new LeaseId(7), withKeys: false)).Error);
@@ -114,7 +114,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task A_keep_alive_in_flight_during_a_leader_change_is_answered_by_the_new_leader()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         var (old, next) = (cluster[leader].Status.Self, cluster[cluster.Follower(leader)].Status.Self);
@@ -146,7 +146,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task No_member_renews_a_lease_once_any_member_has_answered_its_revocation()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         string[] all = ["a", "b", "c"];
         for (var id = 1; id <= 60; id++)
@@ -169,7 +169,7 @@ public sealed class ClusterTests
     public async Task The_remaining_ttl_of_a_lease_survives_a_leader_change_only_with_checkpoints(bool checkpoints)
     {
         const int ElectionSeconds = 1;
-        await using var cluster = await TestCluster.FoundAsync(hocon: checkpoints ? "kv.lease { checkpoint = true, checkpoint-interval = 1s }" : "", names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: checkpoints ? "kv.lease { checkpoint = true, checkpoint-interval = 1s }" : "", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(8, 60));
@@ -197,7 +197,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task A_member_is_added_joins_by_its_urls_and_is_removed_for_good()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "k", "1");
         var added = new ClusterMember(new NodeId(0xd), "", [cluster.Url("d")], [], IsLearner: false);
@@ -219,7 +219,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task A_follower_that_lags_beyond_the_log_gets_a_snapshot_and_restarts_from_it()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.raft.catch-up-entries = 10", names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.raft.catch-up-entries = 10", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var follower = cluster.Follower(leader);
         cluster.Isolate(follower);
@@ -246,7 +246,7 @@ public sealed class ClusterTests
     [InlineData(true)]
     public async Task An_interrupted_or_damaged_snapshot_transfer_still_completes(bool damage)
     {
-        await using var cluster = await TestCluster.FoundAsync(
+        await using var cluster = await TestCluster.BootstrapAsync(
             hocon: "kv { raft.catch-up-entries = 10, peer { snapshot-chunk-bytes = 4096, snapshot-window-chunks = 2 } }", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var follower = cluster.Follower(leader);
@@ -275,7 +275,7 @@ public sealed class ClusterTests
     [Fact]
     public async Task Without_a_majority_nothing_is_acknowledged_and_every_caller_fails_in_time()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         foreach (var name in cluster.Nodes.Keys)
         {

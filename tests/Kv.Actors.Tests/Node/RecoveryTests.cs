@@ -52,7 +52,7 @@ public sealed class RecoveryTests
     [Fact]
     public async Task A_member_that_is_not_in_the_backup_does_not_restore_it_unless_all_members_are_told_to()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a"]);
         await cluster.PutAsync("a", "k", "saved");
         var backup = await cluster.BackUpAsync("a");
         await cluster.StopAllAsync();
@@ -72,7 +72,7 @@ public sealed class RecoveryTests
     [InlineData(false)]
     public async Task A_removed_member_continues_alone_and_its_cluster_grows_again(bool byCommand)
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b"]);
         await cluster.PutAsync("b", "k", "last copy");
         var removed = cluster["b"].Status.Self;
         await cluster.ChangeAsync("a", ConfChangeMapper.Encode(new MemberChange.Remove(removed)));
@@ -97,7 +97,7 @@ public sealed class RecoveryTests
     [Fact]
     public async Task A_member_that_was_replaced_while_it_was_down_ends_so_that_a_restart_repairs_it()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         var id = cluster["c"].Status.Self;
         await cluster.StopAsync("c");
         await cluster.ChangeAsync("a", ConfChangeMapper.Encode(new MemberChange.Remove(id)));
@@ -133,7 +133,7 @@ public sealed class RecoveryTests
     [Fact]
     public async Task A_crash_at_any_point_of_a_restore_keeps_the_old_data_whole()
     {
-        await using var origin = await TestCluster.FoundAsync(names: ["a"]);
+        await using var origin = await TestCluster.BootstrapAsync(names: ["a"]);
         var backup = await File.ReadAllBytesAsync(await origin.BackUpAsync("a"), TestContext.Current.CancellationToken);
         string[] files = ["/data/member/snap/1.db", "/data/member/wal/0000000000000001.kvwal", "/data/member/wal/0000000000000002.kvwal", "/data/member/kvactors-run"];
         var hocon = origin.HoconOf("a", ["a"], more: $"kv.data-dir = \"/data\"\n{ClusterPast.RestoreFrom("/data/backup.db")}");
@@ -174,7 +174,7 @@ public sealed class RecoveryTests
     [InlineData(true)]
     public async Task After_a_crash_at_any_point_of_a_restore_or_a_put_back_the_original_data_comes_back(bool crashesInPutBack)
     {
-        await using var origin = await TestCluster.FoundAsync(names: ["a"]);
+        await using var origin = await TestCluster.BootstrapAsync(names: ["a"]);
         var backup = await File.ReadAllBytesAsync(await origin.BackUpAsync("a"), TestContext.Current.CancellationToken);
         var identity = IdentityFile.Read(PhysicalDisk.Instance, origin["a"].Settings.DataDir)!;
         string[] files = ["/data/member/snap/1.db", "/data/member/wal/0000000000000001.kvwal", "/data/member/wal/0000000000000002.kvwal"];
@@ -217,7 +217,7 @@ public sealed class RecoveryTests
     [Fact]
     public async Task A_restore_is_undone_by_putting_the_data_back()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a"]);
         var backup = await cluster.BackUpAsync("a");
         await cluster.PutAsync("a", "k", "not in the backup");
         await cluster.StopAllAsync();

@@ -17,7 +17,7 @@ public sealed class RemoteClusterTests
     [Fact]
     public async Task Members_elect_a_leader_accept_writes_survive_losing_one_member_and_take_it_back()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         foreach (var name in (string[])["a", "b", "c"])
         {
@@ -38,7 +38,7 @@ public sealed class RemoteClusterTests
     [Fact]
     public async Task A_member_joins_with_large_values_by_snapshot_and_is_removed_again()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, hocon: "kv.raft.catch-up-entries = 10", names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, hocon: "kv.raft.catch-up-entries = 10", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var big = new string('x', 1_000_000);
         for (var i = 0; i < 40; i++)
@@ -80,7 +80,7 @@ public sealed class RemoteClusterTests
     [Fact]
     public async Task Many_large_writes_at_once_are_answered_by_whichever_member_is_asked()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: ["a", "b", "c"]);
         var follower = cluster.Follower(await cluster.LeaderAsync());
         var value = new string('x', 1_000_000);
         var puts = Enumerable.Range(0, 60).Select(i => cluster[follower].ProposeAsync<PutResponse>(Put($"k{i}", value))).ToArray();
@@ -91,7 +91,7 @@ public sealed class RemoteClusterTests
     [Fact]
     public async Task The_actor_systems_of_the_members_form_one_cluster_and_exchange_heartbeats()
     {
-        await using var cluster = await TestCluster.FoundAsync(
+        await using var cluster = await TestCluster.BootstrapAsync(
             remote: true, hocon: "akka { loggers = [], loglevel = DEBUG, actor.provider = cluster, cluster.debug.verbose-heartbeat-logging = on }", names: ["a", "b", "c"]);
         var heard = cluster.Nodes.Values.Select(static node =>
         {
@@ -107,7 +107,7 @@ public sealed class RemoteClusterTests
     [Fact]
     public async Task Without_an_extension_no_member_starts_akka_s_remoting()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: ["a"]);
         Assert.IsType<LocalActorRefProvider>(((ExtendedActorSystem)cluster["a"].System).Provider);
     }
 

@@ -19,7 +19,7 @@ public sealed class SplitTests
     [Fact]
     public async Task A_stale_member_is_refused_by_a_restored_cluster_and_cannot_end_it()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: _names);
         await cluster.PutAsync("a", "k", "saved");
         foreach (var name in (string[])["a", "b"])
         {
@@ -50,7 +50,7 @@ public sealed class SplitTests
     [Fact]
     public async Task A_second_restore_of_one_backup_is_another_lineage_with_higher_revisions()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(names: _names);
         await cluster.PutAsync("a", "k", "saved");
         var backup = await cluster.BackUpAsync("a");
         await cluster.StopAllAsync();
@@ -112,7 +112,7 @@ public sealed class SplitTests
     [Fact]
     public async Task A_backup_in_an_old_flag_does_not_replace_a_cluster_that_can_continue()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a"]);
         var flag = ClusterPast.RestoreFrom(await cluster.BackUpAsync("a"));
         await cluster.GrowAsync("b");
         await cluster.GrowAsync("c");
@@ -132,7 +132,7 @@ public sealed class SplitTests
     [Fact]
     public async Task A_volume_from_before_the_cluster_grew_stops_also_after_its_member_was_replaced()
     {
-        await using var cluster = await TestCluster.FoundAsync(remote: true, names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: ["a"]);
         await cluster.StopAsync("a");
         (await Command.RunAsync("cp", ["-a", cluster.PathOf("a"), cluster.PathOf("old")])).Succeeded();
         await cluster.StartAsync("a");
@@ -152,7 +152,7 @@ public sealed class SplitTests
     [Fact]
     public async Task A_majority_that_returns_after_a_recovery_stops()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(names: _names);
         var seen = await cluster.PutAsync("a", "k", "kept");
         await cluster.StopAllAsync();
         cluster.Recovery("a").ForceNewCluster();
@@ -172,7 +172,7 @@ public sealed class SplitTests
     [Fact]
     public async Task A_member_that_joins_again_without_its_data_waits_for_the_one_that_knows_it()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b"]);
         await cluster.AddAsync("c");
         await cluster.ConvergedAsync();
         await cluster.StopAsync("b");
@@ -193,7 +193,7 @@ public sealed class SplitTests
     /// <summary>A cluster of three that began with a, which has lost its volume.</summary>
     private static async Task<TestCluster> GrownAsync()
     {
-        var cluster = await TestCluster.FoundAsync(hocon: Managed, names: ["a"]);
+        var cluster = await TestCluster.BootstrapAsync(hocon: Managed, names: ["a"]);
         await cluster.PutAsync("a", "k", "kept");
         await cluster.GrowAsync("b");
         await cluster.GrowAsync("c");

@@ -24,7 +24,7 @@ public sealed class StrangerTests
     public async Task Nothing_that_a_stranger_sends_stops_a_node_or_a_part_of_it()
     {
         var port = FreePorts.Next();
-        await using var cluster = await TestCluster.FoundAsync(remote: true, hocon: DotNetty(port), names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, hocon: DotNetty(port), names: ["a"]);
         var node = cluster["a"];
         Assert.ThrowsAny<SerializationException>(() => ((ExtendedActorSystem)node.System).Serialization.Serialize(new Nonsense()));
         var listed = new Recorder(node.System, "listed");
@@ -63,7 +63,7 @@ public sealed class StrangerTests
     public async Task An_extension_actor_is_reachable_remotely_if_its_path_is_listed()
     {
         var port = FreePorts.Next();
-        await using var cluster = await TestCluster.FoundAsync(remote: true, hocon: DotNetty(port), names: ["a"]);
+        await using var cluster = await TestCluster.BootstrapAsync(remote: true, hocon: DotNetty(port), names: ["a"]);
         var system = cluster["a"].System;
         var (listed, unlisted) = (new Recorder(system, "listed"), new Recorder(system, "unlisted"));
         using var elsewhere = ActorSystem.Create("elsewhere", Hocon);

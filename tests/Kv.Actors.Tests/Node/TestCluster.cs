@@ -56,7 +56,7 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Bootstraps a cluster of these members and waits until all are published.</summary>
-    public static async Task<TestCluster> FoundAsync(bool remote = false, string hocon = "", params string[] names)
+    public static async Task<TestCluster> BootstrapAsync(bool remote = false, string hocon = "", params string[] names)
     {
         var cluster = new TestCluster(remote, hocon);
         try

@@ -277,7 +277,7 @@ public sealed class RollbackDetectorTests
     [Fact]
     public void Initial_members_start_without_a_missing_one_however_far_apart_they_start()
     {
-        var (a, b, c) = (Founder(1), Founder(2), Founder(3));
+        var (a, b, c) = (InitialNode(1), InitialNode(2), InitialNode(3));
         Wait(a, 10 * Grace);
         Assert.False(a.Peers.TryEndDoubt(a.Core, out _));
         ShakeHands(b, a);
@@ -442,7 +442,7 @@ public sealed class RollbackDetectorTests
     [Fact]
     public void Initial_members_that_need_all_others_wait_for_the_last_however_long_it_takes()
     {
-        var (a, b) = (Founder(1, needsAll: true), Founder(2, needsAll: true));
+        var (a, b) = (InitialNode(1, needsAll: true), InitialNode(2, needsAll: true));
         ShakeHands(a, b);
         for (var tick = 0; tick < 100 * Grace; tick++)
         {
@@ -450,11 +450,11 @@ public sealed class RollbackDetectorTests
             Assert.False(a.Peers.TryEndDoubt(a.Core, out _));
         }
 
-        ShakeHands(a, Founder(3, needsAll: true));
+        ShakeHands(a, InitialNode(3, needsAll: true));
         Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
     }
 
-    private static Node Founder(ulong id, bool needsAll = false) => new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart }, needsAll);
+    private static Node InitialNode(ulong id, bool needsAll = false) => new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart }, needsAll);
 
     private static IncarnationRecord Incarnations(params ulong[] incarnations) => IncarnationRecord.First(new Incarnation(1)) with { Incarnations = [.. incarnations] };
 
@@ -532,12 +532,12 @@ public sealed class RollbackDetectorTests
             Settle();
         }
 
-        public Node(ulong id, IncarnationRecord evidence, bool needsAllFounders = false)
+        public Node(ulong id, IncarnationRecord evidence, bool needsAllInitialMembers = false)
         {
             Core = new RaftCore(new RaftConfig { Id = id, Incarnation = evidence.Current.Value }, new Prng(id));
             Core.Bootstrap([.. _three.Voters.Select(static voter => (voter, default(ReadOnlyMemory<byte>)))]);
             Core.Start();
-            Peers = new RollbackDetector(id, evidence, Grace) { NeedsAllFounders = needsAllFounders };
+            Peers = new RollbackDetector(id, evidence, Grace) { NeedsAllInitialMembers = needsAllInitialMembers };
             Settle();
         }
 

@@ -14,7 +14,7 @@ public sealed class MembershipServiceTests
     [Fact]
     public async Task A_learner_is_added_by_any_member_and_promoted_through_a_follower_once_it_has_the_log()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: Lax, names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: Lax, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var follower = cluster.Follower(leader);
         await cluster.PutAsync(leader, "k", "v");
@@ -39,7 +39,7 @@ public sealed class MembershipServiceTests
     [Fact]
     public async Task A_member_that_is_removed_ends_and_can_never_start_again()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: Lax, names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: Lax, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var gone = cluster[cluster.Follower(leader)];
         var removed = await cluster[leader].Membership.RemoveAsync(gone.Status.Self);
@@ -56,7 +56,7 @@ public sealed class MembershipServiceTests
     [Fact]
     public async Task A_removed_leader_gives_up_leadership()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: Lax, names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: Lax, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var other = cluster.Follower(leader);
         Assert.Equal(KvError.None, (await cluster[other].Membership.RemoveAsync(cluster[leader].Status.Self)).Error);
@@ -70,7 +70,7 @@ public sealed class MembershipServiceTests
     [Fact]
     public async Task The_strict_check_is_on_by_default()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         Assert.Equal(KvError.Unhealthy, (await cluster[leader].Membership.AddAsync([cluster.Url("d")], isLearner: true)).Members.Error);
         Assert.Equal(KvError.Unhealthy, (await cluster[leader].Membership.RemoveAsync(cluster[leader].Status.Self)).Error);
@@ -80,7 +80,7 @@ public sealed class MembershipServiceTests
     [Fact]
     public async Task A_member_that_lost_its_quorum_continues_alone_when_forced()
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "k", "v");
         await cluster.ConvergedAsync();
@@ -107,7 +107,7 @@ public sealed class MembershipServiceTests
     [InlineData("existing")]
     public async Task A_member_that_lost_its_data_neither_bootstraps_again_nor_joins_under_its_old_id(string state)
     {
-        await using var cluster = await TestCluster.FoundAsync(names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster.ConvergedAsync();
         var lost = cluster.Follower(leader);
@@ -127,7 +127,7 @@ public sealed class MembershipServiceTests
     [Fact]
     public async Task A_removed_member_that_comes_without_data_is_told_how_to_join()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: Lax, names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: Lax, names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster.ConvergedAsync();
         var lost = cluster.Follower(leader);

@@ -24,7 +24,7 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
             // Drain the remaining items.
         }
 
-        Judge();
+        Verify();
     }
 
     private async Task AddAsync(int producer, CancellationToken stop)
@@ -94,7 +94,7 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
         }
     }
 
-    private void Judge()
+    private void Verify()
     {
         foreach (var twice in _taken.GroupBy(static taken => taken.Item).Where(static takes => takes.Count() > 1))
         {

@@ -17,11 +17,11 @@ public sealed class KvEndpointProviderTests(SharedServers servers)
         await using var first = Build(url, static services => services.AddKvRegistration("orders", "http://10.0.0.1:8080", "found/"));
         await using var second = Build(url, static services => services.AddKvRegistration("orders", "10.0.0.2:8081", "found/"));
         await StartAsync(first);
-        await FoundAsync(resolver, "http://10.0.0.1:8080/");
+        await BootstrapAsync(resolver, "http://10.0.0.1:8080/");
         await StartAsync(second);
-        await FoundAsync(resolver, "10.0.0.2:8081", "http://10.0.0.1:8080/");
+        await BootstrapAsync(resolver, "10.0.0.2:8081", "http://10.0.0.1:8080/");
         await first.GetRequiredService<IHostedService>().StopAsync(default);
-        await FoundAsync(resolver, "10.0.0.2:8081");
+        await BootstrapAsync(resolver, "10.0.0.2:8081");
         await second.GetRequiredService<IHostedService>().StopAsync(default);
     }
 
@@ -36,7 +36,7 @@ public sealed class KvEndpointProviderTests(SharedServers servers)
     }
 
     /// <summary>Waits on the resolver's change tokens until the service has these endpoints.</summary>
-    private static async Task FoundAsync(ServiceEndpointResolver resolver, params string[] expected)
+    private static async Task BootstrapAsync(ServiceEndpointResolver resolver, params string[] expected)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         while (true)

@@ -221,7 +221,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
 
         machine.Kill();
         machine.Disk.PutBack(before, DataOf(machine), asFiles: false);
-        machine.Mended();
+        machine.Repaired();
         world.Trace?.Write($"n{machine.Number} has its disk again as it was");
         return true;
     }

@@ -166,7 +166,7 @@ internal sealed class SimMachine
     }
 
     /// <summary>Records that the disk is back in its state from before the data loss.</summary>
-    public void Mended()
+    public void Repaired()
     {
         if (Self is { } self)
         {

@@ -77,7 +77,7 @@ public sealed partial class RaftSimulation
             return;
         }
 
-        Network.Mend();
+        Network.Reconnect();
         var ids = _nodes.Keys.ToArray();
         switch (_faults.NextInt(4))
         {

@@ -43,12 +43,12 @@ public sealed class SimRaftNetwork(Prng random)
     }
 
     /// <summary>Restores all links.</summary>
-    public void Mend() => _cut.Clear();
+    public void Reconnect() => _cut.Clear();
 
     /// <summary>Turns off all faults.</summary>
     public void Heal()
     {
-        Mend();
+        Reconnect();
         (Drop, Duplicate, Late) = (0, 0, 0);
     }
 

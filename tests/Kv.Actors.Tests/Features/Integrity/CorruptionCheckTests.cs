@@ -14,7 +14,7 @@ public sealed class CorruptionCheckTests
     [Fact]
     public async Task A_diverged_member_reports_it_before_it_serves()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.corruption.initial-check = true", names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.corruption.initial-check = true", names: ["a", "b", "c"]);
         await cluster.PutAsync("a", "k", "v");
         await cluster.ConvergedAsync();
         Assert.Null(await cluster["a"].FindInconsistencyAsync().WaitAsync(TestCluster.Patience));
@@ -27,7 +27,7 @@ public sealed class CorruptionCheckTests
     [InlineData("compaction-check = true, compaction-check-interval = 200ms", true)]
     public async Task The_leader_raises_the_alarm_for_a_diverged_member_and_writes_stop(string hocon, bool compacts)
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: $"kv.corruption {{ {hocon} }}", names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: $"kv.corruption {{ {hocon} }}", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         var revision = await cluster.PutAsync(leader, "k", "v");
         var corrupt = cluster.Follower(leader);
@@ -46,7 +46,7 @@ public sealed class CorruptionCheckTests
     public async Task In_a_managed_cluster_a_diverged_member_fetches_the_data_of_the_others()
     {
         string[] names = ["a", "b", "c"];
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv { cluster.manage = on, corruption.check-interval = 200ms }", names: names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv { cluster.manage = on, corruption.check-interval = 200ms }", names: names);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "k", "v");
         var (corrupt, id) = (cluster.Follower(leader), cluster[cluster.Follower(leader)].Status.Self);
@@ -66,7 +66,7 @@ public sealed class CorruptionCheckTests
     public async Task A_value_that_has_changed_in_one_member_s_memory_is_found(bool isManaged)
     {
         string[] names = ["a", "b", "c"];
-        await using var cluster = await TestCluster.FoundAsync(hocon: $"kv.cluster.manage = {(isManaged ? "on" : "off")}", names: names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: $"kv.cluster.manage = {(isManaged ? "on" : "off")}", names: names);
         var leader = await cluster.LeaderAsync();
         for (var i = 0; i < 20; i++)
         {

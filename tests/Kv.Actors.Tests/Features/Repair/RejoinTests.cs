@@ -22,7 +22,7 @@ public sealed class RejoinTests
     [InlineData("damaged")]
     public async Task A_member_without_usable_data_gets_a_new_id_the_data_and_its_vote(string data)
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "before", "1");
         var lost = cluster.Follower(leader);
@@ -57,7 +57,7 @@ public sealed class RejoinTests
     [InlineData(false)]
     public async Task A_member_without_data_that_gets_no_answer_at_first_does_not_continue_under_its_old_id(bool isManaged)
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: $"kv.cluster.manage = {(isManaged ? "on" : "off")}", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: $"kv.cluster.manage = {(isManaged ? "on" : "off")}", names: _names);
         var leader = await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "before", "1");
         var lost = cluster.Follower(leader);
@@ -85,7 +85,7 @@ public sealed class RejoinTests
     [Fact]
     public async Task A_learner_that_has_lost_its_data_stays_a_learner()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         var leader = await cluster.LeaderAsync();
         await TestCluster.UntilAsync(() => cluster[leader].Membership.CheckAdd(isLearner: true) == KvError.None);
         var (_, id) = await cluster[leader].Membership.AddAsync([cluster.Url("d")], isLearner: true);
@@ -102,7 +102,7 @@ public sealed class RejoinTests
     [Fact]
     public async Task A_member_that_was_removed_stays_out()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         var leader = await cluster.LeaderAsync();
         var removed = cluster.Follower(leader);
         var id = cluster[removed].Status.Self;
@@ -118,7 +118,7 @@ public sealed class RejoinTests
     [Fact]
     public async Task A_cluster_that_lacks_members_does_not_readmit_a_member_that_an_operator_removed()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster { manage = on, size = 3, strict-reconfig-check = off }", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster { manage = on, size = 3, strict-reconfig-check = off }", names: _names);
         var leader = await cluster.LeaderAsync();
         var removed = cluster.Follower(leader);
         await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.DataVersion >= DataVersion.RemembersRemovals);
@@ -150,7 +150,7 @@ public sealed class RejoinTests
     [Fact]
     public async Task A_majority_without_data_does_not_bootstrap_an_empty_cluster()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         await cluster.PutAsync(await cluster.LeaderAsync(), "before", "1");
         foreach (var name in _names)
         {
@@ -197,7 +197,7 @@ public sealed class RejoinTests
     [Fact]
     public async Task Data_of_another_member_or_cluster_is_refused_and_left_unchanged()
     {
-        await using var cluster = await TestCluster.FoundAsync(hocon: "kv.cluster.manage = on", names: _names);
+        await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         await cluster.StartAsync("x", ["x"]);
         await cluster.PutAsync("x", "k", "v");
         await cluster.StopAsync("x");
