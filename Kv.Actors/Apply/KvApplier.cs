@@ -19,7 +19,6 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
     public MvccStore Store => store;
 
     /// <summary>Puts a key. Errors: <see cref="KvError.LeaseNotFound"/>, <see cref="KvError.KeyNotFound"/>.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="isAwaited">Whether a caller waits for the response; if not, no values are read for it.</param>
     public Outcome<PutResponse> Apply(PutRequest request, bool isAwaited = true)
     {
@@ -43,13 +42,13 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
         ArgumentNullException.ThrowIfNull(request);
         var txn = store.BeginTxn();
         var deleted = DeleteRange(txn, request);
-        var response = new DeleteRangeResponseEncoder(new ResponseHeader { Revision = txn.CurrentRevision }, deleted.Kvs.Length, request.PrevKv ? deleted : null);
+        var response = new DeleteRangeResponseEncoder(
+            new ResponseHeader { Revision = txn.CurrentRevision }, deleted.Kvs.Length, request.PrevKv ? deleted : null);
         txn.End();
         return response;
     }
 
     /// <summary>Runs a transaction. Errors: those of its puts, and <see cref="KvError.FutureRev"/> and <see cref="KvError.Compacted"/> of its ranges.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="isAwaited">Whether a caller waits for the response; if not, it has no keys and values.</param>
     public Outcome<TxnResponse> Apply(TxnRequest request, bool isAwaited = true)
     {
@@ -121,7 +120,9 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(request);
-        return state is MvccRoot { IsPartial: true } ? KvError.TakeoverCopying : new TxnEvaluator(state, leases: null, isAwaited: true).Evaluate(request, put: null, delete: null);
+        return state is MvccRoot { IsPartial: true }
+            ? KvError.TakeoverCopying
+            : new TxnEvaluator(state, leases: null, isAwaited: true).Evaluate(request, put: null, delete: null);
     }
 
     /// <summary>Checks a put against the state: its lease exists, and so does the key whose value or lease it keeps.</summary>

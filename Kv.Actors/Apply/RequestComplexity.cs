@@ -3,7 +3,9 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Finds encoded requests whose parsing would take far more memory or time than their size suggests. Clients need no credentials to have them parsed.</summary>
+/// <summary>
+/// Finds encoded requests whose parsing would take far more memory or time than their size suggests. Clients need no credentials to have them parsed.
+/// </summary>
 /// <remarks>
 /// <code>
 ///  0a 00  0a 00  0a 00 …            a part of two bytes becomes an object of a hundred
@@ -50,7 +52,9 @@ public static class RequestComplexity
         }
     }
 
-    /// <summary>Whether a message, or one in it, has a field of a wire type that protobuf does not have. Its parser skips them where it skips unknown fields.</summary>
+    /// <summary>
+    /// Whether a message, or one in it, has a field of a wire type that protobuf does not have. Its parser skips them where it skips unknown fields.
+    /// </summary>
     public static bool HasBadWireType(ReadOnlyMemory<byte> message, MessageDescriptor type)
     {
         ArgumentNullException.ThrowIfNull(type);

@@ -32,10 +32,12 @@ public static class RequestText
             InternalRaftRequest.BodyOneofCase.DeleteRange => Append(text.Append("delete_range:<"), request.DeleteRange).Append("> "),
             InternalRaftRequest.BodyOneofCase.Txn => Append(text.Append("txn:"), request.Txn),
             InternalRaftRequest.BodyOneofCase.Compaction => text.Append(CultureInfo.InvariantCulture, $"compaction:<revision:{request.Compaction.Revision} > "),
-            InternalRaftRequest.BodyOneofCase.LeaseGrant => text.Append(CultureInfo.InvariantCulture, $"lease_grant:<ttl:{request.LeaseGrant.TTL}-second id:{request.LeaseGrant.ID:x16}>"),
+            InternalRaftRequest.BodyOneofCase.LeaseGrant =>
+                text.Append(CultureInfo.InvariantCulture, $"lease_grant:<ttl:{request.LeaseGrant.TTL}-second id:{request.LeaseGrant.ID:x16}>"),
             InternalRaftRequest.BodyOneofCase.LeaseRevoke => text.Append(CultureInfo.InvariantCulture, $"lease_revoke:<id:{request.LeaseRevoke.ID:x16}>"),
             InternalRaftRequest.BodyOneofCase.Alarm => text.Append(
-                CultureInfo.InvariantCulture, $"alarm:<action:{Upper(request.Alarm.Action)} memberID:{request.Alarm.MemberID} alarm:{Upper(request.Alarm.Alarm)} > "),
+                CultureInfo.InvariantCulture,
+                $"alarm:<action:{Upper(request.Alarm.Action)} memberID:{request.Alarm.MemberID} alarm:{Upper(request.Alarm.Alarm)} > "),
             _ => text.Append(Snake(request.BodyCase.ToString())).Append(":<>"),
         };
         return Bounded(text);
@@ -56,7 +58,9 @@ public static class RequestText
         foreach (var field in message.Descriptor.Fields.InFieldNumberOrder())
         {
             var value = field.Accessor.GetValue(message);
-            if (field.ContainingOneof is not null ? !field.Accessor.HasValue(message) : value is false or 0L or ByteString { IsEmpty: true } || (value is Enum && Convert.ToInt32(value, CultureInfo.InvariantCulture) == 0))
+            if (field.ContainingOneof is not null
+                ? !field.Accessor.HasValue(message)
+                : value is false or 0L or ByteString { IsEmpty: true } || (value is Enum && Convert.ToInt32(value, CultureInfo.InvariantCulture) == 0))
             {
                 continue;
             }
@@ -66,7 +70,9 @@ public static class RequestText
                 ("value", ByteString bytes) => text.Append(CultureInfo.InvariantCulture, $"value_size:{bytes.Length} "),
                 (var name, ByteString key) => Quote(text.Append(name).Append(':'), key),
                 (var name, bool) => text.Append(name).Append(":true "),
-                (var name, Enum number) => text.Append(name).Append(':').Append(field.EnumType.FindValueByNumber(Convert.ToInt32(number, CultureInfo.InvariantCulture)).Name).Append(' '),
+                (var name, Enum number) =>
+                    text.Append(name).Append(':')
+                        .Append(field.EnumType.FindValueByNumber(Convert.ToInt32(number, CultureInfo.InvariantCulture)).Name).Append(' '),
                 var (name, number) => text.Append(CultureInfo.InvariantCulture, $"{name}:{number} "),
             };
         }

@@ -21,7 +21,9 @@ public static class RequestValidation
     /// <summary>Checks the size of a request as it enters the log, header included: <see cref="KvError.RequestTooLarge"/> or none.</summary>
     public static KvError CheckSize(int bytes, int maxRequestBytes) => bytes > maxRequestBytes ? KvError.RequestTooLarge : KvError.None;
 
-    /// <summary>Checks the names of a user or role that is added, which become keys of the database file: <see cref="KvError.RequestTooLarge"/> or none.</summary>
+    /// <summary>
+    /// Checks the names of a user or role that is added, which become keys of the database file: <see cref="KvError.RequestTooLarge"/> or none.
+    /// </summary>
     /// <remarks>etcd does not check this: a longer name fails on each member when it is written, and ends the process.</remarks>
     public static KvError CheckName(InternalRaftRequest request)
     {

@@ -101,7 +101,6 @@ internal sealed class StateMachine
     /// Applies one request. The changes and the error are the same on every member, except for two errors of writes that were applied:
     /// <see cref="KvError.NoSpace"/>, from a member that is over its own quota, and <see cref="KvError.AnswerTooLarge"/>.
     /// </summary>
-    /// <param name="request">The request.</param>
     /// <param name="index">Index of its log entry, which tokens are derived from.</param>
     /// <param name="isAwaited">Whether a caller on this member waits for the response. If not, the response's values are not read.</param>
     public ApplyResult Apply(InternalRaftRequest request, ulong index = 0, bool isAwaited = true)
@@ -201,7 +200,8 @@ internal sealed class StateMachine
         {
             InternalRaftRequest.BodyOneofCase.ClusterVersionSet => request.ClusterVersionSet.Version == _clusterVersion,
             InternalRaftRequest.BodyOneofCase.MemberAttributes => _members.Find(new NodeId(request.MemberAttributes.MemberId)) is { } member
-                && member.Name == request.MemberAttributes.Name && member.DataVersion == VersionOf(request.MemberAttributes) && member.ClientUrls.SequenceEqual(request.MemberAttributes.ClientUrls),
+                && member.Name == request.MemberAttributes.Name && member.DataVersion == VersionOf(request.MemberAttributes)
+                && member.ClientUrls.SequenceEqual(request.MemberAttributes.ClientUrls),
             _ => false,
         };
     }

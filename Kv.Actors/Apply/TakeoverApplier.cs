@@ -42,7 +42,6 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
     }
 
     /// <summary>Applies a step.</summary>
-    /// <param name="step">The step.</param>
     /// <param name="id">Number of its request; a Begin step's also names the copy that it starts.</param>
     /// <param name="auth">Users and roles, which some steps replace.</param>
     /// <returns>None, or <see cref="KvError.TakeoverOutOfStep"/> when it does not fit.</returns>
@@ -51,7 +50,9 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
         ArgumentNullException.ThrowIfNull(step);
         switch (step.StepCase)
         {
-            case TakeoverStep.StepOneofCase.Begin when State.IsActive ? State.Source == step.Begin.SourceCluster : State.Phase == TakeoverPhase.None && IsEmpty(auth):
+            case TakeoverStep.StepOneofCase.Begin when State.IsActive
+                ? State.Source == step.Begin.SourceCluster
+                : State.Phase == TakeoverPhase.None && IsEmpty(auth):
                 BeginCopy(id);                                 // the users of an earlier copy stay, and control access to this one
                 State = State with { Source = step.Begin.SourceCluster };
                 return KvError.None;
@@ -185,5 +186,6 @@ internal sealed class TakeoverApplier(KvApplier kv, LeaseTable leases)
         }
     }
 
-    private static AuthState UsersOf(TakeoverUsers? users) => users is null ? AuthState.Empty : AuthState.Load(users.Enabled, users.Revision, users.Users, users.Roles);
+    private static AuthState UsersOf(TakeoverUsers? users) =>
+        users is null ? AuthState.Empty : AuthState.Load(users.Enabled, users.Revision, users.Users, users.Roles);
 }

@@ -21,7 +21,7 @@ public static class TakeoverAuthPolicy
         var hasPermissions = ours.Roles.Values.Any(static role => role.KeyPermission.Count > 0);
         if (revision is null)
         {
-            return isLast ? ours.Users.Count > 0 : ours.IsEnabled && hasPermissions;       // it has permissions if an earlier final copy did not end the takeover
+            return isLast ? ours.Users.Count > 0 : ours.IsEnabled && hasPermissions;   // it has permissions if an earlier final copy did not end the takeover
         }
 
         var areLeftOut = ours.IsEnabled && !hasPermissions && ours.Roles.Keys.Any(static name => name != AuthState.Root);

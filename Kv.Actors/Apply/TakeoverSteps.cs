@@ -5,7 +5,9 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Creates the steps by which the content of an etcd database is replicated (<see cref="TakeoverApplier"/>), each small enough for an entry of the log.</summary>
+/// <summary>
+/// Creates the steps by which the content of an etcd database is replicated (<see cref="TakeoverApplier"/>), each small enough for an entry of the log.
+/// </summary>
 internal static class TakeoverSteps
 {
     /// <summary>The target size of one step's keys and values: large enough to amortize a sync, and small enough not to delay a heartbeat.</summary>
@@ -27,7 +29,10 @@ internal static class TakeoverSteps
         }
 
         var metadata = EtcdSchema.ReadMetadata(source);
-        yield return new TakeoverStep { Copied = new TakeoverCopied { Copy = copy, CompactRevision = metadata.CompactRevision, Users = UsersOf(metadata, withPermissions) } };
+        yield return new TakeoverStep
+        {
+            Copied = new TakeoverCopied { Copy = copy, CompactRevision = metadata.CompactRevision, Users = UsersOf(metadata, withPermissions) },
+        };
         foreach (var leases in Leases(metadata.Leases))
         {
             yield return leases;

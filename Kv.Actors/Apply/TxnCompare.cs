@@ -31,7 +31,10 @@ internal static class TxnCompare
 
     private static bool IsSatisfied(Compare compare, KeyVersion kv) => IsSatisfied(compare, Order(compare, kv));
 
-    /// <summary>Compares the stored with the given operand. If the request has an operand for another target, it counts as zero; with an unknown target the two count as equal.</summary>
+    /// <summary>
+    /// Compares the stored with the given operand. If the request has an operand for another target, it counts as zero; with an
+    /// unknown target the two count as equal.
+    /// </summary>
     private static int Order(Compare compare, KeyVersion? kv) => compare.Target switch
     {
         Compare.Types.CompareTarget.Version => (kv?.Version ?? 0).CompareTo(compare.Version),

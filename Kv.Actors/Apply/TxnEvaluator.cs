@@ -97,7 +97,8 @@ internal sealed class TxnEvaluator(IKvReader state, ILeaseAttachments? leases, b
             var error = op.RequestCase switch
             {
                 RequestOp.RequestOneofCase.RequestRange => NoteRange(op.RequestRange.Revision),
-                RequestOp.RequestOneofCase.RequestPut when leases is not null => KeepsMissingKey(op.RequestPut) ? KvError.KeyNotFound : KvApplier.CheckPut(state, leases, op.RequestPut),
+                RequestOp.RequestOneofCase.RequestPut when leases is not null =>
+                    KeepsMissingKey(op.RequestPut) ? KvError.KeyNotFound : KvApplier.CheckPut(state, leases, op.RequestPut),
                 RequestOp.RequestOneofCase.RequestDeleteRange => NoteDelete(op.RequestDeleteRange),
                 RequestOp.RequestOneofCase.RequestTxn => Check(op.RequestTxn),
                 _ => KvError.None,

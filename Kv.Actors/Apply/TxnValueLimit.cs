@@ -13,7 +13,10 @@ namespace Kv.Actors.Apply;
 /// </remarks>
 internal static class TxnValueLimit
 {
-    /// <summary>Whether the conditions over ranges may read more than <see cref="Limits.MaxTxnComparedBytes"/>. Stops counting at the limit; O(keys) for each such condition, without reading any value.</summary>
+    /// <summary>
+    /// Whether the conditions over ranges may read more than <see cref="Limits.MaxTxnComparedBytes"/>. Stops counting at the limit; O(keys) for each such
+    /// condition, without reading any value.
+    /// </summary>
     public static bool IsTooMuch(IKvReader state, TxnRequest request)
     {
         List<Compare>? compares = null;
@@ -26,7 +29,9 @@ internal static class TxnValueLimit
         var bytes = 0L;
         foreach (var compare in compares)
         {
-            if (state.Find(KvMapper.RangeOf(compare.Key, compare.RangeEnd), kv => (bytes += TxnCompare.NeedsValue(compare, kv) ? kv.ValueLength : 0) > Limits.MaxTxnComparedBytes) is not null)
+            if (state.Find(
+                KvMapper.RangeOf(compare.Key, compare.RangeEnd),
+                kv => (bytes += TxnCompare.NeedsValue(compare, kv) ? kv.ValueLength : 0) > Limits.MaxTxnComparedBytes) is not null)
             {
                 return true;
             }

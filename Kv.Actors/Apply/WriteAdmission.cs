@@ -6,7 +6,9 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>Decides which writes are refused: by an alarm, by the quota, or because another etcd is still the writer. Source: docs/reference/semantics/membership.md §6.</summary>
+/// <summary>
+/// Decides which writes are refused: by an alarm, by the quota, or because another etcd is still the writer. Source: docs/reference/semantics/membership.md §6.
+/// </summary>
 /// <remarks>
 /// The member that receives a request makes all these checks before it proposes. On apply, the quota refuses nothing, because quotas and sizes differ between
 /// members. A member that is over its quota applies the write like all others, and responds that there is no space.
@@ -14,7 +16,6 @@ namespace Kv.Actors.Apply;
 internal static class WriteAdmission
 {
     /// <summary>Returns the error that a request is refused with on every member, or none. CORRUPT takes precedence over NOSPACE.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="takeover">Whether another cluster is still the writer.</param>
     /// <param name="alarms">The alarms raised.</param>
     public static KvError Check(InternalRaftRequest request, TakeoverState takeover, AlarmSet alarms)
@@ -47,7 +48,10 @@ internal static class WriteAdmission
         }
     }
 
-    /// <summary>Whether a request would bring a member's store to its quota, so that the alarm must be raised. Persisted events do not count: see <see cref="IsOverEventQuota"/>.</summary>
+    /// <summary>
+    /// Whether a request would bring a member's store to its quota, so that the alarm must be raised. Persisted events do not count:
+    /// see <see cref="IsOverEventQuota"/>.
+    /// </summary>
     /// <param name="cost">What the request costs.</param>
     /// <param name="stats">Sizes of the store before it.</param>
     /// <param name="quotaBytes">Quota of the store; 0 or less is none.</param>
@@ -65,9 +69,11 @@ internal static class WriteAdmission
         cost.Persisted > 0 && stats.EventBytes + cost.Persisted > (cost.Events > 0 ? quotaBytes : quotaBytes + (quotaBytes / 8));
 
     /// <summary>Whether a request concerns only this cluster itself, and not the data that it copies.</summary>
-    private static bool IsOwn(InternalRaftRequest.BodyOneofCase body) => body is InternalRaftRequest.BodyOneofCase.Takeover or InternalRaftRequest.BodyOneofCase.Alarm
-        or InternalRaftRequest.BodyOneofCase.Authenticate or InternalRaftRequest.BodyOneofCase.MemberAttributes
-        or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet or InternalRaftRequest.BodyOneofCase.LineageSet;
+    private static bool IsOwn(InternalRaftRequest.BodyOneofCase body) =>
+        body is InternalRaftRequest.BodyOneofCase.Takeover or InternalRaftRequest.BodyOneofCase.Alarm
+            or InternalRaftRequest.BodyOneofCase.Authenticate or InternalRaftRequest.BodyOneofCase.MemberAttributes
+            or InternalRaftRequest.BodyOneofCase.ClusterVersionSet or InternalRaftRequest.BodyOneofCase.DowngradeInfoSet
+            or InternalRaftRequest.BodyOneofCase.LineageSet;
 
     private static long CostOf(InternalRaftRequest request) => request.BodyCase switch
     {

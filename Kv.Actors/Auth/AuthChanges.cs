@@ -32,7 +32,10 @@ internal static class AuthChanges
     {
         ArgumentNullException.ThrowIfNull(state);
         return state.IsEnabled
-            ? Changed(state, users: state.Users.SetItems(state.Users.Select(static user => KeyValuePair.Create(user.Key, user.Value with { Login = user.Value.Login.Renewed() })))).With(isEnabled: false)
+            ? Changed(
+                state, users: state.Users.SetItems(
+                    state.Users.Select(static user => KeyValuePair.Create(user.Key, user.Value with { Login = user.Value.Login.Renewed() }))))
+                    .With(isEnabled: false)
             : state;
     }
 
@@ -205,7 +208,8 @@ internal static class AuthChanges
         return role;
     }
 
-    private static AuthState Changed(AuthState state, ImmutableSortedDictionary<string, AuthUser>? users = null, ImmutableSortedDictionary<string, Role>? roles = null) =>
+    private static AuthState Changed(
+        AuthState state, ImmutableSortedDictionary<string, AuthUser>? users = null, ImmutableSortedDictionary<string, Role>? roles = null) =>
         state.With(revision: state.Revision + 1, users: users, roles: roles);
 
     /// <summary>Decodes the base64 bcrypt hash of a request; anything else becomes a hash that matches no password.</summary>

@@ -17,7 +17,8 @@ public sealed class AuthState
 
     /// <summary>The state of a new store: no users, auth disabled.</summary>
     public static readonly AuthState Empty = new(
-        false, 1, ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal), ImmutableSortedDictionary.Create<string, Role>(StringComparer.Ordinal));
+        false, 1, ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal),
+        ImmutableSortedDictionary.Create<string, Role>(StringComparer.Ordinal));
 
     /// <summary>Merged permissions by user, computed at a user's first request in this state and dropped with it.</summary>
     private readonly ConcurrentDictionary<string, KeyAccess> _accessOf = new(concurrencyLevel: 1, capacity: 7, StringComparer.Ordinal);
@@ -80,7 +81,6 @@ public sealed class AuthState
     }
 
     /// <summary>Finds the keys that a caller may access. One look-up, except for the first request of a user.</summary>
-    /// <param name="caller">The caller.</param>
     /// <param name="access">Set when there is no error.</param>
     /// <returns>None, <see cref="KvError.UserEmpty"/>, <see cref="KvError.AuthOldRevision"/> or <see cref="KvError.PermissionDenied"/>.</returns>
     public KvError FindAccess(AuthCaller caller, out KeyAccess access)
@@ -149,7 +149,8 @@ public sealed class AuthState
 
     /// <summary>Copies this state with the given parts changed.</summary>
     internal AuthState With(
-        bool? isEnabled = null, ulong? revision = null, ImmutableSortedDictionary<string, AuthUser>? users = null, ImmutableSortedDictionary<string, Role>? roles = null) =>
+        bool? isEnabled = null, ulong? revision = null, ImmutableSortedDictionary<string, AuthUser>? users = null,
+        ImmutableSortedDictionary<string, Role>? roles = null) =>
         new(isEnabled ?? IsEnabled, revision ?? Revision, users ?? Users, roles ?? Roles);
 
     private KeyAccess Merge(AuthUser user)
@@ -159,6 +160,7 @@ public sealed class AuthState
 
         // Exclude only the opposite type, because READWRITE counts as both.
         KeyRanges Of(Permission.Types.Type other) =>
-            KeyRanges.Union(permissions.Where(permission => permission.PermType != other && Enum.IsDefined(permission.PermType)).Select(PermissionRecords.RangeOf));
+            KeyRanges.Union(
+                permissions.Where(permission => permission.PermType != other && Enum.IsDefined(permission.PermType)).Select(PermissionRecords.RangeOf));
     }
 }

@@ -17,7 +17,6 @@ public static class RequestAccess
     /// not checked.
     /// </summary>
     /// <param name="state">The state at the request's place in the log.</param>
-    /// <param name="request">The request.</param>
     /// <param name="canWriteKeysOf">Whether every key on a lease may be written.</param>
     /// <returns>None, or <see cref="KvError.UserEmpty"/>, <see cref="KvError.AuthOldRevision"/>, <see cref="KvError.PermissionDenied"/>.</returns>
     public static KvError Check(AuthState state, InternalRaftRequest request, Func<LeaseId, KeyAccess, bool> canWriteKeysOf)
@@ -34,7 +33,6 @@ public static class RequestAccess
     /// </summary>
     /// <param name="state">A state that this member has applied, which may lack the newest permissions.</param>
     /// <param name="request">The request, still without a header.</param>
-    /// <param name="caller">The caller.</param>
     /// <returns>As <see cref="Check(AuthState, InternalRaftRequest, Func{LeaseId, KeyAccess, bool})"/>.</returns>
     public static KvError CheckProposal(AuthState state, InternalRaftRequest request, AuthCaller caller)
     {
@@ -53,7 +51,9 @@ public static class RequestAccess
             case InternalRaftRequest.BodyOneofCase.Txn:
             case InternalRaftRequest.BodyOneofCase.LeaseRevoke:
                 var error = state.FindAccess(caller, out var access);
-                return error != KvError.None || access.IsUnlimited || CanWrite(request, access, new LeaseChecks(canWriteKeysOf).CanWrite) ? error : KvError.PermissionDenied;
+                return error != KvError.None || access.IsUnlimited || CanWrite(request, access, new LeaseChecks(canWriteKeysOf).CanWrite)
+                    ? error
+                    : KvError.PermissionDenied;
             case InternalRaftRequest.BodyOneofCase.LeaseGrant:
                 return state.CheckUser(caller);
             case InternalRaftRequest.BodyOneofCase.Alarm when request.Alarm.Action == AlarmRequest.Types.AlarmAction.Get:

@@ -41,7 +41,6 @@ public sealed class SimpleTokens(TimeSpan life)
     /// <param name="hidden">The result of <see cref="Hide"/>.</param>
     /// <param name="index">The login's log index.</param>
     /// <param name="user">The user who logged in.</param>
-    /// <param name="now">The time.</param>
     public void Add(string hidden, ulong index, AuthUser user, MonotonicTime now)
     {
         ArgumentNullException.ThrowIfNull(user);
@@ -94,7 +93,6 @@ public sealed class SimpleTokens(TimeSpan life)
     /// <summary>Finds the user of a token and extends its lifetime; null if the token is unknown, expired or invalidated.</summary>
     /// <param name="token">The token as the client presented it.</param>
     /// <param name="state">The current users.</param>
-    /// <param name="now">The time.</param>
     public string? FindUser(string token, AuthState state, MonotonicTime now)
     {
         ArgumentNullException.ThrowIfNull(state);

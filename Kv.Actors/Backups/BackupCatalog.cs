@@ -3,8 +3,6 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Backups;
 
 /// <summary>The scheduled backups in a directory. Each file is read once, and again when it has changed. Not thread-safe.</summary>
-/// <param name="disk">The disk.</param>
-/// <param name="directory">The directory.</param>
 internal sealed class BackupCatalog(IDisk disk, string directory)
 {
     private Dictionary<string, Entry> _entries = [];
@@ -91,7 +89,6 @@ internal sealed class BackupCatalog(IDisk disk, string directory)
     }
 
     /// <summary>A file with the name of a scheduled backup.</summary>
-    /// <param name="Path">The file.</param>
     /// <param name="Name">The parts of its name.</param>
     /// <param name="Modified">Changes when the file is written to.</param>
     internal sealed record Entry(string Path, BackupFile Name, long Modified)

@@ -9,7 +9,8 @@ namespace Kv.Actors.Backups;
 ///  kvactors-cdf818194e3a8c32-20261224T030000Z-1234.db.part   being written, or left by a crash
 ///  kvactors-48276a8f75b6a087-20261224T030000Z-1234-0b3c5d7e.db   of a single member, with the first digits of its log's id
 /// </code>
-/// The content is that of <c>etcdctl snapshot save</c>. Single members with the same URLs, such as the default ones, have the same cluster id; their logs tell them apart.
+/// The content is that of <c>etcdctl snapshot save</c>. Single members with the same URLs, such as the default ones, have the same
+/// cluster id; their logs tell them apart.
 /// </remarks>
 /// <param name="Cluster">The cluster's id.</param>
 /// <param name="Taken">When the backup started, in UTC and whole seconds.</param>
@@ -25,7 +26,10 @@ internal readonly record struct BackupFile(ClusterId Cluster, DateTime Taken, lo
     private const string Prefix = "kvactors-", Suffix = ".db", TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
 
     /// <summary>Name of the file.</summary>
-    public string Name => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Cluster.Value:x16}-{Taken.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{Revision}{(Log.Length > 0 ? "-" : "")}{Log}{Suffix}");
+    public string Name =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Prefix}{Cluster.Value:x16}-{Taken.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{Revision}{(Log.Length > 0 ? "-" : "")}{Log}{Suffix}");
 
     /// <summary>Returns the short form of a log id that appears in a single member's backup names.</summary>
     public static string LogOf(Guid? log) => log is { } id ? id.ToString("N")[..LogDigits] : "";
@@ -35,9 +39,11 @@ internal readonly record struct BackupFile(ClusterId Cluster, DateTime Taken, lo
     {
         file = default;
         if (!name.StartsWith(Prefix, StringComparison.Ordinal) || !name.EndsWith(Suffix, StringComparison.Ordinal)
-            || name[Prefix.Length..^Suffix.Length].Split('-') is not [var cluster, var time, var revision, .. var log] || !(log is [] || log is [{ Length: LogDigits }])
+            || name[Prefix.Length..^Suffix.Length].Split('-') is not [var cluster, var time, var revision, .. var log]
+            || !(log is [] || log is [{ Length: LogDigits }])
             || !ulong.TryParse(cluster, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
-            || !DateTime.TryParseExact(time, TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var taken)
+            || !DateTime.TryParseExact(
+                time, TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var taken)
             || !long.TryParse(revision, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
             return false;

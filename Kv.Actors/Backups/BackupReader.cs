@@ -36,8 +36,6 @@ internal static class BackupReader
     }
 
     /// <summary>Reads the whole file from the disk: its checksum, then every record.</summary>
-    /// <param name="disk">The disk.</param>
-    /// <param name="path">The file.</param>
     /// <param name="pause">Called after each record; it may block to limit the load on the disk.</param>
     /// <returns>The number of records in all buckets, and of live keys.</returns>
     /// <exception cref="DamagedFileException">The file is damaged.</exception>

@@ -80,7 +80,6 @@ internal sealed class BackupSchedule(BackupSettings settings, TimeProvider clock
     }
 
     /// <summary>Records a backup that this member has written.</summary>
-    /// <param name="backup">The backup.</param>
     /// <param name="begun">When the backup started, in UTC.</param>
     /// <param name="took">How long that took.</param>
     public void Written(StoredBackup backup, DateTime begun, TimeSpan took)

@@ -9,7 +9,6 @@ namespace Kv.Actors.Backups;
 internal static class BackupSearch
 {
     /// <summary>Finds and verifies the backup to restore.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="from">A file of any name, or a directory of scheduled backups.</param>
     /// <param name="owner">The member. If the directory has no backups of this member, it is still used provided that all its backups have the same cluster
     /// id.</param>
@@ -61,7 +60,8 @@ internal static class BackupSearch
         RefuseDenied(Entries());
         if (latest.Count == 0)
         {
-            throw new InvalidDataException(string.Create(CultureInfo.InvariantCulture, $"there is no backup to restore: all {paths.Count} in {from} are damaged"));
+            throw new InvalidDataException(
+                string.Create(CultureInfo.InvariantCulture, $"there is no backup to restore: all {paths.Count} in {from} are damaged"));
         }
 
         if (Ambiguity(latest, usable) is { } ambiguity)
@@ -78,7 +78,6 @@ internal static class BackupSearch
     /// Lists the member's good backups that hold later data than <paramref name="backup"/>: a higher revision of its lineage, a lineage that replaces it,
     /// or an unrelated history that has data. Reads each of them in full.
     /// </summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="directory">The directory of scheduled backups; if it is an empty string or does not exist, there are none.</param>
     /// <param name="backup">The backup that is about to be restored.</param>
     /// <param name="owner">The member.</param>

@@ -43,7 +43,8 @@ internal sealed record BackupSurvey(IReadOnlyList<StoredBackup> Own, IReadOnlyLi
         var began = lineage.CreatedAt > 0 ? (Int128)DateTime.UnixEpoch.Ticks + ((Int128)lineage.CreatedAt * TimeSpan.TicksPerMillisecond) : long.MaxValue;
         began = own.Aggregate(began, static (first, backup) => Int128.Min(first, backup.Name.Taken.Ticks));
         bool IsNeighbor(BackupHistory history) =>
-            HasOtherLog(history.Newest) && history.Newest.Name.Taken.Ticks > began && history.Newest.Name.Taken <= now && !history.Lineage.Ancestors.Contains(lineage.Id);
+            HasOtherLog(history.Newest) && history.Newest.Name.Taken.Ticks > began && history.Newest.Name.Taken <= now
+                && !history.Lineage.Ancestors.Contains(lineage.Id);
         var others = rest.GroupBy(static backup => backup.Lineage.Id == 0 ? backup.Name.Log : "").SelectMany(BackupHistory.Of)
             .Where(history => !IsNeighbor(history)).ToLookup(history => history.Newest.IsReplacedBy(lineage));
         return new BackupSurvey([.. own.OrderByDescending(static backup => (backup.Position, backup.Name.Taken))], [.. others[true]], [.. others[false]]);

@@ -22,7 +22,6 @@ internal sealed class BackupWriter
     private readonly PartialBackups _parts;
 
     /// <summary>Creates a writer.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="settings">Directory, interval, and how many to keep.</param>
     /// <param name="owner">The member, with its cluster's id.</param>
     /// <param name="clock">Dates the backups.</param>

@@ -7,7 +7,6 @@ namespace Kv.Actors.Backups;
 /// A member holds the lock of <c>NAME.db.part.lock</c> while it writes and verifies <c>NAME.db.part</c>. A file is deleted only if its lock is free.
 /// Some file systems do not share locks between machines, so the file must also be ten minutes old and unchanged since the last poll.
 /// </remarks>
-/// <param name="disk">The disk.</param>
 /// <param name="directory">The directory of backups.</param>
 /// <param name="clock">The member's clock.</param>
 internal sealed class PartialBackups(IDisk disk, string directory, TimeProvider clock)

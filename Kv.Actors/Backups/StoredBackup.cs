@@ -3,7 +3,6 @@ using Kv.Actors.Membership;
 namespace Kv.Actors.Backups;
 
 /// <summary>A backup, as the content of its file describes it. Its checksum may not have been verified.</summary>
-/// <param name="Path">The file.</param>
 /// <param name="Revision">The store's revision.</param>
 /// <param name="Lineage">The history that it belongs to; <see cref="Lineage.None"/> for files of etcd and of release 0.1.0.</param>
 /// <param name="Members">The members of the cluster when it was written.</param>

@@ -76,7 +76,8 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
         }
     }
 
-    private async Task<(PeerMessage.MemberListResponse? Answer, MemberIdentity Initial)> CallPodsAsync(MemberIdentity initial, bool hasServed, TimeSpan patienceAlone)
+    private async Task<(PeerMessage.MemberListResponse? Answer, MemberIdentity Initial)> CallPodsAsync(
+        MemberIdentity initial, bool hasServed, TimeSpan patienceAlone)
     {
         var (wanted, reported) = (await size.ReadAsync(TimeSpan.Zero).ConfigureAwait(false), "");
         while (true)
@@ -102,7 +103,8 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
             if (silent.Length == 0)
             {
                 // A single pod leaves out the other initial members, but keeps the cluster id that the full list gives.
-                return (null, wanted.Count > 1 ? initial : initial with { InitialMembers = [initial.InitialMembers.First(member => member.Id == initial.Member)] });
+                return (
+                    null, wanted.Count > 1 ? initial : initial with { InitialMembers = [initial.InitialMembers.First(member => member.Id == initial.Member)] });
             }
 
             if (silent != reported)

@@ -14,7 +14,6 @@ namespace Kv.Actors.Bootstrap;
 /// <param name="Term">Term of that entry.</param>
 /// <param name="Revision">The store's revision.</param>
 /// <param name="Keys">Live keys.</param>
-/// <param name="Leases">Leases.</param>
 internal sealed record MigratedEtcdData(ulong Index, ulong Term, long Revision, long Keys, int Leases);
 
 /// <summary>
@@ -29,7 +28,6 @@ internal sealed record MigratedEtcdData(ulong Index, ulong Term, long Revision, 
 internal static class EtcdDataMigration
 {
     /// <summary>Converts the directory if etcd created it; null otherwise.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="settings">The settings, with the directory and the members of the cluster.</param>
     /// <param name="clock">Provides the checkpoint's timestamp.</param>
     /// <returns>A summary of the data taken over; null if there was none.</returns>

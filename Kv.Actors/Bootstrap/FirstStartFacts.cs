@@ -6,7 +6,9 @@ using Kv.Actors.Settings;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>Gathers the facts that only a member without data needs, from the backups and the other members. One method for each <see cref="StartStep"/>.</summary>
+/// <summary>
+/// Gathers the facts that only a member without data needs, from the backups and the other members. One method for each <see cref="StartStep"/>.
+/// </summary>
 internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, HostServices host, ILoggingAdapter log)
 {
     /// <summary>Asks the other members. It remembers the members that backups and answers have named.</summary>

@@ -17,17 +17,13 @@ public static class ForcedCluster
     public const string FileName = DataLayout.ForceDone;
 
     /// <summary>Makes the next start of a stopped member force a new cluster.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="lineage">Its first revision and the lineages that it replaces. etcd's flag sets neither.</param>
     internal static void Order(IDisk disk, KvSettings settings, Lineage lineage) =>
         SmallFile.Write(disk, OrderIn(settings), Encoding.UTF8.GetBytes($"next start\n{lineage.ToJson()}"));
 
     /// <summary>Returns the identity of a forced start. It has a new lineage, and a removed member gets a new id, because ids are never reused.</summary>
-    /// <param name="disk">The disk.</param>
-    /// <param name="settings">The settings.</param>
     /// <param name="identity">The stored identity.</param>
     /// <param name="basis">A random number.</param>
-    /// <param name="now">The time.</param>
     internal static MemberIdentity Begin(IDisk disk, KvSettings settings, MemberIdentity identity, ulong basis, DateTimeOffset now)
     {
         var ordered = Ordered(disk, settings);
@@ -39,12 +35,12 @@ public static class ForcedCluster
             return identity;
         }
 
-        var self = new ClusterMember(MemberIds.Added(settings.AdvertisePeerUrls, now.ToUnixTimeMilliseconds()), settings.Name, [.. settings.AdvertisePeerUrls], [], IsLearner: false);
+        var self = new ClusterMember(
+            MemberIds.Added(settings.AdvertisePeerUrls, now.ToUnixTimeMilliseconds()), settings.Name, [.. settings.AdvertisePeerUrls], [], IsLearner: false);
         return identity with { Member = self.Id, Removed = false, InitialMembers = [], Known = [self] };
     }
 
     /// <summary>Returns the settings for this start, in which <c>--force-new-cluster</c> is set only if it takes effect.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="settings">As configured.</param>
     /// <param name="warning">The warning that the flag is ignored; null if it is not.</param>
     internal static KvSettings Resolve(IDisk disk, KvSettings settings, out string? warning)
@@ -86,7 +82,9 @@ public static class ForcedCluster
         var path = OrderIn(settings);
         try
         {
-            return disk.FileExists(path) && Encoding.UTF8.GetString(SmallFile.Read(disk, path)).Split('\n', 2) is [_, var json] ? LineageJson.Parse(json) : Lineage.None;
+            return disk.FileExists(path) && Encoding.UTF8.GetString(SmallFile.Read(disk, path)).Split('\n', 2) is [_, var json]
+                ? LineageJson.Parse(json)
+                : Lineage.None;
         }
         catch (JsonException damaged)
         {

@@ -32,18 +32,19 @@ internal sealed class IncarnationFile : IDisposable
     public bool NoticesCopies { get; }
 
     /// <summary>Begins an incarnation: reads the previous record and writes the new one, which is durable when this returns.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="directory">The data directory, open.</param>
     /// <param name="isFirst">The member has no identity yet.</param>
     /// <param name="clock">Numbers the incarnation.</param>
     /// <param name="executor">Runs later writes of the record.</param>
     /// <param name="record">The record of this incarnation.</param>
-    public static IncarnationFile Begin(IDisk disk, DataDirectory directory, bool isFirst, TimeProvider clock, BackgroundExecutor executor, out IncarnationRecord record)
+    public static IncarnationFile Begin(
+        IDisk disk, DataDirectory directory, bool isFirst, TimeProvider clock, BackgroundExecutor executor, out IncarnationRecord record)
     {
         var path = DataLayout.PathOf(directory.Root, DataLayout.Incarnations);
         var besideLog = $"{directory.WalPath}/{DataLayout.Incarnations}";
         var previous = Read(disk, path, out var isCopied);
-        record = IncarnationRecord.Next(previous, Incarnation.From(clock), directory.MadeAt, isFirst, ReadIncarnation(disk, besideLog), IdentityOf(disk, besideLog), isCopied);
+        record = IncarnationRecord.Next(
+            previous, Incarnation.From(clock), directory.MadeAt, isFirst, ReadIncarnation(disk, besideLog), IdentityOf(disk, besideLog), isCopied);
         // In this order, a crash between any two writes is not mistaken for a rolled-back disk: see IncarnationRecord.LogIncarnation.
         SmallFile.Write(disk, path, record.ToJson);
         SmallFile.Write(disk, besideLog, Encoding.ASCII.GetBytes(record.Current.Value.ToString(CultureInfo.InvariantCulture)));
@@ -92,7 +93,10 @@ internal sealed class IncarnationFile : IDisposable
     private static FileIdentity IdentityOf(IDisk disk, string path) => disk.FileExists(path) ? disk.IdentityOf(path) : default;
 
     private static ulong ReadIncarnation(IDisk disk, string path) =>
-        disk.FileExists(path) && ulong.TryParse(Encoding.ASCII.GetString(SmallFile.Read(disk, path)), NumberStyles.None, CultureInfo.InvariantCulture, out var incarnation) ? incarnation : 0;
+        disk.FileExists(path)
+            && ulong.TryParse(Encoding.ASCII.GetString(SmallFile.Read(disk, path)), NumberStyles.None, CultureInfo.InvariantCulture, out var incarnation)
+            ? incarnation
+            : 0;
 
     /// <summary>Reads a record. A damaged record counts as missing, so the member asks the others how far its log had been.</summary>
     private static IncarnationRecord? Read(IDisk disk, string path, out bool isCopied)

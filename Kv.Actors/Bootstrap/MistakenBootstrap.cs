@@ -4,7 +4,9 @@ using Kv.Persistence.Wal;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>The marker file <see cref="DataLayout.MistakenBootstrap"/>: a member bootstrapped, and then learned that it had served before and lost its data.</summary>
+/// <summary>
+/// The marker file <see cref="DataLayout.MistakenBootstrap"/>: a member bootstrapped, and then learned that it had served before and lost its data.
+/// </summary>
 internal static class MistakenBootstrap
 {
     /// <summary>Writes the marker. The next start discards the bootstrap.</summary>

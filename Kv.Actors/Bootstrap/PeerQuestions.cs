@@ -45,7 +45,8 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     }
 
     /// <summary>Requests the member list; null if no member answers in time.</summary>
-    public Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout) => AskAsync(Question, static message => message is PeerMessage.MemberListResponse, timeout);
+    public Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout) =>
+        AskAsync(Question, static message => message is PeerMessage.MemberListResponse, timeout);
 
     /// <summary>Repeats a request until a message ends the wait or the timeout expires.</summary>
     /// <param name="ask">The question.</param>
@@ -54,7 +55,8 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     /// <returns>The member list that ended the wait; null if another kind of message did, or after the timeout.</returns>
     public async Task<PeerMessage.MemberListResponse?> AskAsync(PeerMessage.MemberListRequest ask, Predicate<PeerMessage> isEnough, TimeSpan timeout)
     {
-        var setup = new JoinActorSetup([.. _others], ask, transport, isEnough, host.Executor.Promise<PeerMessage.MemberListResponse?>(), host.Executor.Promise())
+        var setup = new JoinActorSetup(
+            [.. _others], ask, transport, isEnough, host.Executor.Promise<PeerMessage.MemberListResponse?>(), host.Executor.Promise())
         {
             MaxCallers = AsksCallers ? settings.Peers.MaxUnknownMembers : 0,
         };

@@ -10,7 +10,6 @@ namespace Kv.Actors.Bootstrap;
 /// Asks the cluster to admit a member without usable data, and waits until the leader has added a learner with a new id at its URL. The old id is
 /// removed, so its votes and acknowledgements no longer count.
 /// </summary>
-/// <param name="settings">The settings.</param>
 /// <param name="peers">Asks the other members.</param>
 /// <param name="host">The clock and the disk.</param>
 /// <param name="log">Gets the reason for each wait.</param>
@@ -40,26 +39,34 @@ internal sealed class Readmission(KvSettings settings, PeerQuestions peers, Host
         _leaderSeen = host.Clock.GetTimestamp();
         var ask = peers.Question with { Rejoins = true, Name = settings.Name, Cluster = old?.Cluster ?? default };
         var patience = settings.Size.IsGiven ? Timeout.InfiniteTimeSpan : _timeout;        // members join one at a time, and each first copies the data
-        var answer = await peers.AskAsync(ask, message => message is PeerMessage.MemberListResponse list && (IsUnrelated(list, old) || IsAdmitted(list)), patience)
+        var answer = await peers.AskAsync(
+            ask, message => message is PeerMessage.MemberListResponse list && (IsUnrelated(list, old) || IsAdmitted(list)), patience)
             .ConfigureAwait(false) ?? throw new InvalidDataException(
                 $"{reason}. The cluster has not admitted this member within {_timeout.TotalMinutes:0} minutes: {_wait}. To replace it by hand: "
                 + RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls));
         if (IsUnrelated(answer, old))
         {
             throw new InvalidDataException(
-                $"{reason}. The cluster of {Sender(answer)} was bootstrapped empty and does not have this member's data, which may be the last copy. Save it first: {save}. "
-                + $"To continue with it, stop that cluster and run kvactors recover here. To give it up: {RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}");
+                $"{reason}. The cluster of {Sender(answer)} was bootstrapped empty and does not have this member's data, which may be the last copy. "
+                + $"Save it first: {save}. "
+                + $"To continue with it, stop that cluster and run kvactors recover here. To give it up: "
+                + $"{RecoveryAdvice.SetAside(settings.DataDir, settings.WalDir, "replaced")}");
         }
 
         var self = MemberLists.FindSelf(answer, settings)!;
         log.Info("the cluster has admitted this member: its new id is {0}", self.Id);
-        return NewIdentity.FromAnswer(self, answer) with { Rejoined = true, StaysLearner = !settings.Size.IsGiven && ReadmissionMarkers.WasLearner(host.Disk, settings.DataDir) };
+        return NewIdentity.FromAnswer(self, answer) with
+        {
+            Rejoined = true,
+            StaysLearner = !settings.Size.IsGiven && ReadmissionMarkers.WasLearner(host.Disk, settings.DataDir),
+        };
     }
 
     private static bool IsUnrelated(PeerMessage.MemberListResponse answer, MemberIdentity? old) =>
         old is { Lineage.IsPending: false } && answer.SenderLineage.Origin == LineageOrigin.Bootstrap && !old.Lineage.Matches(answer.Lineage);
 
-    private static string Sender(PeerMessage.MemberListResponse answer) => answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Label ?? answer.From.ToString();
+    private static string Sender(PeerMessage.MemberListResponse answer) =>
+        answer.Members.FirstOrDefault(member => member.Id == answer.From)?.Label ?? answer.From.ToString();
 
     private bool IsAdmitted(PeerMessage.MemberListResponse answer)
     {

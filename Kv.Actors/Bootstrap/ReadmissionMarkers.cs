@@ -11,7 +11,9 @@ internal static class ReadmissionMarkers
     /// <summary>Whether <see cref="MarkLearner"/> was called, and the data has not been set aside since.</summary>
     public static bool WasLearner(IDisk disk, string dataDir) => disk.FileExists(DataLayout.PathOf(dataDir, DataLayout.Learner));
 
-    /// <summary>Records that a member without data asks to be admitted. After a crash, it must not mistake its new id for a learner added by an operator.</summary>
+    /// <summary>
+    /// Records that a member without data asks to be admitted. After a crash, it must not mistake its new id for a learner added by an operator.
+    /// </summary>
     public static void MarkRejoining(IDisk disk, string dataDir) =>
         WriteOnce(disk, DataLayout.PathOf(dataDir, DataLayout.Rejoining), "it has asked to be admitted\n"u8);
 

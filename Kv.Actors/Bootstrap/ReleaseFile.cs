@@ -23,9 +23,11 @@ internal static class ReleaseFile
         }
 
         var words = Encoding.UTF8.GetString(SmallFile.Read(disk, path)).Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
-        if (words is [var version, var release, ..] && int.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > DataVersion.Latest)
+        if (words is [var version, var release, ..] && int.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            && number > DataVersion.Latest)
         {
-            throw new InvalidDataException($"the data in {dataDir} need kvactors {release} or later, and this program is older: install that release again. Nothing was changed");
+            throw new InvalidDataException(
+                $"the data in {dataDir} need kvactors {release} or later, and this program is older: install that release again. Nothing was changed");
         }
     }
 

@@ -61,7 +61,6 @@ internal sealed record RestorePlan
         + string.Create(CultureInfo.InvariantCulture, $": {later.Path} (revision {later.Revision})");
 
     /// <summary>Finds the backup that the settings name, and chooses the members.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="settings">The member's settings.</param>
     /// <param name="current">The data that the restore replaces; null without any.</param>
     /// <exception cref="InvalidDataException">There is no backup, or it cannot be used; the message says why.</exception>
@@ -71,7 +70,8 @@ internal sealed record RestorePlan
         var owner = BackupOwner.Of(settings, MemberIds.Cluster(flagged.Select(static member => member.Id)));
         var (backup, damaged) = BackupSearch.Find(disk, settings.RestoreFrom, owner);
         var (saved, present) = (Voters(backup.Members), Voters(current?.Members ?? MemberSet.Empty));
-        var known = settings.InitialMembers.Concat(present).Concat(settings.RestoreMembers).SelectMany(static member => member.PeerUrls).Concat(settings.AdvertisePeerUrls);
+        var known = settings.InitialMembers.Concat(present).Concat(settings.RestoreMembers)
+            .SelectMany(static member => member.PeerUrls).Concat(settings.AdvertisePeerUrls);
         var isSamePlace = backup.Members.All.Any(member => member.IsAt(known));
         var usesSaved = isSamePlace && settings.RestoreMembers.Count == 0 && settings.Size.StatefulSet is not { Length: > 0 };
         var chosen = usesSaved ? saved : settings.RestoreMembers.Count > 0 ? settings.RestoreMembers : settings.InitialMembers;
@@ -96,7 +96,9 @@ internal sealed record RestorePlan
             Token = token,
             Initial = whyNot is null ? new MemberIdentity(self!.Id, cluster, members, []) : null,
             WhyNotHere = whyNot,
-            Note = usesSaved && !HaveSameUrls(saved, settings.InitialMembers) ? $"The members are those in the backup, not those in --initial-cluster. {Choose}" : null,
+            Note = usesSaved && !HaveSameUrls(saved, settings.InitialMembers)
+                ? $"The members are those in the backup, not those in --initial-cluster. {Choose}"
+                : null,
         };
     }
 
@@ -107,13 +109,15 @@ internal sealed record RestorePlan
     private static string? WhyNotByFlags(KvSettings settings, List<InitialMember> present) =>
         settings.Size.StatefulSet is { Length: > 0 } ? null
         : present.Count > 0 && !HaveSameUrls(present, settings.InitialMembers)
-            ? $"the backup is from other machines, and --initial-cluster is outdated: this member's data has the members {InitialCluster.Text(present)}. {Choose}"
+            ? $"the backup is from other machines, and --initial-cluster is outdated: "
+                + $"this member's data has the members {InitialCluster.Text(present)}. {Choose}"
         : settings.JoinsExistingCluster && present.Count == 0
             ? $"the backup is from other machines, and --initial-cluster-state is existing, so other members may have other flags. {Choose}"
         : null;
 
     private static List<InitialMember> Voters(MemberSet members) =>
-        [.. members.All.Where(static member => !member.IsLearner).Select(static member => new InitialMember(member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls))];
+        [.. members.All.Where(static member => !member.IsLearner)
+            .Select(static member => new InitialMember(member.Name.Length > 0 ? member.Name : $"{member.Id}", member.PeerUrls))];
 
     private static bool HaveSameUrls(IEnumerable<InitialMember> a, IEnumerable<InitialMember> b) =>
         a.SelectMany(static member => member.PeerUrls).ToHashSet(StringComparer.Ordinal).SetEquals(b.SelectMany(static member => member.PeerUrls));

@@ -43,14 +43,14 @@ internal sealed class RestoredBackup
     }
 
     /// <summary>Loads the backup of a plan that includes this member.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="plan">The backup and the members.</param>
     /// <param name="origin">Whether a start or an operator has requested the restore.</param>
     /// <param name="replaced">Lineages that this member had.</param>
     /// <param name="seenRevision">The highest revision that this member has had; the new revision is higher. Null keeps the backup's revision.</param>
     /// <param name="clock">For the revision bump.</param>
     /// <exception cref="InvalidDataException">The backup cannot be read; the message says why.</exception>
-    public static RestoredBackup Read(IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock)
+    public static RestoredBackup Read(
+        IDisk disk, RestorePlan plan, LineageOrigin origin, IReadOnlyList<Lineage> replaced, long? seenRevision, TimeProvider clock)
     {
         var (path, initial) = (plan.Backup.Path, plan.Initial ?? throw new ArgumentException(plan.WhyNotHere, nameof(plan)));
         InitialCheckpoint checkpoint;
@@ -75,7 +75,8 @@ internal sealed class RestoredBackup
             MayHideNewerData = origin == LineageOrigin.RestoreAtStart
                 && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
         }.RestoredFrom(saved, revision);
-        return new RestoredBackup(initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);
+        return new RestoredBackup(
+            initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);
     }
 
     /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>

@@ -70,7 +70,6 @@ internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId clust
     }
 
     /// <summary>Adds a note.</summary>
-    /// <param name="note">The note.</param>
     /// <param name="all">All notes, this one among them, for a new file.</param>
     /// <exception cref="IOException">There is no room for it, or the disk fails. The next call repairs the file.</exception>
     public void Append(RevisionNote note, RevisionTimes all)
@@ -119,7 +118,8 @@ internal sealed class RevisionTimesFile(IDisk disk, string path, ClusterId clust
     internal static string? Parse(ReadOnlySpan<byte> content, ClusterId cluster, List<RevisionNote> notes, out uint crc)
     {
         crc = 0;
-        if (content.Length < HeaderBytes || !content[..7].SequenceEqual(_magic.AsSpan(0, 7)) || BinaryPrimitives.ReadUInt32LittleEndian(content[16..]) != Crc32C.Compute(content[..16]))
+        if (content.Length < HeaderBytes || !content[..7].SequenceEqual(_magic.AsSpan(0, 7))
+            || BinaryPrimitives.ReadUInt32LittleEndian(content[16..]) != Crc32C.Compute(content[..16]))
         {
             return "its header is invalid";
         }

@@ -22,7 +22,8 @@ internal static class SetAsideData
     public static string SuffixOf(int set) => set == 1 ? Suffix : string.Create(CultureInfo.InvariantCulture, $"{Suffix}-{set}");
 
     /// <summary>Lists the numbers of the sets, ascending. The last one is the newest.</summary>
-    public static IReadOnlyList<int> Sets(IDisk disk, DataDirectory directory) => [.. Paths(disk, directory).Select(SetOf).Where(static set => set > 0).Distinct().Order()];
+    public static IReadOnlyList<int> Sets(IDisk disk, DataDirectory directory) =>
+        [.. Paths(disk, directory).Select(SetOf).Where(static set => set > 0).Distinct().Order()];
 
     /// <summary>The files in use: checkpoints, log and the member's records, oldest first, without the identity.</summary>
     public static List<string> Current(IDisk disk, DataDirectory directory) => FilesOf(disk, directory, 0);
@@ -36,7 +37,8 @@ internal static class SetAsideData
         {
             throw new IOException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"the data in {directory.Root} cannot be used, and the disk has no room for the other members' data beside it: {missing} more bytes have to be free. Nothing was changed"));
+                $"the data in {directory.Root} cannot be used, and the disk has no room for the other members' data beside it: "
+                    + $"{missing} more bytes have to be free. Nothing was changed"));
         }
     }
 
@@ -51,8 +53,8 @@ internal static class SetAsideData
 
     /// <summary>Renames all files but the identity, which the caller has to replace.</summary>
     /// <remarks>
-    /// Without an identity, a start after a crash might bootstrap a new cluster. With the old one it finds that the log is missing. The newest files are renamed
-    /// first, so that the files left by a crash are recognised as incomplete.
+    /// Without an identity, a start after a crash might bootstrap a new cluster. With the old one it finds that the log is missing.
+    /// The newest files are renamed first, so that the files left by a crash are recognised as incomplete.
     /// </remarks>
     /// <returns>The number of the new set; 0 if there was nothing to set aside.</returns>
     public static int SetAside(IDisk disk, DataDirectory directory)
@@ -213,7 +215,8 @@ internal static class SetAsideData
     }
 
     private static List<string> Replicated(IDisk disk, DataDirectory directory, Lineage running) =>
-        [.. Sets(disk, directory).Where(set => running.Id != 0 && LineageOf(disk, directory, set).Id == running.Id).SelectMany(set => FilesOf(disk, directory, set))];
+        [.. Sets(disk, directory).Where(set => running.Id != 0 && LineageOf(disk, directory, set).Id == running.Id)
+            .SelectMany(set => FilesOf(disk, directory, set))];
 
     private static List<string> FilesOf(IDisk disk, DataDirectory directory, int set) => [.. Paths(disk, directory).Where(path => SetOf(path) == set)];
 
@@ -224,7 +227,8 @@ internal static class SetAsideData
         {
             foreach (var name in disk.List(folder))
             {
-                var isOwn = folder == directory.SnapPath || name.StartsWith(DataLayout.Prefix, StringComparison.Ordinal) || name.Contains(".kvwal", StringComparison.Ordinal);
+                var isOwn = folder == directory.SnapPath || name.StartsWith(DataLayout.Prefix, StringComparison.Ordinal)
+                    || name.Contains(".kvwal", StringComparison.Ordinal);
                 var stays = name is DataLayout.Format or DataLayout.Identity or DataLayout.ForceDone or DataLayout.LogLock
                     or DataLayout.PuttingBack or DataLayout.SettingAside or DataLayout.Recovering
                     || name.EndsWith(DataDirectory.AsideSuffix, StringComparison.Ordinal);
@@ -249,9 +253,10 @@ internal static class SetAsideData
 
     private static string MarkerIn(DataDirectory directory, string name) => DataLayout.PathOf(directory.Root, name);
 
-    private static string[]? ReadCommand(IDisk disk, DataDirectory directory) => MarkerIn(directory, DataLayout.Recovering) is var marker && disk.FileExists(marker)
-        ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)).Split('\n')
-        : null;
+    private static string[]? ReadCommand(IDisk disk, DataDirectory directory) =>
+        MarkerIn(directory, DataLayout.Recovering) is var marker && disk.FileExists(marker)
+            ? Encoding.UTF8.GetString(SmallFile.Read(disk, marker)).Split('\n')
+            : null;
 
     private static int? NumberIn(IDisk disk, string marker) =>
         disk.FileExists(marker) && int.TryParse(SmallFile.Read(disk, marker), NumberStyles.None, CultureInfo.InvariantCulture, out var set) ? set : null;

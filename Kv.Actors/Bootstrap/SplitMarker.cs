@@ -20,7 +20,8 @@ internal static class SplitMarker
             ? $"{settings.Name} runs on an old volume from when it was the only voter, and the cluster of member {other.Self.Label} has grown since"
             : $"{settings.Name} has data of lineage {own.Description}, and member {other.Self.Label} has data of lineage {other.Lineage.Description}";
         return $"the cluster is split: {sides}. "
-            + $"{settings.Name} has stopped serving and keeps its files, which may have writes that the other side lacks. Save them first: {RecoveryAdvice.Save(data, wal)}. "
+            + $"{settings.Name} has stopped serving and keeps its files, which may have writes that the other side lacks. Save them first: "
+            + $"{RecoveryAdvice.Save(data, wal)}. "
             + $"To continue with the other side's data: {join}. "
             + $"To continue with this member's data instead: stop every member of the other side and move its member directory away, "
             + $"then delete {PathIn(data)} and start {settings.Name} again";
@@ -32,7 +33,8 @@ internal static class SplitMarker
         + "To continue with it, stop all members, run kvactors recover on one of them, and add the others again without data";
 
     /// <summary>Refuses later starts on the data in use, or on the set with this suffix once it is put back.</summary>
-    public static void Write(IDisk disk, string dataDir, string reason, string suffix = "") => SmallFile.Write(disk, PathIn(dataDir) + suffix, Encoding.UTF8.GetBytes($"{reason}\n"));
+    public static void Write(IDisk disk, string dataDir, string reason, string suffix = "") =>
+        SmallFile.Write(disk, PathIn(dataDir) + suffix, Encoding.UTF8.GetBytes($"{reason}\n"));
 
     /// <summary>Reads the reason; null if there is no marker.</summary>
     public static string? Read(IDisk disk, string dataDir) =>

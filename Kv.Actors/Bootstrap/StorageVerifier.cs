@@ -117,11 +117,13 @@ internal static class StorageVerifier
 
         if (newestCheckpoint > Math.Max(highest, identity.LogAfter))
         {
-            return $"the log in {directory.WalPath} ends at event {highest}, and a checkpoint in {directory.SnapPath} is of event {newestCheckpoint}: the log is an old copy";
+            return $"the log in {directory.WalPath} ends at event {highest}, and a checkpoint in {directory.SnapPath} is of event {newestCheckpoint}: "
+                + "the log is an old copy";
         }
 
         return newestCheckpoint < Math.Max(deletedTo, identity.LogAfter)
-            ? $"the log in {directory.WalPath} continues from a checkpoint of event {Math.Max(deletedTo, identity.LogAfter)} or later, which {directory.SnapPath} does not hold"
+            ? $"the log in {directory.WalPath} continues from a checkpoint of event {Math.Max(deletedTo, identity.LogAfter)} or later, "
+                + $"which {directory.SnapPath} does not hold"
             : null;
     }
 

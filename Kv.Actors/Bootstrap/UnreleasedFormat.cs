@@ -8,11 +8,9 @@ internal static class UnreleasedFormat
 {
     /// <summary>Refuses such a directory. Changes nothing.</summary>
     /// <remarks>
-    /// They are recognized by their identity, which names no log, and by the name of the file that locked their log. A release writes an identity without a log only
-    /// where the log has yet to be made, and its own lock file has another name.
+    /// They are recognized by their identity, which names no log, and by the name of the file that locked their log. A release writes
+    /// an identity without a log only where the log has yet to be made, and its own lock file has another name.
     /// </remarks>
-    /// <param name="disk">The disk.</param>
-    /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory.</param>
     /// <exception cref="ForeignDirectoryException">The directory has that format; the message explains how to migrate it.</exception>
     public static void Refuse(IDisk disk, string dataDir, string walDir)

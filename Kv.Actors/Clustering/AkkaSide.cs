@@ -5,7 +5,6 @@ using Kv.Actors.Remoting;
 namespace Kv.Actors.Clustering;
 
 /// <summary>An application's actor system that is in the Akka cluster, beside a node in the same process.</summary>
-/// <param name="System">The actor system.</param>
 /// <param name="Streams">The streams of its Akka.Remote.</param>
 /// <param name="Policy">Gets the node's store.</param>
 /// <param name="Loggers">Connects the loggers of the node's own actor system.</param>

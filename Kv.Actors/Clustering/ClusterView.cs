@@ -19,12 +19,12 @@ internal sealed record ClusterView(long Revision, IReadOnlyList<ClusterNode> Nod
     public bool Has(string address, int uid) => this[address]?.Uid == uid;
 
     /// <summary>Creates a view from the keys under <see cref="ClusterNode.Prefix"/>.</summary>
-    /// <param name="revision">The revision.</param>
     /// <param name="keys">Each key, with its node unless it is unreadable.</param>
     public static ClusterView Of(long revision, IEnumerable<(string Key, ClusterNode? Node)> keys)
     {
         var all = keys.ToList();
         return new ClusterView(
-            revision, [.. all.Select(static key => key.Node).OfType<ClusterNode>().OrderBy(static node => node.Created)], all.FirstOrDefault(static key => key.Node is null).Key);
+            revision, [.. all.Select(static key => key.Node).OfType<ClusterNode>().OrderBy(static node => node.Created)],
+            all.FirstOrDefault(static key => key.Node is null).Key);
     }
 }

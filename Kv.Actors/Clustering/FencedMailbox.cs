@@ -16,7 +16,8 @@ internal sealed class FencedMailbox(Akka.Actor.Settings settings, Config config)
 }
 
 /// <summary>The same for actors that stash messages.</summary>
-internal sealed class FencedDequeMailbox(Akka.Actor.Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<UnboundedDequeMessageQueue>
+internal sealed class FencedDequeMailbox(Akka.Actor.Settings settings, Config config)
+    : MailboxType(settings, config), IProducesMessageQueue<UnboundedDequeMessageQueue>
 {
     /// <inheritdoc/>
     public override IMessageQueue Create(IActorRef owner, ActorSystem system) =>
@@ -45,7 +46,8 @@ internal class FencedQueue(IMessageQueue queue, MembershipPolicyActorSetup setup
     public static MembershipPolicyActorSetup? SetupFor(IActorRef? owner, ActorSystem system)
     {
         var setup = system.Settings.Setup.Get<MembershipPolicyActorSetup>();
-        return setup.HasValue && owner?.Path.Elements is [var root, var top, ..] path && (root == "user" || (path.Count > 2 && top == system.Settings.Config.GetString("akka.cluster.sharding.guardian-name", "sharding")))
+        return setup.HasValue && owner?.Path.Elements is [var root, var top, ..] path
+            && (root == "user" || (path.Count > 2 && top == system.Settings.Config.GetString("akka.cluster.sharding.guardian-name", "sharding")))
             ? setup.Value
             : null;
     }

@@ -41,7 +41,6 @@ internal sealed class MembershipPolicy(ClusterNode self)
     /// <summary>Decides on the next step.</summary>
     /// <param name="view">The nodes in the store.</param>
     /// <param name="members">The nodes in Akka's gossip; empty until this node has joined.</param>
-    /// <param name="now">The time.</param>
     /// <param name="isCertain">Whether <paramref name="view"/> is a linearizable read that was made after <paramref name="members"/>.</param>
     public PolicyStep Decide(ClusterView view, IReadOnlyList<AkkaMember> members, MonotonicTime now, bool isCertain = false)
     {
@@ -84,12 +83,14 @@ internal sealed class MembershipPolicy(ClusterNode self)
         if (view.Nodes.FirstOrDefault(node => node.System != self.System) is { } named)
         {
             return new PolicyStep.Wait(
-                $"its actor systems are named {named.System}, and this one {self.System}: give all of them one name (kv.akka.system; in an application the name given to AddAkka)", IsOwnMistake: true);
+                $"its actor systems are named {named.System}, and this one {self.System}: give all of them one name (kv.akka.system; "
+                    + "in an application the name given to AddAkka)", IsOwnMistake: true);
         }
 
         if (view.Nodes.FirstOrDefault(node => LineOf(node.Akka) != LineOf(self.Akka)) is { } other)
         {
-            return new PolicyStep.Wait($"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: only versions with the same first two numbers work together");
+            return new PolicyStep.Wait(
+                $"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: only versions with the same first two numbers work together");
         }
 
         if (earlier is not null)
@@ -159,7 +160,9 @@ internal sealed class MembershipPolicy(ClusterNode self)
             return new PolicyStep.Update(own with { Misses = missed });
         }
 
-        return FindNodeToEvict(view) is { } evicted && !view.Nodes.Any(static node => node.IsEvicted) ? new PolicyStep.Evict(evicted with { IsEvicted = true }, view) : new PolicyStep.Wait();
+        return FindNodeToEvict(view) is { } evicted && !view.Nodes.Any(static node => node.IsEvicted)
+            ? new PolicyStep.Evict(evicted with { IsEvicted = true }, view)
+            : new PolicyStep.Wait();
     }
 
     /// <summary>Finds the node with the most broken connections, and among those the newest; null if all nodes reach each other.</summary>

@@ -7,7 +7,9 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Carries out the decisions of <see cref="MembershipPolicy"/>: keeps the node's lease, joins, removes other nodes, and stops the actor system.</summary>
+/// <summary>
+/// Carries out the decisions of <see cref="MembershipPolicy"/>: keeps the node's lease, joins, removes other nodes, and stops the actor system.
+/// </summary>
 /// <remarks>It polls ten times a second, because reading the store's state is cheap. At most one request to the store is pending.</remarks>
 internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
 {
@@ -214,7 +216,8 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
         // The lease is stored before the write, whose answer may be lost.
         var lease = _setup.Fence.Lease ??= await _store.GrantAsync(_setup.Lease).ConfigureAwait(false);
         IReadOnlyList<ClusterNode> unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }];
-        var revision = await _store.WriteAsync(new ClusterWrite(enter.Node, lease.Id) { IsFirst = enter.Through is null, Unchanged = unchanged }).ConfigureAwait(false);
+        var revision = await _store.WriteAsync(
+            new ClusterWrite(enter.Node, lease.Id) { IsFirst = enter.Through is null, Unchanged = unchanged }).ConfigureAwait(false);
         return new Written(revision);
     }
 
@@ -307,7 +310,9 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
             return;
         }
 
-        _log.Warning("this node's actors in the Akka cluster are stopped: {0}{1}", reason, _setup.IsApplication ? ". This process ends with exit code 1, and joins again when it is restarted" : "");
+        _log.Warning(
+            "this node's actors in the Akka cluster are stopped: {0}{1}", reason,
+            _setup.IsApplication ? ". This process ends with exit code 1, and joins again when it is restarted" : "");
         Stop(reason);
     }
 
@@ -333,12 +338,16 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     }
 
     private List<AkkaMember> Members() =>
-        [.. _cluster.State.Members.Select(member => new AkkaMember(NameOf(member.Address), member.UniqueAddress.Uid, member.Address == _cluster.SelfAddress || _cluster.FailureDetector.IsAvailable(member.Address)))];
+        [.. _cluster.State.Members.Select(member =>
+            new AkkaMember(
+                NameOf(member.Address), member.UniqueAddress.Uid,
+                member.Address == _cluster.SelfAddress || _cluster.FailureDetector.IsAvailable(member.Address)))];
 
     private Address AddressOf(string name)
     {
         var port = name.LastIndexOf(':');
-        return new Address(_cluster.SelfAddress.Protocol, _cluster.SelfAddress.System, name[..port], int.Parse(name.AsSpan(port + 1), CultureInfo.InvariantCulture));
+        return new Address(
+            _cluster.SelfAddress.Protocol, _cluster.SelfAddress.System, name[..port], int.Parse(name.AsSpan(port + 1), CultureInfo.InvariantCulture));
     }
 
     private static string NameOf(Address address) => $"{address.Host}:{address.Port}";

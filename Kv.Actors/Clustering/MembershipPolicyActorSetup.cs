@@ -5,7 +5,6 @@ namespace Kv.Actors.Clustering;
 
 /// <summary>The parameters of an actor system's <see cref="MembershipPolicyActor"/>, which Akka.Cluster creates through <see cref="StoreDowning"/>.</summary>
 /// <param name="lease">TTL of the lease after which the other nodes consider this one dead.</param>
-/// <param name="clock">The time.</param>
 internal sealed class MembershipPolicyActorSetup(TimeSpan lease, TimeProvider clock) : Setup
 {
     /// <summary>TTL of the lease after which the other nodes consider this one dead.</summary>

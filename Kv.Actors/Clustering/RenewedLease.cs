@@ -22,7 +22,6 @@ internal sealed class RenewedLease : IClusterLease
     /// <param name="asked">When the lease was requested; the store starts counting later.</param>
     /// <param name="renew">Renews it once, and returns the remaining seconds: 0 if it has expired, negative if the store did not answer.</param>
     /// <param name="revoke">Ends it.</param>
-    /// <param name="clock">The time.</param>
     public RenewedLease(long id, TimeSpan ttl, MonotonicTime asked, Func<Task<long>> renew, Func<Task> revoke, TimeProvider clock)
     {
         (Id, _usable, _renewedAt, _renew, _revoke, _clock) = (id, ttl * 0.9, asked.Nanoseconds, renew, revoke, clock);

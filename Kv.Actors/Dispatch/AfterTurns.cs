@@ -1,6 +1,8 @@
 namespace Kv.Actors.Node;
 
-/// <summary>Work that the thread of the watch actors does when it has run the turns that are ready. The events of many streams of one connection so leave in one write.</summary>
+/// <summary>
+/// Work that the thread of the watch actors does when it has run the turns that are ready. The events of many streams of one connection so leave in one write.
+/// </summary>
 public static class AfterTurns
 {
     [ThreadStatic]

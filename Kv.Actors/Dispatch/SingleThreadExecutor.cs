@@ -5,7 +5,9 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Dispatch;
 
 /// <summary>Runs a dispatcher's actors on one dedicated thread, which sleeps while there is nothing to do.</summary>
-/// <remarks>Akka's fork-join-executor spins before it sleeps: with a lone client that took a third of a cluster's CPU time (<c>put-1</c>, three members).</remarks>
+/// <remarks>
+/// Akka's fork-join-executor spins before it sleeps: with a lone client that took a third of a cluster's CPU time (<c>put-1</c>, three members).
+/// </remarks>
 internal sealed class SingleThreadExecutor : ExecutorService
 {
     private readonly Lock _gate = new();

@@ -8,8 +8,8 @@ namespace Kv.Actors.Node;
 
 /// <summary>Akka's scheduler for the node's own actor system: one thread that sleeps until the next timer is due.</summary>
 /// <remarks>
-/// Akka's default turns a wheel a hundred times a second whether anything is due or not, which is most of what an idle member costs. Adding a timer takes O(log n).
-/// Cancelled timers are removed once they outnumber the others.
+/// Akka's default turns a wheel a hundred times a second whether anything is due or not, which is most of what an idle member costs.
+/// Adding a timer takes O(log n). Cancelled timers are removed once they outnumber the others.
 /// </remarks>
 public sealed class SleepingScheduler : SchedulerBase, IDisposable
 {
@@ -50,14 +50,17 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
         Add(delay, Timeout.InfiniteTimeSpan, () => receiver.Tell(message, sender), cancelable);
 
     /// <inheritdoc/>
-    protected override void InternalScheduleTellRepeatedly(TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+    protected override void InternalScheduleTellRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
         Add(initialDelay, interval, () => receiver.Tell(message, sender), cancelable);
 
     /// <inheritdoc/>
-    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) => Add(delay, Timeout.InfiniteTimeSpan, action, cancelable);
+    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
+        Add(delay, Timeout.InfiniteTimeSpan, action, cancelable);
 
     /// <inheritdoc/>
-    protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) => Add(delay, Timeout.InfiniteTimeSpan, action.Run, cancelable);
+    protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
+        Add(delay, Timeout.InfiniteTimeSpan, action.Run, cancelable);
 
     /// <inheritdoc/>
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>

@@ -3,8 +3,13 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Dispatch;
 
-/// <summary>Runs a dispatcher's actors on threads of their own, apart from the process's thread pool, and gives way to the store. There are as many as processors.</summary>
-/// <remarks>If work waits and none of them takes any for a tenth of a second, because actors block them, one more is started. A thread that has been idle for a while ends.</remarks>
+/// <summary>
+/// Runs a dispatcher's actors on threads of their own, apart from the process's thread pool, and gives way to the store. There are as many as processors.
+/// </summary>
+/// <remarks>
+/// If work waits and none of them takes any for a tenth of a second, because actors block them, one more is started. A thread that
+/// has been idle for a while ends.
+/// </remarks>
 internal sealed class WorkerThreads : ExecutorService
 {
     private const int MaxThreads = 256;

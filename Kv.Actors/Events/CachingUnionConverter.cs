@@ -15,7 +15,8 @@ internal sealed class CachingUnionConverter : DiscriminatedUnionConverter
 
     /// <summary>Replaces the original converter in a serializer's settings. The serialized form does not change.</summary>
     public static void UseIn(JsonSerializerSettings settings) =>
-        settings.Converters = [.. settings.Converters.Select(static converter => converter.GetType() == typeof(DiscriminatedUnionConverter) ? new CachingUnionConverter() : converter)];
+        settings.Converters = [.. settings.Converters.Select(static converter =>
+            converter.GetType() == typeof(DiscriminatedUnionConverter) ? new CachingUnionConverter() : converter)];
 
     /// <inheritdoc/>
     public override bool CanConvert(Type objectType)

@@ -144,7 +144,8 @@ internal sealed class EventBatcher(IEventStore store)
             while ((batch.Count > 0 || _queue.Count >= (_inFlight - 1) * MinWaitingPerTransaction) && _queue.TryPeek(out var next))
             {
                 (bytes, operations, places) = (bytes + next.Bytes, Math.Max(operations, next.Operations), places + next.Places.Count);
-                if (batch.Count > 0 && (bytes > store.Limits.Bytes || batch.Count + 1 + operations > store.Limits.Operations || places > EventPosition.MaxPlace))
+                if (batch.Count > 0
+                    && (bytes > store.Limits.Bytes || batch.Count + 1 + operations > store.Limits.Operations || places > EventPosition.MaxPlace))
                 {
                     break;
                 }
@@ -168,6 +169,7 @@ internal sealed class EventBatcher(IEventStore store)
 
         public int Operations { get; } = Math.Max(write.Conditions.Count, write.Puts.Count + write.Deletes.Count);
 
-        public int Bytes { get; } = OverheadBytes + write.Puts.Sum(static put => OverheadBytes + put.Key.Length + put.Value.Length) + write.Conditions.Sum(static one => one.Key.Length);
+        public int Bytes { get; } = OverheadBytes + write.Puts.Sum(static put => OverheadBytes + put.Key.Length + put.Value.Length)
+            + write.Conditions.Sum(static one => one.Key.Length);
     }
 }

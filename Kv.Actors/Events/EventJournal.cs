@@ -24,11 +24,11 @@ internal abstract class EventJournal : PromptJournal
 
     /// <summary>Creates the journal.</summary>
     /// <param name="config">The plug-in's configuration section.</param>
-    /// <param name="store">The store.</param>
     protected EventJournal(Config config, IEventStore store)
     {
         var system = (ExtendedActorSystem)Context.System;
-        (_store, _keys, _payloads, _address) = (store, new EventKeys(config.GetString("application", "")), new PayloadSerializer(system), system.Provider.DefaultAddress);
+        (_store, _keys, _payloads, _address) =
+            (store, new EventKeys(config.GetString("application", "")), new PayloadSerializer(system), system.Provider.DefaultAddress);
         _writer = new EventWriter(store, _keys, config.GetTimeSpan("patience", TimeSpan.FromSeconds(30)));
         _reader = new EventReader(store, _keys);
     }
@@ -54,7 +54,8 @@ internal abstract class EventJournal : PromptJournal
     }
 
     /// <inheritdoc/>
-    protected override Task<IImmutableList<Exception>?> StoreAsync(WriteMessages write) => StoreAsync(write.PersistentActor, [.. PreparePersistentBatch(write.Messages)]);
+    protected override Task<IImmutableList<Exception>?> StoreAsync(WriteMessages write) =>
+        StoreAsync(write.PersistentActor, [.. PreparePersistentBatch(write.Messages)]);
 
     /// <inheritdoc/>
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
@@ -68,7 +69,8 @@ internal abstract class EventJournal : PromptJournal
     public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         var (actor, owner, _) = _writers.TryGetValue(persistenceId, out var writer) ? writer : (ActorRefs.Nobody, new EventOwner(persistenceId, _keys), true);
-        return await _writer.RecoverAsync(owner, $"{actor.Path.ToSerializationFormatWithAddress(_address)} {Guid.NewGuid():N}", cancellationToken).ConfigureAwait(false);
+        return await _writer.RecoverAsync(
+            owner, $"{actor.Path.ToSerializationFormatWithAddress(_address)} {Guid.NewGuid():N}", cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -81,9 +83,12 @@ internal abstract class EventJournal : PromptJournal
         }
 
         var atLeast = _writers.TryGetValue(persistenceId, out var writer) ? writer.Owner.Revision : 0;
-        await foreach (var (_, number, _, record) in _reader.ByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, isLive: false, atLeast, CancellationToken.None).ConfigureAwait(false))
+        await foreach (var (_, number, _, record) in _reader.ByIdAsync(
+            persistenceId, fromSequenceNr, toSequenceNr, isLive: false, atLeast, CancellationToken.None).ConfigureAwait(false))
         {
-            recoveryCallback(new Persistent(_payloads.Read(record), number, persistenceId, record.Manifest, isDeleted: false, ActorRefs.NoSender, record.WriterGuid, record.Timestamp));
+            recoveryCallback(
+                new Persistent(
+                    _payloads.Read(record), number, persistenceId, record.Manifest, isDeleted: false, ActorRefs.NoSender, record.WriterGuid, record.Timestamp));
             if (--max == 0)
             {
                 return;
@@ -122,7 +127,9 @@ internal abstract class EventJournal : PromptJournal
         if (!writer.Actor.Equals(actor))
         {
             return Task.FromException<IImmutableList<Exception>?>(new EventStoreException(EventStoreFailure.Refused, string.Create(
-                CultureInfo.InvariantCulture, $"Event {writes[0].LowestSequenceNr} of {id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is {writer.Actor}.")));
+                CultureInfo.InvariantCulture,
+                $"Event {writes[0].LowestSequenceNr} of {id} was not stored: another actor with the same persistence id has recovered in the meantime. "
+                    + $"The current writer is {writer.Actor}.")));
         }
 
         var (timestamp, rejected, events) = (_store.Clock.GetUtcNow().Ticks, new Exception?[writes.Count], new List<NewEvent>[writes.Count]);
@@ -148,12 +155,16 @@ internal abstract class EventJournal : PromptJournal
         var payload = (IImmutableList<IPersistentRepresentation>)write.Payload;
         if (payload.Count > EventWriter.MaxAtomicEvents)
         {
-            throw new ArgumentException($"An atomic write of {write.PersistenceId} has {payload.Count} events, but the limit is {EventWriter.MaxAtomicEvents}: persist them with several calls.");
+            throw new ArgumentException(
+                $"An atomic write of {write.PersistenceId} has {payload.Count} events, but the limit is {EventWriter.MaxAtomicEvents}: "
+                    + "persist them with several calls.");
         }
 
-        List<NewEvent> events = [.. payload.Select(one => new NewEvent(one.SequenceNr, _payloads.Write(one.Payload, one.Manifest ?? "", one.WriterGuid ?? "", timestamp)))];
+        List<NewEvent> events = [.. payload.Select(one =>
+            new NewEvent(one.SequenceNr, _payloads.Write(one.Payload, one.Manifest ?? "", one.WriterGuid ?? "", timestamp)))];
         return events.Sum(static one => one.Keys) is var keys && keys <= EventWriter.MaxAtomicKeys ? events : throw new ArgumentException(
-            $"An atomic write of {write.PersistenceId} has {payload.Count} events and {keys - payload.Count} tags, but the limit is {EventWriter.MaxAtomicKeys} for both together: persist them with several calls.");
+            $"An atomic write of {write.PersistenceId} has {payload.Count} events and {keys - payload.Count} tags, "
+                + $"but the limit is {EventWriter.MaxAtomicKeys} for both together: persist them with several calls.");
     }
 
     private async Task<IImmutableList<Exception>?> StoreAsync(EventOwner owner, List<NewEvent>[] writes, Exception?[] rejected)

@@ -27,7 +27,8 @@ internal sealed class EventKeys
     {
         _application = application.Length == 0 ? "" : $"@{Escape(application)}/";
         (EventRoot, TagRoot, IdRoot, Section) =
-            (Bytes(PersistenceKeys.Events + _application), Bytes(PersistenceKeys.Tags + _application), Bytes(PersistenceKeys.Ids + _application), Bytes($"{PersistenceKeys.Section}{_application}now"));
+            (Bytes(PersistenceKeys.Events + _application), Bytes(PersistenceKeys.Tags + _application),
+                Bytes(PersistenceKeys.Ids + _application), Bytes($"{PersistenceKeys.Section}{_application}now"));
     }
 
     /// <summary>The prefix of all event keys.</summary>
@@ -58,7 +59,8 @@ internal sealed class EventKeys
     public byte[] SnapshotsOf(string id) => Bytes($"{PersistenceKeys.Snapshots}{_application}{Escape(id)}/");
 
     /// <summary>The prefix of a snapshot's parts.</summary>
-    public byte[] PartsOf(string id, long sequenceNr) => [.. Numbered(Bytes($"{PersistenceKeys.SnapshotParts}{_application}{Escape(id)}/"), sequenceNr), (byte)'/'];
+    public byte[] PartsOf(string id, long sequenceNr) =>
+        [.. Numbered(Bytes($"{PersistenceKeys.SnapshotParts}{_application}{Escape(id)}/"), sequenceNr), (byte)'/'];
 
     /// <summary>The key of an event in a tag's index: <c>TAG/SECTION/</c>, followed by the event's key relative to <see cref="EventRoot"/>.</summary>
     public byte[] Tagged(byte[] tag, long section, byte[] eventKey) => [.. Numbered(tag, section), (byte)'/', .. eventKey.AsSpan(EventRoot.Length)];
@@ -104,7 +106,8 @@ internal sealed class EventKeys
     private static long ParseNumber(ReadOnlySpan<byte> text) =>
         text.Length >= Digits && Utf8Parser.TryParse(text[..Digits], out long number, out var read) && read == Digits ? number : throw ForeignKey(text);
 
-    private static InvalidDataException ForeignKey(ReadOnlySpan<byte> key) => new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it.");
+    private static InvalidDataException ForeignKey(ReadOnlySpan<byte> key) =>
+        new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it.");
 
     private static byte[] Bytes(string text) => _utf8.GetBytes(text);
 
@@ -129,7 +132,9 @@ internal sealed class EventKeys
         var text = new StringBuilder(name.Length + 8);
         for (var i = 0; i < name.Length; i++)
         {
-            _ = name[i] is '/' or '%' or < ' ' || (i == 0 && name[i] == '@') ? text.Append(CultureInfo.InvariantCulture, $"%{(int)name[i]:X2}") : text.Append(name[i]);
+            _ = name[i] is '/' or '%' or < ' ' || (i == 0 && name[i] == '@')
+                ? text.Append(CultureInfo.InvariantCulture, $"%{(int)name[i]:X2}")
+                : text.Append(name[i]);
         }
 
         return text.ToString();

@@ -17,9 +17,10 @@ internal static class EventPosition
     /// <param name="revision">Revision of the key in the tag's index.</param>
     /// <param name="place">The key's value.</param>
     /// <exception cref="InvalidDataException">The value is not a valid index.</exception>
-    public static long Of(long revision, ReadOnlySpan<byte> place) => place.Length == sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(place) is >= 0 and <= MaxPlace and var number
-        ? (revision << PlaceBits) | (long)number
-        : throw new InvalidDataException($"A key at revision {revision} is not a tag index entry: another client has written it.");
+    public static long Of(long revision, ReadOnlySpan<byte> place) =>
+        place.Length == sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(place) is >= 0 and <= MaxPlace and var number
+            ? (revision << PlaceBits) | (long)number
+            : throw new InvalidDataException($"A key at revision {revision} is not a tag index entry: another client has written it.");
 
     /// <summary>The revision of a position.</summary>
     public static long RevisionOf(long position) => position >> PlaceBits;

@@ -9,7 +9,8 @@ using Akka.Streams.Dsl;
 namespace Kv.Actors.Events;
 
 /// <summary>Akka.Persistence.Query over the replicated store.</summary>
-internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery
+internal sealed class EventReadJournal
+    : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery
 {
     /// <summary>Number of events read ahead of the consumer. With at least one, a stream completes as soon as its last event is consumed.</summary>
     private const int Ahead = 16;
@@ -21,7 +22,6 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
     /// <summary>Creates the queries.</summary>
     /// <param name="system">Provides the serializers.</param>
     /// <param name="config">The plug-in's configuration section.</param>
-    /// <param name="store">The store.</param>
     public EventReadJournal(ExtendedActorSystem system, Config config, IEventStore store)
     {
         (_reader, _payloads) = (new EventReader(store, new EventKeys(config.GetString("application", ""))), new PayloadSerializer(system));
@@ -35,10 +35,12 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
     public Source<string, NotUsed> CurrentPersistenceIds() => Read(() => _reader.IdsAsync(isLive: false, CancellationToken.None));
 
     /// <inheritdoc/>
-    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) => ById(persistenceId, fromSequenceNr, toSequenceNr, isLive: true);
+    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        ById(persistenceId, fromSequenceNr, toSequenceNr, isLive: true);
 
     /// <inheritdoc/>
-    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) => ById(persistenceId, fromSequenceNr, toSequenceNr, isLive: false);
+    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        ById(persistenceId, fromSequenceNr, toSequenceNr, isLive: false);
 
     /// <inheritdoc/>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset offset) => ByTag(tag, offset, isLive: true);
@@ -46,7 +48,8 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
     /// <inheritdoc/>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset offset) => ByTag(tag, offset, isLive: false);
 
-    private Source<EventEnvelope, NotUsed> ById(string id, long from, long to, bool isLive) => Read(() => _reader.ByIdAsync(id, from, to, isLive, 0, CancellationToken.None), Adapt);
+    private Source<EventEnvelope, NotUsed> ById(string id, long from, long to, bool isLive) =>
+        Read(() => _reader.ByIdAsync(id, from, to, isLive, 0, CancellationToken.None), Adapt);
 
     private Source<EventEnvelope, NotUsed> ByTag(string tag, Offset offset, bool isLive)
     {
@@ -62,7 +65,8 @@ internal sealed class EventReadJournal : IPersistenceIdsQuery, ICurrentPersisten
     /// <summary>Turns an async sequence into a stream. The sequence is cancelled when the stream ends.</summary>
     private static Source<T, NotUsed> Read<T>(Func<IAsyncEnumerable<T>> read) => Source.From(read).Buffer(Ahead, OverflowStrategy.Backpressure);
 
-    private static Source<TOut, NotUsed> Read<T, TOut>(Func<IAsyncEnumerable<T>> read, Func<T, IEnumerable<TOut>> select) => Source.From(read).SelectMany(select).Buffer(Ahead, OverflowStrategy.Backpressure);
+    private static Source<TOut, NotUsed> Read<T, TOut>(Func<IAsyncEnumerable<T>> read, Func<T, IEnumerable<TOut>> select) =>
+        Source.From(read).SelectMany(select).Buffer(Ahead, OverflowStrategy.Backpressure);
 
     private IEnumerable<EventEnvelope> Adapt(StoredEvent one)
     {

@@ -25,7 +25,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     /// <param name="isLive">Whether future events are also read.</param>
     /// <param name="atLeast">A revision that the state must include; 0 for every write acknowledged before.</param>
     /// <param name="cancel">Ends the read.</param>
-    public async IAsyncEnumerable<StoredEvent> ByIdAsync(string id, long from, long to, bool isLive, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
+    public async IAsyncEnumerable<StoredEvent> ByIdAsync(
+        string id, long from, long to, bool isLive, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
     {
         var events = keys.EventsOf(id);
         var next = Math.Max(1, from);
@@ -33,7 +34,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
         while (next <= to)
         {
             var revision = 0L;
-            await foreach (var (page, upTo) in PagesAsync(EventKeys.Numbered(events, next), EventKeys.Next(EventKeys.Numbered(events, to)), atLeast, cancel).ConfigureAwait(false))
+            await foreach (var (page, upTo) in PagesAsync(
+                EventKeys.Numbered(events, next), EventKeys.Next(EventKeys.Numbered(events, to)), atLeast, cancel).ConfigureAwait(false))
             {
                 revision = upTo;
                 foreach (var entry in page)
@@ -75,7 +77,6 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     }
 
     /// <summary>Reads the events with a tag in the order in which they were stored.</summary>
-    /// <param name="tag">The tag.</param>
     /// <param name="after">The offset of the last event that is known; 0 for all.</param>
     /// <param name="isLive">Whether future events are also read.</param>
     /// <param name="cancel">Ends the read.</param>
@@ -93,7 +94,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
                     yield return one;
                 }
 
-                var later = await store.ReadAsync(new EventStoreQuery(EventKeys.Numbered(index, section + 1), EventKeys.After(index)) { Limit = 1 }, cancel).ConfigureAwait(false);
+                var later = await store.ReadAsync(
+                    new EventStoreQuery(EventKeys.Numbered(index, section + 1), EventKeys.After(index)) { Limit = 1 }, cancel).ConfigureAwait(false);
                 section = later.Entries is [var entry] ? EventKeys.SectionOf(index, entry.Key.Span) : 0;
                 section = section < revision ? section : 0;    // the revisions in a section are higher than its number
             }
@@ -178,15 +180,18 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
         return new StoredEvent(id, number, number, EventRecord.Decode(entry.Value, entry.Key.Span));
     }
 
-    private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) => (EventPosition.Of(entry.ModRevision, entry.Value.Span), entry.Key);
+    private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) =>
+        (EventPosition.Of(entry.ModRevision, entry.Value.Span), entry.Key);
 
     /// <summary>Reads a range page by page, ignoring keys added after the first page.</summary>
-    private async IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(byte[] from, byte[] end, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(
+        byte[] from, byte[] end, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (limit, revision) = (FirstPage, 0L);
         while (true)
         {
-            var page = await store.ReadAsync(new EventStoreQuery(from, end) { Limit = limit, AtLeast = Math.Max(atLeast, revision) }, cancel).ConfigureAwait(false);
+            var page = await store.ReadAsync(
+                new EventStoreQuery(from, end) { Limit = limit, AtLeast = Math.Max(atLeast, revision) }, cancel).ConfigureAwait(false);
             revision = revision == 0 ? page.Revision : revision;
             yield return (page.Entries.Where(entry => entry.ModRevision <= revision || !entry.IsNew), revision);
             if (!page.HasMore)
@@ -208,7 +213,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     {
         if (after > 0)
         {
-            var before = await store.ReadAsync(new EventStoreQuery(index, EventKeys.Numbered(index, after)) { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
+            var before = await store.ReadAsync(
+                new EventStoreQuery(index, EventKeys.Numbered(index, after)) { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
             if (before.Entries is [var last])
             {
                 return (EventKeys.SectionOf(index, last.Key.Span), before.Revision);
@@ -220,7 +226,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     }
 
     /// <summary>Reads a section of a tag's index and sorts it, because its keys are ordered by persistence id.</summary>
-    private async Task<List<(long Position, ReadOnlyMemory<byte> Key)>> ReadSectionAsync(byte[] index, long section, long after, long revision, CancellationToken cancel)
+    private async Task<List<(long Position, ReadOnlyMemory<byte> Key)>> ReadSectionAsync(
+        byte[] index, long section, long after, long revision, CancellationToken cancel)
     {
         var found = new List<(long Position, ReadOnlyMemory<byte> Key)>();
         var prefix = EventKeys.Numbered(index, section);
@@ -234,7 +241,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     }
 
     /// <summary>Reads the events that tag index keys refer to. Events that were deleted in the meantime are skipped.</summary>
-    private async IAsyncEnumerable<StoredEvent> FetchAsync(byte[] index, List<(long Position, ReadOnlyMemory<byte> Key)> found, [EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<StoredEvent> FetchAsync(
+        byte[] index, List<(long Position, ReadOnlyMemory<byte> Key)> found, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var some in found.Chunk(EventsAtOnce))
         {
@@ -244,7 +252,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
             {
                 if (events[i] is { } entry)
                 {
-                    yield return new StoredEvent(keys.IdOfEvent(eventKeys[i]), EventKeys.NumberOf(eventKeys[i]), some[i].Position, EventRecord.Decode(entry.Value, entry.Key.Span));
+                    yield return new StoredEvent(
+                        keys.IdOfEvent(eventKeys[i]), EventKeys.NumberOf(eventKeys[i]), some[i].Position, EventRecord.Decode(entry.Value, entry.Key.Span));
                 }
             }
         }

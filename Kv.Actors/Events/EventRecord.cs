@@ -9,7 +9,6 @@ namespace Kv.Actors.Events;
 /// <param name="PayloadManifest">The payload's type, as the serializer names it.</param>
 /// <param name="Manifest">The event adapter's manifest.</param>
 /// <param name="Tags">The tags by which it is found.</param>
-/// <param name="Payload">The payload.</param>
 /// <remarks><code>
 ///  field             size    example
 ///  version           1       01
@@ -22,7 +21,8 @@ namespace Kv.Actors.Events;
 ///  tags              1 + …   their number, then each with its length
 ///  payload           rest
 /// </code>Variable-length numbers use seven bits per byte, least significant first.</remarks>
-internal sealed record EventRecord(string WriterGuid, long Timestamp, int SerializerId, string PayloadManifest, string Manifest, IReadOnlyList<string> Tags, ReadOnlyMemory<byte> Payload)
+internal sealed record EventRecord(
+    string WriterGuid, long Timestamp, int SerializerId, string PayloadManifest, string Manifest, IReadOnlyList<string> Tags, ReadOnlyMemory<byte> Payload)
 {
     private const byte Version = 1;
     private const int HeadBytes = 96;
@@ -82,7 +82,9 @@ internal sealed record EventRecord(string WriterGuid, long Timestamp, int Serial
             using var reader = new BinaryReader(stream, Encoding.UTF8);
             if (reader.ReadByte() is var version and not Version)
             {
-                throw new InvalidDataException($"The key {Encoding.UTF8.GetString(key)} has an event of version {version}, and this program reads version {Version}: it was written by a later release, or is not an event.");
+                throw new InvalidDataException(
+                    $"The key {Encoding.UTF8.GetString(key)} has an event of version {version}, and this program reads version {Version}: "
+                        + "it was written by a later release, or is not an event.");
             }
 
             var (section, timestamp) = (reader.Read7BitEncodedInt64(), reader.ReadInt64());

@@ -53,7 +53,9 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         var claim = new EventStoreWrite { Puts = { (owner.Writer, Encoding.UTF8.GetBytes(token)) } };
         // If this write is applied twice, the next write detects the later revision.
         var revision = await RepeatAsync(async () => (await _batcher.CommitAsync(claim).ConfigureAwait(false)).Revision, cancel).ConfigureAwait(false);
-        var last = await store.ReadAsync(new EventStoreQuery(owner.Events, EventKeys.After(owner.Events)) { Limit = 1, Descending = true, AtLeast = revision }, cancel).ConfigureAwait(false);
+        var last = await store.ReadAsync(
+            new EventStoreQuery(owner.Events, EventKeys.After(owner.Events)) { Limit = 1, Descending = true, AtLeast = revision },
+            cancel).ConfigureAwait(false);
         (owner.Revision, owner.Token) = (revision, token);
         if (last.Entries is [var newest])
         {
@@ -93,7 +95,12 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             {
                 if (store.Clock.GetElapsedTime(began) > patience)
                 {
-                    throw new EventStoreException(failure.Failure, string.Create(CultureInfo.InvariantCulture, $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {patience.TotalSeconds} s, but may still appear at the next recovery: {failure.Message}"), failure);
+                    throw new EventStoreException(
+                        failure.Failure,
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {patience.TotalSeconds} s, "
+                                + $"but may still appear at the next recovery: {failure.Message}"), failure);
                 }
 
                 mayExist = true;
@@ -149,16 +156,23 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             return true;
         }
 
-        var note = new EventStoreWrite { Conditions = { (key, found[0]?.ModRevision ?? 0) }, Puts = { (key, Encoding.UTF8.GetBytes(highest.ToString(CultureInfo.InvariantCulture))) } };
-        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsApplied ? true : throw new EventStoreException(EventStoreFailure.NotDone, $"Another process is deleting the events of {id} at the same time.");
+        var note = new EventStoreWrite
+        {
+            Conditions = { (key, found[0]?.ModRevision ?? 0) },
+            Puts = { (key, Encoding.UTF8.GetBytes(highest.ToString(CultureInfo.InvariantCulture))) },
+        };
+        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsApplied
+            ? true
+            : throw new EventStoreException(EventStoreFailure.NotDone, $"Another process is deleting the events of {id} at the same time.");
     }
 
     private static long DeletedOf(EventStoreEntry id) => long.TryParse(id.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
         ? number
-        : throw new InvalidDataException($"The key {Encoding.UTF8.GetString(id.Key.Span)} must hold the highest deleted sequence number, but holds {Encoding.UTF8.GetString(id.Value.Span)}.");
+        : throw new InvalidDataException(
+            $"The key {Encoding.UTF8.GetString(id.Key.Span)} must hold the highest deleted sequence number, "
+                + $"but holds {Encoding.UTF8.GetString(id.Value.Span)}.");
 
     /// <param name="owner">The actor.</param>
-    /// <param name="events">Its events.</param>
     /// <param name="mayExist">Whether the events may already exist, from an earlier attempt or from a writer without the right to write.</param>
     private async Task<(long Revision, bool IsApplied)> SendAsync(EventOwner owner, IReadOnlyList<NewEvent> events, bool mayExist)
     {
@@ -211,7 +225,9 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
         {
             var other = EventRecord.Decode(there.Value, key);
             return (other.WriterGuid, other.Timestamp) == (record.WriterGuid, record.Timestamp) ? true : throw new EventStoreException(
-                EventStoreFailure.Refused, $"Event {number} of {owner.Id} was already stored by another actor with the same persistence id. This actor must stop, because its state lacks that event.");
+                EventStoreFailure.Refused,
+                $"Event {number} of {owner.Id} was already stored by another actor with the same persistence id. This actor must stop, "
+                    + "because its state lacks that event.");
         }
 
         Volatile.Write(ref _section, found[2]?.ModRevision ?? 0);
@@ -227,7 +243,10 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             return false;
         }
 
-        throw new EventStoreException(EventStoreFailure.Refused, $"Event {number} of {owner.Id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is {writer}.");
+        throw new EventStoreException(
+            EventStoreFailure.Refused,
+            $"Event {number} of {owner.Id} was not stored: another actor with the same persistence id has recovered in the meantime. "
+                + $"The current writer is {writer}.");
     }
 
     /// <summary>Returns the current section of the tag index, and starts the first section if there is none.</summary>
@@ -260,13 +279,15 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
                 {
                     // Writers that still use the old section detect the change themselves.
                     _ = begun.Exception;
-                    Interlocked.CompareExchange(ref _section, begun.IsCompletedSuccessfully && begun.Result.IsApplied ? begun.Result.Revision : section, section);
+                    Interlocked.CompareExchange(
+                        ref _section, begun.IsCompletedSuccessfully && begun.Result.IsApplied ? begun.Result.Revision : section, section);
                 },
                 CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }
     }
 
-    private EventStoreWrite SectionAfter(long section) => new() { Conditions = { (keys.Section, section) }, Puts = { (keys.Section, ReadOnlyMemory<byte>.Empty) } };
+    private EventStoreWrite SectionAfter(long section) =>
+        new() { Conditions = { (keys.Section, section) }, Puts = { (keys.Section, ReadOnlyMemory<byte>.Empty) } };
 
     /// <summary>Retries an idempotent operation until it gets a response.</summary>
     private async Task<T> RepeatAsync<T>(Func<Task<T>> call, CancellationToken cancel)

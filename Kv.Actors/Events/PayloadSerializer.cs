@@ -26,7 +26,9 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system)
         payload = payload is Tagged { Payload: var inner } ? inner : payload;
         var serializer = system.Serialization.FindSerializerFor(payload);
         var bytes = AkkaSerialization.WithTransport(system, (serializer, payload), static one => one.serializer.ToBinary(one.payload));
-        var record = new EventRecord(writerGuid, timestamp, serializer.Identifier, AkkaSerialization.ManifestFor(serializer, payload) ?? "", manifest, tags is null ? [] : [.. tags.Order(StringComparer.Ordinal)], bytes);
+        var record = new EventRecord(
+            writerGuid, timestamp, serializer.Identifier, AkkaSerialization.ManifestFor(serializer, payload) ?? "",
+            manifest, tags is null ? [] : [.. tags.Order(StringComparer.Ordinal)], bytes);
         if (!_readable.ContainsKey(payload.GetType()) || bytes.AsSpan().IndexOf(CompilersList) >= 0)
         {
             ReadBack(record, payload.GetType());
@@ -48,7 +50,8 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system)
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             throw new SerializationException(
-                $"{type} was not stored, because it could not be deserialized again: {failure.GetBaseException().Message} Declare its collections as arrays or List<T>, or bind a serializer to it in akka.actor.serialization-bindings.", failure);
+                $"{type} was not stored, because it could not be deserialized again: {failure.GetBaseException().Message} Declare its "
+                    + "collections as arrays or List<T>, or bind a serializer to it in akka.actor.serialization-bindings.", failure);
         }
     }
 }

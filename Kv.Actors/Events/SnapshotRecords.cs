@@ -21,7 +21,6 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     /// <summary>Saves a snapshot, replacing any snapshot with the same sequence number.</summary>
     /// <param name="id">The persistence id.</param>
     /// <param name="sequenceNr">The last event that the snapshot includes.</param>
-    /// <param name="snapshot">The snapshot.</param>
     /// <param name="name">A name for the parts that is unique to this save.</param>
     /// <exception cref="EventStoreException">The snapshot was not saved, or the outcome is unknown.</exception>
     public Task SaveAsync(string id, long sequenceNr, EventRecord snapshot, string name) => InOrderAsync(id, () => WriteAsync(id, sequenceNr, snapshot, name));
@@ -33,10 +32,12 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     /// <param name="isWanted">Filters snapshots by their timestamp.</param>
     /// <param name="cancel">Cancels the read.</param>
     /// <exception cref="InvalidDataException">Parts of the snapshot are missing.</exception>
-    public async Task<(long SequenceNr, EventRecord Record)?> LoadAsync(string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel)
+    public async Task<(long SequenceNr, EventRecord Record)?> LoadAsync(
+        string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel)
     {
         string? incomplete = null;
-        while (await FindAsync(id, from, to, cancel).FirstOrDefaultAsync(found => isWanted(found.Record), cancel).ConfigureAwait(false) is (var number, { } record))
+        while (await FindAsync(id, from, to, cancel)
+            .FirstOrDefaultAsync(found => isWanted(found.Record), cancel).ConfigureAwait(false) is (var number, { } record))
         {
             if (await ReadPartsAsync(id, number, record, cancel).ConfigureAwait(false) is { } whole)
             {
@@ -44,7 +45,9 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
             }
 
             // Another snapshot may have replaced it in the meantime, with differently named parts.
-            incomplete = record.Manifest != incomplete ? record.Manifest : throw new InvalidDataException($"parts of snapshot {number} of {id} are missing in the store: delete that snapshot");
+            incomplete = record.Manifest != incomplete
+                ? record.Manifest
+                : throw new InvalidDataException($"parts of snapshot {number} of {id} are missing in the store: delete that snapshot");
         }
 
         return null;
@@ -59,7 +62,11 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
             if (isWanted(record))
             {
                 var parts = keys.PartsOf(id, number);
-                await PutAsync(new EventStoreWrite { Deletes = { (EventKeys.Numbered(keys.SnapshotsOf(id), number), null), (parts, EventKeys.After(parts)) } }).ConfigureAwait(false);
+                await PutAsync(
+                    new EventStoreWrite
+                    {
+                        Deletes = { (EventKeys.Numbered(keys.SnapshotsOf(id), number), null), (parts, EventKeys.After(parts)) },
+                    }).ConfigureAwait(false);
             }
         }
     });
@@ -106,7 +113,11 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
         byte[] own = [.. parts, .. Encoding.UTF8.GetBytes(name), (byte)'/'];
         for (var at = 0; at < snapshot.Payload.Length; at += PartBytes)
         {
-            var part = await PutAsync(new EventStoreWrite { Puts = { (EventKeys.Numbered(own, count++), snapshot.Payload.Slice(at, Math.Min(PartBytes, snapshot.Payload.Length - at))) } }).ConfigureAwait(false);
+            var part = await PutAsync(
+                new EventStoreWrite
+                {
+                    Puts = { (EventKeys.Numbered(own, count++), snapshot.Payload.Slice(at, Math.Min(PartBytes, snapshot.Payload.Length - at))) },
+                }).ConfigureAwait(false);
             begun = at == 0 ? part.Revision : begun;
         }
 
@@ -119,17 +130,21 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
         };
         if (!(await PutAsync(last).ConfigureAwait(false)).Made[0])
         {
-            throw new EventStoreException(EventStoreFailure.NotDone, $"snapshot {sequenceNr} of {id} was not saved: another process saved or deleted one with that number meanwhile");
+            throw new EventStoreException(
+                EventStoreFailure.NotDone, $"snapshot {sequenceNr} of {id} was not saved: another process saved or deleted one with that number meanwhile");
         }
     }
 
     private Task<EventStoreCommit> PutAsync(EventStoreWrite write) => store.CommitAsync([write]);
 
     /// <summary>Reads the snapshots within bounds, the newest first, without their parts.</summary>
-    private async IAsyncEnumerable<(long SequenceNr, EventRecord Record)> FindAsync(string id, long from, long to, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
+    private async IAsyncEnumerable<(long SequenceNr, EventRecord Record)> FindAsync(
+        string id, long from, long to, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
         var snapshots = keys.SnapshotsOf(id);
-        var (first, end) = (EventKeys.Numbered(snapshots, Math.Clamp(from, 0, EventKeys.MaxNumber)), EventKeys.Next(EventKeys.Numbered(snapshots, Math.Clamp(to, 0, EventKeys.MaxNumber))));
+        var (first, end) = (
+            EventKeys.Numbered(snapshots, Math.Clamp(from, 0, EventKeys.MaxNumber)),
+            EventKeys.Next(EventKeys.Numbered(snapshots, Math.Clamp(to, 0, EventKeys.MaxNumber))));
         for (var limit = 1; ; limit = Page)                    // the newest one nearly always matches
         {
             var page = await store.ReadAsync(new EventStoreQuery(first, end) { Limit = limit, Descending = true }, cancel).ConfigureAwait(false);

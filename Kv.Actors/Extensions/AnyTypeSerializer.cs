@@ -28,7 +28,8 @@ internal sealed class AnyTypeSerializer : NewtonSoftJsonSerializer
         catch (Exception failure) when (failure is not OutOfMemoryException and not SerializationException)
         {
             throw new UnsendableException(
-                $"{obj.GetType()} cannot be sent to another node as JSON: {failure.GetBaseException().Message} Give it serializable public properties, or bind a serializer to it in akka.actor.serialization-bindings.", failure);
+                $"{obj.GetType()} cannot be sent to another node as JSON: {failure.GetBaseException().Message} Give it serializable public properties, "
+                    + "or bind a serializer to it in akka.actor.serialization-bindings.", failure);
         }
     }
 }

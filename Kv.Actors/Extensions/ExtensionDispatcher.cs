@@ -11,7 +11,8 @@ internal static class ExtensionDispatcher
     public static string IdOf(string extension) => $"kv.extension-dispatcher.{extension}";
 
     /// <summary>Creates the default configuration of the extensions' dispatchers. The operator's configuration can override each.</summary>
-    public static Config Defaults(IEnumerable<ExtensionType> extensions) => ConfigurationFactory.ParseString(string.Join('\n', extensions.Select(static extension => $$"""
+    public static Config Defaults(IEnumerable<ExtensionType> extensions) =>
+        ConfigurationFactory.ParseString(string.Join('\n', extensions.Select(static extension => $$"""
         {{IdOf(extension.Name)}} {
           executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
           throughput = 30
@@ -28,6 +29,9 @@ internal static class ExtensionDispatcher
     {
         var system = parent.System;
         var settings = ActorMaterializerSettings.Create(system);
-        return ActorMaterializer.Create(parent, string.IsNullOrEmpty(system.Settings.Config.GetString("akka.stream.materializer.dispatcher")) ? settings.WithDispatcher(IdOf(extension)) : settings);
+        return ActorMaterializer.Create(
+            parent, string.IsNullOrEmpty(system.Settings.Config.GetString("akka.stream.materializer.dispatcher"))
+                ? settings.WithDispatcher(IdOf(extension))
+                : settings);
     }
 }

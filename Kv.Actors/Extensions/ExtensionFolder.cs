@@ -23,7 +23,8 @@ internal sealed class ExtensionFolder
     {
         _folders = Directory.Exists(path) ? [path, .. Directory.GetDirectories(path).Order(StringComparer.Ordinal)] : [];
         _resolvers = [.. _folders.SelectMany(static folder => Directory.GetFiles(folder, "*.deps.json").Order(StringComparer.Ordinal))
-            .Select(static description => description[..^".deps.json".Length] + ".dll").Where(File.Exists).Select(static main => new AssemblyDependencyResolver(main))];
+            .Select(static description => description[..^".deps.json".Length] + ".dll").Where(File.Exists)
+            .Select(static main => new AssemblyDependencyResolver(main))];
         AssemblyLoadContext.Default.Resolving += Resolve;
         AssemblyLoadContext.Default.ResolvingUnmanagedDll += ResolveNative;
     }
@@ -41,5 +42,6 @@ internal sealed class ExtensionFolder
     }
 
     private nint ResolveNative(Assembly assembly, string name) =>
-        _resolvers.Select(resolver => resolver.ResolveUnmanagedDllToPath(name)).FirstOrDefault(static found => found is not null) is { } file && NativeLibrary.TryLoad(file, out var library) ? library : 0;
+        _resolvers.Select(resolver => resolver.ResolveUnmanagedDllToPath(name)).FirstOrDefault(static found => found is not null) is { } file
+            && NativeLibrary.TryLoad(file, out var library) ? library : 0;
 }

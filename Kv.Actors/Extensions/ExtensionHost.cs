@@ -29,13 +29,15 @@ internal sealed class ExtensionHost : NodeFeature
     {
         var (system, actors, setup, reads, leases) = (node.System, node.TopLevel, node.Setup, node.Reads, node.Leases);
         (_setup, _reads, Types) = (setup, reads, extensions);
-        var services = new ExtensionServices(setup.Member.PublishedState, setup.Member.Status, setup.Shared.Clock, setup.Shared.Executor, setup.Shared.Metrics.Extensions)
+        var services = new ExtensionServices(
+            setup.Member.PublishedState, setup.Member.Status, setup.Shared.Clock, setup.Shared.Executor, setup.Shared.Metrics.Extensions)
         {
             MaxRequests = setup.Settings.MaxExtensionWrites,
             Memory = MemoryGuard.OfProcess(),
             Read = reads.LinearizableAsync,
             Commit = CommitAsync,
-            Grant = ttl => ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = leases.NextId().Value, TTL = ttl } }),
+            Grant = ttl =>
+                ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = leases.NextId().Value, TTL = ttl } }),
             KeepAlive = leases.KeepAliveAsync,
             Audience = setup.Member.Audience,
             Revoke = lease => ProposeAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }),
@@ -49,7 +51,8 @@ internal sealed class ExtensionHost : NodeFeature
             return actors.Start(ActorProps.Of(() => new ExtensionsActor(services, types)), "extensions");
         });
         _context = new(() => new KvContext(
-            services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), new Lazy<ActorMaterializer>(() => system.Materializer()), failure => Logging.GetLogger(system, nameof(KvContext)).Error(failure, "a stream of changes failed: {0}", failure.Message)));
+            services, _actor.Value, "the host", new RequestLimiter(int.MaxValue), new Lazy<ActorMaterializer>(() => system.Materializer()),
+            failure => Logging.GetLogger(system, nameof(KvContext)).Error(failure, "a stream of changes failed: {0}", failure.Message)));
     }
 
     /// <summary>The operator's actors.</summary>

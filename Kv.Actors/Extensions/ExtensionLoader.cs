@@ -38,7 +38,10 @@ internal static class ExtensionLoader
             var type = Check(Find(name, folder), name);
             if (types.Find(other => other.Name == type.Name) is { } other)
             {
-                throw Refuse(name, other.Actor == type.Actor ? "it is listed twice: remove one entry" : $"another extension is called {type.Name} too: rename one of the classes");
+                throw Refuse(
+                    name, other.Actor == type.Actor
+                        ? "it is listed twice: remove one entry"
+                        : $"another extension is called {type.Name} too: rename one of the classes");
             }
 
             types.Add(type);
@@ -48,7 +51,8 @@ internal static class ExtensionLoader
     }
 
     /// <summary>Assemblies that extensions share with the service, in the service's version.</summary>
-    private static readonly System.Reflection.Assembly[] _shared = [typeof(KvContext).Assembly, typeof(ActorBase).Assembly, typeof(Akka.Streams.IMaterializer).Assembly];
+    private static readonly System.Reflection.Assembly[] _shared =
+        [typeof(KvContext).Assembly, typeof(ActorBase).Assembly, typeof(Akka.Streams.IMaterializer).Assembly];
 
     [RequiresUnreferencedCode("The extension's class is unknown at build time.")]
     private static Type Find(string name, string folder)
@@ -77,7 +81,9 @@ internal static class ExtensionLoader
         {
             if (assembly.GetReferencedAssemblies().FirstOrDefault(other => other.Name == own.Name && other.Version > own.Version) is { } newer)
             {
-                throw Refuse(name, $"{assemblyName}.dll was built against {newer.Name} {newer.Version}, but this service has {own.Version}: rebuild it against that version");
+                throw Refuse(
+                    name, $"{assemblyName}.dll was built against {newer.Name} {newer.Version}, but this service has {own.Version}: "
+                        + "rebuild it against that version");
             }
         }
 
@@ -113,7 +119,8 @@ internal static class ExtensionLoader
     {
         try
         {
-            var actors = assembly.GetExportedTypes().Where(static type => typeof(ActorBase).IsAssignableFrom(type) && !type.IsAbstract).Select(static type => type.FullName);
+            var actors = assembly.GetExportedTypes().Where(static type => typeof(ActorBase).IsAssignableFrom(type) && !type.IsAbstract)
+                .Select(static type => type.FullName);
             return string.Join(", ", actors.DefaultIfEmpty("none that is public"));
         }
         catch (IOException missing)

@@ -9,12 +9,12 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Extensions;
 
 /// <summary>The parts of a node that extensions reach through a <see cref="KvContext"/>.</summary>
-/// <param name="PublishedState">The published state.</param>
 /// <param name="Status">Reports the current leader.</param>
 /// <param name="Clock">Wall and monotonic time.</param>
 /// <param name="Executor">Runs work that must not block the caller.</param>
 /// <param name="Metrics">The extensions' metrics.</param>
-internal sealed record ExtensionServices(PublishedState PublishedState, NodeStatus Status, TimeProvider Clock, BackgroundExecutor Executor, ExtensionMetrics Metrics)
+internal sealed record ExtensionServices(
+    PublishedState PublishedState, NodeStatus Status, TimeProvider Clock, BackgroundExecutor Executor, ExtensionMetrics Metrics)
 {
     /// <summary>Registers subscribers that wait passively for the next change and must be notified at once.</summary>
     public required ChangeAudience Audience { get; init; }

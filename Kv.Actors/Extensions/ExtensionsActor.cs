@@ -49,7 +49,8 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         });
         Receive<ExtensionsCommand.Retry>(retry => StartOrStop(_extensions[retry.Name]));
         Receive<ExtensionsCommand.Check>(_ => Check());
-        Receive<ExtensionsCommand.Missed>(missed => _log.Warning("{0} reads changes too slowly: the changes from revision {1} on were compacted before it received them", missed.Reader, missed.From));
+        Receive<ExtensionsCommand.Missed>(missed =>
+            _log.Warning("{0} reads changes too slowly: the changes from revision {1} on were compacted before it received them", missed.Reader, missed.From));
         Receive<ExtensionsCommand.Stop>(Stop);
         Receive<ExtensionsCommand.GiveUp>(GiveUp);
         Receive<Terminated>(Ended);
@@ -107,7 +108,8 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
 
     private static KvLeadership LeadershipOf(RaftView view) => new(view.IsLeader, (long)view.Term);
 
-    private RunningExtension? ExtensionOf(IActorRef actor) => _extensions.GetValueOrDefault(actor.Path.Name) is { } extension && actor.Equals(extension.Actor) ? extension : null;
+    private RunningExtension? ExtensionOf(IActorRef actor) =>
+        _extensions.GetValueOrDefault(actor.Path.Name) is { } extension && actor.Equals(extension.Actor) ? extension : null;
 
     private void Subscribe(ExtensionsCommand.Subscribe subscribe)
     {
@@ -164,7 +166,8 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         var (type, self, start) = (extension.Type, Self, extension.Starts + 1);
         var streams = new Lazy<ActorMaterializer>(ExtensionDispatcher.Materializer(Context, type.Name));
         var context = new KvContext(
-            _services, self, $"extension {type.Name}", extension.Requests, streams, failure => self.Tell(new ExtensionsCommand.Failed(type.Name, start, failure), ActorRefs.NoSender));
+            _services, self, $"extension {type.Name}", extension.Requests, streams,
+            failure => self.Tell(new ExtensionsCommand.Failed(type.Name, start, failure), ActorRefs.NoSender));
         var props = Props.Create(type.Actor, type.TakesContext ? [context] : []).WithDispatcher(ExtensionDispatcher.IdOf(type.Name));
         extension.Started(Context.ActorOf(props, type.Name), context, MonotonicTime.Now(_services.Clock));
         Context.Watch(extension.Actor);
@@ -238,13 +241,16 @@ internal sealed class ExtensionsActor : HandlerActor, IWithTimers
         {
             if (extension.Requests.TakeWarning() is { } refused)
             {
-                _log.Warning("extension {0} has reached the limit of {1} writes in flight: {2} more were refused", extension.Type.Name, extension.Requests.Limit, refused);
+                _log.Warning(
+                    "extension {0} has reached the limit of {1} writes in flight: {2} more were refused",
+                    extension.Type.Name, extension.Requests.Limit, refused);
             }
         }
 
         if (_services.Memory.Check(running.Select(static extension => (extension, extension.AllocatedSinceStart))) is { Actor: { } actor } largestAllocator)
         {
-            largestAllocator.Failure ??= new InsufficientMemoryException($"the process is low on memory, and this extension has allocated the most: {largestAllocator.AllocatedSinceStart >> 20} MiB since it started");
+            largestAllocator.Failure ??= new InsufficientMemoryException(
+                $"the process is low on memory, and this extension has allocated the most: {largestAllocator.AllocatedSinceStart >> 20} MiB since it started");
             Context.Stop(actor);
         }
     }

@@ -46,7 +46,8 @@ public sealed class KvContext
     /// <param name="requests">Limits its writes.</param>
     /// <param name="materializer">Runs its streams; shut down when the context ends.</param>
     /// <param name="fail">Called when one of its streams has failed.</param>
-    internal KvContext(ExtensionServices services, IActorRef extensions, string name, RequestLimiter requests, Lazy<ActorMaterializer> materializer, Action<Exception> fail) =>
+    internal KvContext(
+        ExtensionServices services, IActorRef extensions, string name, RequestLimiter requests, Lazy<ActorMaterializer> materializer, Action<Exception> fail) =>
         (_services, _extensions, _name, _requests, _materializer, _fail) = (services, extensions, name, requests, materializer, fail);
 
     /// <summary>The newest state on this member, which may be slightly behind the leader's. Reading it costs nothing.</summary>
@@ -86,7 +87,10 @@ public sealed class KvContext
         return new KvLease(_services, new LeaseId(granted.ID), TimeSpan.FromSeconds(granted.TTL), asked, _ended.Token);
     }
 
-    /// <summary>Sends an actor the changes of a range as <see cref="KvChanges"/>, one at a time, each when the handler of the previous one is done. <see cref="KvCompacted"/> reports missing changes.</summary>
+    /// <summary>
+    /// Sends an actor the changes of a range as <see cref="KvChanges"/>, one at a time, each when the handler of the previous one is done.
+    /// <see cref="KvCompacted"/> reports missing changes.
+    /// </summary>
     /// <param name="subscriber">The actor, usually <c>Self</c>. The subscription ends with it.</param>
     /// <param name="range">The keys, such as <c>KeyRange.Prefix("config/")</c>.</param>
     /// <param name="from">The first revision to report; 0 for the next one.</param>

@@ -2,7 +2,10 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>A key with its value, as of one revision. <c>default</c>, as <c>FirstOrDefault()</c> returns it for an empty range, has an empty key and <see cref="Version"/> 0.</summary>
+/// <summary>
+/// A key with its value, as of one revision. <c>default</c>, as <c>FirstOrDefault()</c> returns it for an empty range, has an empty
+/// key and <see cref="Version"/> 0.
+/// </summary>
 /// <remarks>Extensions use this type; programs outside the server use <c>Kv.Client.KvEntry</c>.</remarks>
 /// <example><code>
 /// if (kv.State.Get("config/color") is { } color)

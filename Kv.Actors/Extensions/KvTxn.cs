@@ -28,7 +28,6 @@ public sealed class KvTxn
 
     /// <summary>Sets a key. A key may be set once in a transaction.</summary>
     /// <param name="key">The key; not empty.</param>
-    /// <param name="value">Its value.</param>
     /// <param name="lease">The lease that the key belongs to; none by default.</param>
     public KvTxn Put(KvBytes key, KvBytes value, LeaseId lease = default) =>
         Do(new RequestOp { RequestPut = new PutRequest { Key = Of(key), Value = Of(value), Lease = lease.Value } });

@@ -33,7 +33,10 @@ public abstract record KvUpdate
 public sealed record KvChanges(long Revision, IReadOnlyList<KvChange> Items) : KvUpdate;
 
 /// <summary>Reports missing changes: the history from <paramref name="From"/> on was compacted. The changes after <paramref name="State"/> follow.</summary>
-/// <remarks>Keys put since then are those in <paramref name="State"/> with a <see cref="KvEntry.ModRevision"/> of <paramref name="From"/> or later; keys deleted since then are missing from it.</remarks>
+/// <remarks>
+/// Keys put since then are those in <paramref name="State"/> with a <see cref="KvEntry.ModRevision"/> of <paramref name="From"/> or
+/// later; keys deleted since then are missing from it.
+/// </remarks>
 /// <param name="From">The first missing revision.</param>
 /// <param name="State">The state to continue from.</param>
 public sealed record KvCompacted(long From, KvState State) : KvUpdate;

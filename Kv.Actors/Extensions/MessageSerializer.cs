@@ -22,7 +22,8 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
     /// <summary>Types that need no marker interface. Akka.Remote has its own serializer for them, but a journal may also run without Akka.Remote.</summary>
     private static readonly Type[] _plain = [typeof(string), typeof(int), typeof(long)];
 
-    private readonly ConcurrentDictionary<string, Type> _known = new(_plain.Select(static type => KeyValuePair.Create(type.FullName!, type)), StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Type> _known = new(
+        _plain.Select(static type => KeyValuePair.Create(type.FullName!, type)), StringComparer.Ordinal);
     private readonly JsonSerializerOptions _json;
     private readonly Lazy<ILoggingAdapter> _log;                  // the system is not ready yet when it creates its serializers
 
@@ -33,20 +34,27 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
     /// <summary>Creates the serializer for an actor system.</summary>
     public MessageSerializer(ExtendedActorSystem system)
         : base(system) => (_json, _log) =
-            (new JsonSerializerOptions { Converters = { new ActorRefs(system), new Bytes() } }, new Lazy<ILoggingAdapter>(() => Logging.GetLogger(system, typeof(MessageSerializer))));
+            (new JsonSerializerOptions { Converters = { new ActorRefs(system), new Bytes() } },
+                new Lazy<ILoggingAdapter>(() => Logging.GetLogger(system, typeof(MessageSerializer))));
 
     /// <inheritdoc/>
     public override int Identifier { get; } = 1;
 
     /// <inheritdoc/>
-    public override string Manifest(object o) => IsPlain(o) ? o.GetType().FullName! : o is IKvMessage && o.GetType() is { IsGenericType: false } type ? $"{type.FullName}, {type.Assembly.GetName().Name}" : throw Refused(o);
+    public override string Manifest(object o) =>
+        IsPlain(o)
+            ? o.GetType().FullName!
+            : o is IKvMessage && o.GetType() is { IsGenericType: false } type ? $"{type.FullName}, {type.Assembly.GetName().Name}" : throw Refused(o);
 
     /// <inheritdoc/>
-    public override byte[] ToBinary(object obj) => (obj is IKvMessage || IsPlain(obj)) && RuntimeBuild.LoadsCode ? JsonSerializer.SerializeToUtf8Bytes(obj, obj.GetType(), _json) : throw Refused(obj);
+    public override byte[] ToBinary(object obj) =>
+        (obj is IKvMessage || IsPlain(obj)) && RuntimeBuild.LoadsCode ? JsonSerializer.SerializeToUtf8Bytes(obj, obj.GetType(), _json) : throw Refused(obj);
 
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) =>
-        RuntimeBuild.LoadsCode ? Read(bytes, manifest) : new PeerMessage.Unreadable($"'{manifest}' is an extension message, but the native program does not support extensions");
+        RuntimeBuild.LoadsCode
+            ? Read(bytes, manifest)
+            : new PeerMessage.Unreadable($"'{manifest}' is an extension message, but the native program does not support extensions");
 
     [RequiresUnreferencedCode("The message types of extensions are unknown at build time.")]
     [RequiresDynamicCode("The message types of extensions are unknown at build time.")]
@@ -79,7 +87,8 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
     [RequiresUnreferencedCode("The message types of extensions are unknown at build time.")]
     private static Type? Find(string manifest) =>
         manifest.Split(", ") is [var name, var assembly]
-        && Array.Find(AppDomain.CurrentDomain.GetAssemblies(), one => one.GetName().Name == assembly)?.GetType(name) is { IsAbstract: false, ContainsGenericParameters: false } type
+        && Array.Find(AppDomain.CurrentDomain.GetAssemblies(), one =>
+            one.GetName().Name == assembly)?.GetType(name) is { IsAbstract: false, ContainsGenericParameters: false } type
         && typeof(IKvMessage).IsAssignableFrom(type) ? type : null;
 
     private static UnsendableException Refused(object? o) => new(
@@ -91,9 +100,11 @@ internal sealed class MessageSerializer : SerializerWithStringManifest
     {
         public override bool CanConvert(Type typeToConvert) => typeToConvert == typeof(IActorRef);
 
-        public override IActorRef Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => system.Provider.ResolveActorRef(reader.GetString()!);
+        public override IActorRef Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            system.Provider.ResolveActorRef(reader.GetString()!);
 
-        public override void Write(Utf8JsonWriter writer, IActorRef value, JsonSerializerOptions options) => writer.WriteStringValue(Akka.Serialization.Serialization.SerializedActorPath(value));
+        public override void Write(Utf8JsonWriter writer, IActorRef value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(Akka.Serialization.Serialization.SerializedActorPath(value));
     }
 
     /// <summary>Serializes keys and values as base64.</summary>

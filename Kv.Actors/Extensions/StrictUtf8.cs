@@ -23,7 +23,10 @@ internal static class StrictUtf8
         catch (EncoderFallbackException failure)
         {
             throw new ArgumentException(
-                string.Create(CultureInfo.InvariantCulture, $"The text has an unpaired surrogate (U+{(int)failure.CharUnknown:X4}) at index {failure.Index}: was it cut in the middle of an emoji? Pass binary data as bytes."),
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The text has an unpaired surrogate (U+{(int)failure.CharUnknown:X4}) at index {failure.Index}: "
+                        + $"was it cut in the middle of an emoji? Pass binary data as bytes."),
                 nameof(text), failure);
         }
     }

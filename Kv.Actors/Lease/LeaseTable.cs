@@ -71,7 +71,6 @@ public sealed class LeaseTable : ILeaseAttachments
     }
 
     /// <summary>Removes a lease.</summary>
-    /// <param name="lease">The lease.</param>
     /// <param name="keys">The keys attached to it in ascending order, which the caller deletes in one revision.</param>
     /// <returns><see cref="KvError.None"/> or <see cref="KvError.LeaseNotFound"/>.</returns>
     public KvError Revoke(LeaseId lease, out IReadOnlyList<byte[]> keys)

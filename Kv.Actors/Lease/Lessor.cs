@@ -126,8 +126,6 @@ public sealed class Lessor(LessorLimits limits)
     }
 
     /// <summary>Renews a lease for its full TTL from <paramref name="now"/>. O(log n), allocates nothing.</summary>
-    /// <param name="lease">The lease.</param>
-    /// <param name="now">The time.</param>
     /// <param name="ttlSeconds">The TTL granted, with <see cref="Renewal.Renewed"/> only; 0 otherwise.</param>
     public Renewal Renew(LeaseId lease, MonotonicTime now, out long ttlSeconds)
     {

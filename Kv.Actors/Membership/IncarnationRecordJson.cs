@@ -17,7 +17,6 @@ namespace Kv.Actors.Membership;
 public static class IncarnationRecordJson
 {
     /// <summary>Writes the record as JSON.</summary>
-    /// <param name="record">The record.</param>
     /// <param name="file">The file that it is written into.</param>
     public static byte[] ToJson(this IncarnationRecord record, FileIdentity file = default)
     {
@@ -73,25 +72,35 @@ public static class IncarnationRecordJson
         var peers = ImmutableSortedDictionary.CreateBuilder<ulong, ImmutableArray<ulong>>();
         foreach (var peer in MemberJson.Field(read, "peers", JsonValueKind.Object)?.EnumerateObject() ?? default)
         {
-            var id = ulong.TryParse(peer.Name, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var known) ? known : throw new JsonException($"{peer.Name} is not a valid id.");
+            var id = ulong.TryParse(peer.Name, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var known)
+                ? known
+                : throw new JsonException($"{peer.Name} is not a valid id.");
             peers[id] = Incarnations(peer.Value, peer.Name);
         }
 
         file = Identity(read, "file");
         return new IncarnationRecord(
             Incarnations(MemberJson.Field(read, "runs", JsonValueKind.Array), "runs"),
-            MemberJson.Field(read, "directory", JsonValueKind.Number) is { } made && made.TryGetInt64(out var ticks) ? ticks : throw new JsonException("directory is not a valid time."),
+            MemberJson.Field(read, "directory", JsonValueKind.Number) is { } made && made.TryGetInt64(out var ticks)
+                ? ticks
+                : throw new JsonException("directory is not a valid time."),
             MemberJson.Text(MemberJson.Field(read, "doubt", JsonValueKind.String)), peers.ToImmutable())
         {
-            LogIncarnation = MemberJson.Field(read, "log", JsonValueKind.Number) is { } log ? log.TryGetUInt64(out var incarnation) ? incarnation : throw new JsonException("log is not a valid run number.") : 0,
+            LogIncarnation = MemberJson.Field(read, "log", JsonValueKind.Number) is { } log
+                ? log.TryGetUInt64(out var incarnation) ? incarnation : throw new JsonException("log is not a valid run number.")
+                : 0,
             LogFile = Identity(read, "log-file"),
-            LossyTerm = MemberJson.Field(read, "lossy-term", JsonValueKind.Number) is { } lossy ? lossy.TryGetUInt64(out var term) ? term : throw new JsonException("lossy-term is not a valid term.") : 0,
+            LossyTerm = MemberJson.Field(read, "lossy-term", JsonValueKind.Number) is { } lossy
+                ? lossy.TryGetUInt64(out var term) ? term : throw new JsonException("lossy-term is not a valid term.")
+                : 0,
             LeastLogForVote = MemberJson.Field(read, "least-log-for-vote", JsonValueKind.Array) is { } least ? Position(least) : default,
         };
     }
 
     private static (ulong Term, ulong Index) Position(JsonElement value) =>
-        value.EnumerateArray().Select(static item => item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var number) ? number : 0).ToArray() is [> 0 and var term, var index]
+        value.EnumerateArray()
+            .Select(static item =>
+                item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var number) ? number : 0).ToArray() is [> 0 and var term, var index]
             ? (term, index)
             : throw new JsonException("least-log-for-vote is not a valid term and index.");
 
@@ -134,8 +143,13 @@ public static class IncarnationRecordJson
         }
 
         var incarnations = array.EnumerateArray()
-            .Select(item => item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var incarnation) && incarnation > 0 ? incarnation : throw new JsonException($"{name} has {item}, which is not a valid run number."))
+            .Select(item =>
+                item.ValueKind == JsonValueKind.Number && item.TryGetUInt64(out var incarnation) && incarnation > 0
+                    ? incarnation
+                    : throw new JsonException($"{name} has {item}, which is not a valid run number."))
             .ToImmutableArray();
-        return incarnations.IsEmpty || !incarnations.SequenceEqual(incarnations.Distinct().Order()) ? throw new JsonException($"{name} is not an ascending list of run numbers.") : incarnations;
+        return incarnations.IsEmpty || !incarnations.SequenceEqual(incarnations.Distinct().Order())
+            ? throw new JsonException($"{name} is not an ascending list of run numbers.")
+            : incarnations;
     }
 }

@@ -121,7 +121,8 @@ public static class InitialCluster
 
         if (self.PeerUrls.Except(advertised).Order(StringComparer.Ordinal).Select(url => $"{name}={url}").ToArray() is { Length: > 0 } untold)
         {
-            return $"--initial-cluster has {string.Join(',', untold)} but missing from --initial-advertise-peer-urls={string.Join(',', advertised.Order(StringComparer.Ordinal))}";
+            return $"--initial-cluster has {string.Join(',', untold)} but missing from "
+                + $"--initial-advertise-peer-urls={string.Join(',', advertised.Order(StringComparer.Ordinal))}";
         }
 
         return advertised.Except(self.PeerUrls).Order(StringComparer.Ordinal).ToArray() is { Length: > 0 } unlisted

@@ -22,9 +22,12 @@ internal enum LineageOrigin
     Forced = 4,
 }
 
-/// <summary>One history of a cluster. Every bootstrap, restore and forced new cluster starts a new one, although cluster and member ids may stay the same.</summary>
+/// <summary>
+/// One history of a cluster. Every bootstrap, restore and forced new cluster starts a new one, although cluster and member ids may stay the same.
+/// </summary>
 /// <remarks>
-/// A new lineage is pending until its first leader commits it with a random id. From then on it is part of the replicated state, and so of checkpoints and backups.
+/// A new lineage is pending until its first leader commits it with a random id. From then on it is part of the replicated state, and
+/// so of checkpoints and backups.
 /// <code>
 ///  bootstrap                 id 5c…  ancestors ()
 ///  restore of its backup     id 9e…  ancestors (5c…)
@@ -57,7 +60,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// </summary>
     public ImmutableArray<(ulong Lineage, long Revision)> Forks { get; init; } = [];
 
-    /// <summary>The revision that the store is raised to and compacted at when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.</summary>
+    /// <summary>
+    /// The revision that the store is raised to and compacted at when the lineage begins: <see cref="RevisionAbove"/>. 0 leaves the store as it is.
+    /// </summary>
     public long FirstRevision { get; init; }
 
     /// <summary>The cluster's id, which a restore on the same machines keeps; 0 while the lineage is pending.</summary>
@@ -66,7 +71,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>When the id was generated, in Unix milliseconds by that member's clock, which may have been wrong.</summary>
     public long CreatedAt { get; init; }
 
-    /// <summary>The cluster token that the member ids were computed with; empty if unknown. Members that were added later do not have it in their flags.</summary>
+    /// <summary>
+    /// The cluster token that the member ids were computed with; empty if unknown. Members that were added later do not have it in their flags.
+    /// </summary>
     public string Token { get; init; } = "";
 
     /// <summary>The part that messages carry.</summary>
@@ -131,7 +138,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
         ],
     };
 
-    /// <summary>Whether a member with this tag may belong to this lineage. It does if both have the same id; before that, if both began with the same state.</summary>
+    /// <summary>
+    /// Whether a member with this tag may belong to this lineage. It does if both have the same id; before that, if both began with the same state.
+    /// </summary>
     public bool Matches(LineageTag other)
     {
         if (Id != 0 && other.Id != 0)
@@ -146,7 +155,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
 
     /// <inheritdoc/>
     public bool Equals(Lineage? other) =>
-        other is not null && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
+        other is not null
+            && (Tag, Origin, FirstRevision, Cluster, CreatedAt, Token) == (
+                other.Tag, other.Origin, other.FirstRevision, other.Cluster, other.CreatedAt, other.Token)
         && Ancestors.SequenceEqual(other.Ancestors) && Forks.SequenceEqual(other.Forks) && MayHideNewerData == other.MayHideNewerData;
 
     /// <inheritdoc/>

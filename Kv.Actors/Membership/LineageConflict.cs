@@ -1,7 +1,6 @@
 namespace Kv.Actors.Membership;
 
 /// <summary>One side of a conflict between two members of different lineages.</summary>
-/// <param name="Lineage">Its lineage.</param>
 /// <param name="Self">The member, with the peer URLs that its process advertises.</param>
 /// <param name="Members">Its member list.</param>
 internal sealed record LineageSide(Lineage Lineage, ClusterMember Self, IReadOnlyList<ClusterMember> Members)

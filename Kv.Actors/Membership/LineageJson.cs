@@ -71,7 +71,9 @@ internal static class LineageJson
             origin <= (long)LineageOrigin.Forced ? (LineageOrigin)origin : throw new JsonException($"{origin} is not the origin of a lineage."),
             Id(MemberJson.Field(json, "basis", JsonValueKind.String)))
         {
-            Ancestors = MemberJson.Field(json, "ancestors", JsonValueKind.Array) is { } ancestors ? [.. ancestors.EnumerateArray().Select(static id => Id(id))] : [],
+            Ancestors = MemberJson.Field(json, "ancestors", JsonValueKind.Array) is { } ancestors
+                ? [.. ancestors.EnumerateArray().Select(static id => Id(id))]
+                : [],
             Forks = MemberJson.Field(json, "forks", JsonValueKind.Array) is { } forks ? [.. forks.EnumerateArray().Select(Fork)] : [],
             MayHideNewerData = MemberJson.Field(json, "mayHideNewerData", JsonValueKind.True, JsonValueKind.False) is { ValueKind: JsonValueKind.True },
             FirstRevision = Number(json, "firstRevision"),
@@ -87,7 +89,8 @@ internal static class LineageJson
     private static string Hex(ulong id) => id.ToString("x16", CultureInfo.InvariantCulture);
 
     private static ulong Id(JsonElement? text) =>
-        text is { ValueKind: JsonValueKind.String } && ulong.TryParse(MemberJson.Text(text), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+        text is { ValueKind: JsonValueKind.String }
+            && ulong.TryParse(MemberJson.Text(text), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
             ? id
             : throw new JsonException("A lineage has an id that is not a hex number.");
 

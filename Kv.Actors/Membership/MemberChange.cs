@@ -70,7 +70,8 @@ internal abstract record MemberChange(NodeId Id)
     }
 
     /// <summary>Reads a removal. The context may be that of a member that replaces this one.</summary>
-    public static MemberChange ReadRemove(NodeId id, ReadOnlySpan<byte> context) => new Remove(id) { StaysOut = !context.IsEmpty && Parse(context) is { StaysOut: true } };
+    public static MemberChange ReadRemove(NodeId id, ReadOnlySpan<byte> context) =>
+        new Remove(id) { StaysOut = !context.IsEmpty && Parse(context) is { StaysOut: true } };
 
     /// <summary>Reads a change of peer URLs.</summary>
     public static MemberChange ReadUpdate(NodeId id, ReadOnlySpan<byte> context) =>

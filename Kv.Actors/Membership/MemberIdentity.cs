@@ -94,15 +94,20 @@ internal sealed record MemberIdentity(
     {
         var read = MemberJson.Parse(json);
         return new MemberIdentity(
-            new NodeId(Id(read, "member")), new ClusterId(Id(read, "cluster")), ReadMembers(read, "founders") ?? throw new JsonException("The identity has no \"founders\" field."),
+            new NodeId(Id(read, "member")), new ClusterId(Id(read, "cluster")),
+            ReadMembers(read, "founders") ?? throw new JsonException("The identity has no \"founders\" field."),
             ReadMembers(read, "known") ?? [], MemberJson.Flag(read, "removed") ?? false)
         {
-            Log = MemberJson.Field(read, "log", JsonValueKind.String) is { } log ? log.TryGetGuid(out var id) ? id : throw new JsonException("log is not a valid id.") : null,
+            Log = MemberJson.Field(read, "log", JsonValueKind.String) is { } log
+                ? log.TryGetGuid(out var id) ? id : throw new JsonException("log is not a valid id.")
+                : null,
             Rejoined = MemberJson.Flag(read, "rejoined") ?? false,
             StaysLearner = MemberJson.Flag(read, "staysLearner") ?? false,
             MayHaveServed = MemberJson.Flag(read, "mayHaveServed") ?? false,
             Lineage = MemberJson.Field(read, "lineage", JsonValueKind.Object) is { } lineage ? LineageJson.Read(lineage) : Lineage.None,
-            LogAfter = MemberJson.Field(read, "logAfter", JsonValueKind.Number) is { } after ? after.TryGetInt64(out var number) ? number : throw new JsonException("logAfter is not a valid number.") : 0,
+            LogAfter = MemberJson.Field(read, "logAfter", JsonValueKind.Number) is { } after
+                ? after.TryGetInt64(out var number) ? number : throw new JsonException("logAfter is not a valid number.")
+                : 0,
         };
     }
 
@@ -118,7 +123,8 @@ internal sealed record MemberIdentity(
     }
 
     private static ulong Id(JsonElement json, string name) =>
-        ulong.TryParse(MemberJson.Text(MemberJson.Field(json, name, JsonValueKind.String)), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+        ulong.TryParse(
+            MemberJson.Text(MemberJson.Field(json, name, JsonValueKind.String)), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
             ? id
             : throw new JsonException($"{name} is not a valid id.");
 

@@ -134,7 +134,9 @@ internal readonly record struct MemberJson(ulong Id, IReadOnlyList<string>? Peer
     public static bool? Flag(JsonElement json, string name) => Field(json, name, JsonValueKind.True, JsonValueKind.False)?.GetBoolean();
 
     private static int? Number(JsonElement json, string name) =>
-        Field(json, name, JsonValueKind.Number) is not { } field ? null : field.TryGetInt32(out var number) ? number : throw new JsonException($"{name} is {field}.");
+        Field(json, name, JsonValueKind.Number) is not { } field
+            ? null
+            : field.TryGetInt32(out var number) ? number : throw new JsonException($"{name} is {field}.");
 
     private static void WriteTexts(Utf8JsonWriter json, string name, IReadOnlyList<string> texts)
     {

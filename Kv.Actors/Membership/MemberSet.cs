@@ -34,7 +34,11 @@ public sealed record ClusterMember(
     public static ClusterMember FromJson(ReadOnlySpan<byte> json) => From(MemberJson.Read(MemberJson.Parse(json)));
 
     internal static ClusterMember From(MemberJson read) =>
-        new(new NodeId(read.Id), read.Name ?? "", [.. read.PeerUrls ?? []], [.. read.ClientUrls ?? []], read.IsLearner ?? false) { DataVersion = read.DataVersion ?? 1 };
+        new(new NodeId(read.Id), read.Name ?? "", [.. read.PeerUrls ?? []], [.. read.ClientUrls ?? []], read.IsLearner ?? false)
+        {
+            DataVersion =
+            read.DataVersion ?? 1
+        };
 
     internal MemberJson Record() => new(Id.Value, PeerUrls.IsDefault ? [] : PeerUrls)
     {
@@ -106,10 +110,10 @@ public sealed class MemberSet
     /// <summary>Removes a member and remembers its id.</summary>
     /// <param name="id">The member.</param>
     /// <param name="staysOut">Whether to block automatic joins at its URLs.</param>
-    public MemberSet Without(NodeId id, bool staysOut = false) => new(_members.Remove(id.Value), _removed.SetItem(id.Value, staysOut && Find(id) is { } leaving ? leaving.PeerUrls : []));
+    public MemberSet Without(NodeId id, bool staysOut = false) =>
+        new(_members.Remove(id.Value), _removed.SetItem(id.Value, staysOut && Find(id) is { } leaving ? leaving.PeerUrls : []));
 
     /// <summary>Remembers an id as removed, as a checkpoint lists it.</summary>
-    /// <param name="id">The id.</param>
     /// <param name="leftOutUrls">See <see cref="LeftOutUrls"/>.</param>
     public MemberSet WithRemoved(NodeId id, ImmutableArray<string> leftOutUrls) => new(_members, _removed.SetItem(id.Value, leftOutUrls));
 }

@@ -20,18 +20,19 @@ internal static class SurplusMembers
     public static readonly TimeSpan Gone = TimeSpan.FromMinutes(1);
 
     /// <summary>Lists the surplus members in the order in which they should leave.</summary>
-    /// <param name="members">The members.</param>
     /// <param name="wanted">The members that the cluster should have.</param>
     /// <param name="silentFor">Returns the time since a member was last heard from; zero for this one.</param>
     public static ImmutableArray<ClusterMember> Find(MemberSet members, WantedMembers wanted, Func<NodeId, TimeSpan> silentFor)
     {
         if (wanted.HasNames)
         {
-            return [.. InOrder(members.All.Where(member => wanted.IsSurplus(WantedMembers.NameOf(member))), member => silentFor(member.Id) >= ReconfigHealthCheck.Settled)];
+            return [.. InOrder(
+                members.All.Where(member => wanted.IsSurplus(WantedMembers.NameOf(member))), member => silentFor(member.Id) >= ReconfigHealthCheck.Settled)];
         }
 
         var surplus = members.Count - wanted.Count;
-        return wanted.Count == 0 || surplus <= 0 || members.All.Any(member => silentFor(member.Id) is var silence && silence >= ReconfigHealthCheck.Settled && silence < Gone)
+        return wanted.Count == 0 || surplus <= 0
+            || members.All.Any(member => silentFor(member.Id) is var silence && silence >= ReconfigHealthCheck.Settled && silence < Gone)
             ? []
             : [.. InOrder(members.All, member => silentFor(member.Id) >= Gone).Take(surplus)];
     }

@@ -36,11 +36,14 @@ public sealed record WantedMembers(int Count)
     public static string NameOf(ClusterMember member)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return member.Name.Length > 0 || member.PeerUrls.IsDefaultOrEmpty || !Uri.TryCreate(member.PeerUrls[0], UriKind.Absolute, out var url) ? member.Name : url.Host.Split('.')[0];
+        return member.Name.Length > 0 || member.PeerUrls.IsDefaultOrEmpty || !Uri.TryCreate(member.PeerUrls[0], UriKind.Absolute, out var url)
+            ? member.Name
+            : url.Host.Split('.')[0];
     }
 
     private bool IsBeyond(int ordinal) => Count > 0 && (ordinal < First || ordinal - First >= Count);
 
     private int? OrdinalOf(string name) =>
-        name.StartsWith(Prefix, StringComparison.Ordinal) && int.TryParse(name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal) ? ordinal : null;
+        name.StartsWith(Prefix, StringComparison.Ordinal)
+            && int.TryParse(name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal) ? ordinal : null;
 }

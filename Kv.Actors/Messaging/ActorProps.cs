@@ -2,7 +2,10 @@ using Akka.Actor;
 
 namespace Kv.Actors.Messaging;
 
-/// <summary>Creates the <see cref="Props"/> of actors from a plain function, where <see cref="Props.Create{TActor}(System.Linq.Expressions.Expression{Func{TActor}}, SupervisorStrategy)"/> takes an expression tree.</summary>
+/// <summary>
+/// Creates the <see cref="Props"/> of actors from a plain function, where
+/// <see cref="Props.Create{TActor}(System.Linq.Expressions.Expression{Func{TActor}}, SupervisorStrategy)"/> takes an expression tree.
+/// </summary>
 internal static class ActorProps
 {
     /// <summary>Creates <see cref="Props"/>.</summary>

@@ -2,7 +2,9 @@ using Akka.Persistence;
 
 namespace Kv.Actors.Messaging;
 
-/// <summary>A persistent actor that registers a handler for each type of command and of recovered event in its constructor; see <see cref="HandlerActor"/>.</summary>
+/// <summary>
+/// A persistent actor that registers a handler for each type of command and of recovered event in its constructor; see <see cref="HandlerActor"/>.
+/// </summary>
 internal abstract class PersistentHandlerActor : UntypedPersistentActor
 {
     private readonly MessageHandlers _commands = new(), _recovered = new();

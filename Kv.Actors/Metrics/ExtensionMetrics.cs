@@ -8,9 +8,12 @@ public sealed class ExtensionMetrics
     {
         ArgumentNullException.ThrowIfNull(registry);
         Running = registry.Gauges("kvactors_extension_running", "1 while an extension runs on this member.", "extension");
-        Failures = registry.Counters("kvactors_extension_failures_total", "The total number of failures of an extension, each followed by a restart.", "extension");
-        BlockedSeconds = registry.Gauges("kvactors_extension_blocked_seconds", "Seconds for which an extension has blocked its thread; 0 when it does not.", "extension");
-        Writes = registry.Counters("kvactors_extension_writes_total", "The total number of transactions and leases that an extension has requested.", "extension");
+        Failures = registry.Counters(
+            "kvactors_extension_failures_total", "The total number of failures of an extension, each followed by a restart.", "extension");
+        BlockedSeconds = registry.Gauges(
+            "kvactors_extension_blocked_seconds", "Seconds for which an extension has blocked its thread; 0 when it does not.", "extension");
+        Writes = registry.Counters(
+            "kvactors_extension_writes_total", "The total number of transactions and leases that an extension has requested.", "extension");
         AllocatedBytes = registry.Gauges("kvactors_extension_allocated_bytes", "Bytes that an extension's thread has allocated since it started.", "extension");
     }
 

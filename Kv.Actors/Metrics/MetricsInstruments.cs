@@ -75,7 +75,10 @@ public sealed class Histogram
     private readonly long[] _counts;
     private double _sum;
 
-    /// <summary>Buckets at <paramref name="start"/>, <paramref name="start"/> × <paramref name="factor"/>, … (<paramref name="count"/> of them), plus an overflow bucket.</summary>
+    /// <summary>
+    /// Buckets at <paramref name="start"/>, <paramref name="start"/> × <paramref name="factor"/>, … (<paramref name="count"/> of
+    /// them), plus an overflow bucket.
+    /// </summary>
     public Histogram(double start, double factor, int count)
         : this(new double[count])
     {

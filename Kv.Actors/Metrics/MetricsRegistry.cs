@@ -128,7 +128,9 @@ public sealed class MetricsRegistry
 
     /// <summary>A histogram with labels and the default buckets of Prometheus's Go client, in seconds: 5 ms to 10 s.</summary>
     public MetricFamily<Histogram> DurationHistograms(string name, string help, params string[] labels) =>
-        Add(new MetricFamily<Histogram>(name, help, MetricKind.Histogram, labels, static () => new Histogram([.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10])));
+        Add(
+            new MetricFamily<Histogram>(
+                name, help, MetricKind.Histogram, labels, static () => new Histogram([.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10])));
 
     private MetricFamily<T> Add<T>(MetricFamily<T> family)
         where T : class =>

@@ -44,7 +44,9 @@ public sealed class NodeMetrics
     /// <summary><c>etcd_server_read_indexes_failed_total</c>: The total number of failed read indexes seen.</summary>
     public Counter ReadIndexesFailed { get; }
 
-    /// <summary><c>etcd_server_slow_read_indexes_total</c>: The total number of pending read indexes not in sync with leader's or timed out read index requests.</summary>
+    /// <summary>
+    /// <c>etcd_server_slow_read_indexes_total</c>: The total number of pending read indexes not in sync with leader's or timed out read index requests.
+    /// </summary>
     public Counter SlowReadIndexes { get; }
 
     /// <summary><c>etcd_server_slow_apply_total</c>: The total number of slow apply requests (likely overloaded from slow disk).</summary>
@@ -68,13 +70,17 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_build_info</c>: This service's own version. Labels: version.</summary>
     public MetricFamily<Gauge> OwnVersion { get; }
 
-    /// <summary><c>etcd_cluster_version</c>: Which version is running. 1 for 'cluster_version' label with current cluster version. Labels: cluster_version.</summary>
+    /// <summary>
+    /// <c>etcd_cluster_version</c>: Which version is running. 1 for 'cluster_version' label with current cluster version. Labels: cluster_version.
+    /// </summary>
     public MetricFamily<Gauge> ClusterVersion { get; }
 
     /// <summary><c>etcd_debugging_server_alarms</c>: 1 while the alarm is raised for the member. Labels: server_id, alarm_type.</summary>
     public MetricFamily<Gauge> Alarms { get; }
 
-    /// <summary><c>kvactors_keys_compared_timestamp_seconds</c>: Unix time at which this member, as leader, last compared all keys with the others; 0 if it never has.</summary>
+    /// <summary>
+    /// <c>kvactors_keys_compared_timestamp_seconds</c>: Unix time at which this member, as leader, last compared all keys with the others; 0 if it never has.
+    /// </summary>
     public Gauge KeysCompared { get; }
 
     /// <summary><c>kvactors_differing_members_total</c>: CORRUPT alarms raised since this member started, each for a member whose data has diverged.</summary>
@@ -108,7 +114,9 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_backup_interval_seconds</c>: Time between two scheduled backups; 0 without any.</summary>
     public Gauge BackupInterval { get; }
 
-    /// <summary><c>kvactors_backup_newest_timestamp_seconds</c>: Unix time of the lineage's newest good backup in the directory; 0 while there is none.</summary>
+    /// <summary>
+    /// <c>kvactors_backup_newest_timestamp_seconds</c>: Unix time of the lineage's newest good backup in the directory; 0 while there is none.
+    /// </summary>
     public Gauge NewestBackup { get; }
 
     /// <summary><c>kvactors_backup_age_seconds</c>: Age of that backup by the monotonic clock; the time since 1970 while there is none.</summary>
@@ -138,7 +146,9 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_disk_size_bytes</c>: Size of that disk. Labels: directory.</summary>
     public MetricFamily<Gauge> DiskSize { get; }
 
-    /// <summary><c>kvactors_certificate_end_timestamp_seconds</c>: Unix time at which this member's certificate expires. Labels: use (client or peer).</summary>
+    /// <summary>
+    /// <c>kvactors_certificate_end_timestamp_seconds</c>: Unix time at which this member's certificate expires. Labels: use (client or peer).
+    /// </summary>
     public MetricFamily<Gauge> CertificateEnd { get; }
 
     /// <summary><c>etcd_snap_db_save_total_duration_seconds</c>: Seconds to write a checkpoint.</summary>
@@ -273,28 +283,40 @@ public sealed class NodeMetrics
         HasLeader = registry.Gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.");
         IsLeader = registry.Gauge("etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.");
         IsLearner = registry.Gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.");
-        LearnerPromoteSuccesses = registry.Counter("etcd_server_learner_promote_successes", "The total number of successful learner promotions that this member answered.");
-        LearnerPromoteFailures = registry.Counters("etcd_server_learner_promote_failures", "The total number of failed learner promotions that this member answered, by reason.", "Reason");
+        LearnerPromoteSuccesses = registry.Counter(
+            "etcd_server_learner_promote_successes", "The total number of successful learner promotions that this member answered.");
+        LearnerPromoteFailures = registry.Counters(
+            "etcd_server_learner_promote_failures", "The total number of failed learner promotions that this member answered, by reason.", "Reason");
         LeaderChanges = registry.Counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.");
         ProposalsCommitted = registry.Gauge("etcd_server_proposals_committed_total", "The total number of consensus proposals committed.");
         ProposalsApplied = registry.Gauge("etcd_server_proposals_applied_total", "The total number of consensus proposals applied.");
         ProposalsPending = registry.Gauge("etcd_server_proposals_pending", "The current number of pending proposals to commit.");
         ProposalsFailed = registry.Counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.");
         ReadIndexesFailed = registry.Counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen.");
-        SlowReadIndexes = registry.Counter("etcd_server_slow_read_indexes_total", "The total number of pending read indexes not in sync with leader's or timed out read index requests.");
+        SlowReadIndexes = registry.Counter(
+            "etcd_server_slow_read_indexes_total", "The total number of pending read indexes not in sync with leader's or timed out read index requests.");
         SlowApplies = registry.Counter("etcd_server_slow_apply_total", "The total number of slow apply requests (likely overloaded from slow disk).");
-        ApplyDuration = registry.Histograms("etcd_server_apply_duration_seconds", "Time to apply one request, in seconds, by operation and success.", 0.0001, 2, 20, "version", "op", "success");
-        RangeDuration = registry.Histograms("etcd_server_range_duration_seconds", "Time to serve a range request, in seconds, by success.", 0.0001, 2, 20, "success");
+        ApplyDuration = registry.Histograms(
+            "etcd_server_apply_duration_seconds", "Time to apply one request, in seconds, by operation and success.",
+            0.0001, 2, 20, "version", "op", "success");
+        RangeDuration = registry.Histograms(
+            "etcd_server_range_duration_seconds", "Time to serve a range request, in seconds, by success.", 0.0001, 2, 20, "success");
         RequestDuration = registry.Histograms(
             "etcd_server_request_duration_seconds", "Time to serve a client request, in seconds, by type and success.", 0.001, 2, 14, "type", "success");
         ServerId = registry.Gauges("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", "server_id");
-        ServerVersion = registry.Gauges("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", "server_version");
-        OwnVersion = registry.Gauges("kvactors_build_info", "The version of this service; etcd_server_version is the etcd version that it is compatible with.", "version");
-        ClusterVersion = registry.Gauges("etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label with current cluster version.", "cluster_version");
+        ServerVersion = registry.Gauges(
+            "etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", "server_version");
+        OwnVersion = registry.Gauges(
+            "kvactors_build_info", "The version of this service; etcd_server_version is the etcd version that it is compatible with.", "version");
+        ClusterVersion = registry.Gauges(
+            "etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label with current cluster version.", "cluster_version");
         AuthRevision = registry.Gauge("etcd_debugging_auth_revision", "The current revision of auth store.");
         Alarms = registry.Gauges("etcd_debugging_server_alarms", "1 while the given alarm is raised for the given member.", "server_id", "alarm_type");
-        KeysCompared = registry.Gauge("kvactors_keys_compared_timestamp_seconds", "Unix time at which this member, as leader, last compared all keys with the other members; 0 if it never has.");
-        DifferingMembers = registry.Counter("kvactors_differing_members_total", "CORRUPT alarms raised since this member started, each for a member whose data has diverged.");
+        KeysCompared = registry.Gauge(
+            "kvactors_keys_compared_timestamp_seconds",
+            "Unix time at which this member, as leader, last compared all keys with the other members; 0 if it never has.");
+        DifferingMembers = registry.Counter(
+            "kvactors_differing_members_total", "CORRUPT alarms raised since this member started, each for a member whose data has diverged.");
         ReplacedMembers = registry.Counter("kvactors_replaced_members_total", "Members without usable data that this member replaced while it was the leader.");
         QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.");
 
@@ -304,12 +326,15 @@ public sealed class NodeMetrics
         // Disk
         WalFsyncDuration = registry.Histogram("etcd_disk_wal_fsync_duration_seconds", "The latency distributions of fsync called by WAL.", 0.001, 2, 14);
         WalWriteDuration = registry.Histogram("etcd_disk_wal_write_duration_seconds", "The latency distributions of write called by WAL.", 0.001, 2, 14);
-        BackendCommitDuration = registry.Histogram("etcd_disk_backend_commit_duration_seconds", "Time to make writes durable (WAL write and fsync), in seconds.", 0.001, 2, 14);
+        BackendCommitDuration = registry.Histogram(
+            "etcd_disk_backend_commit_duration_seconds", "Time to make writes durable (WAL write and fsync), in seconds.", 0.001, 2, 14);
         WalWriteBytes = registry.Gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.");
-        DiskWait = registry.Gauge("kvactors_disk_wait_seconds", "Seconds that the current WAL write has been waiting for the disk; 0 if no write is in progress.");
+        DiskWait = registry.Gauge(
+            "kvactors_disk_wait_seconds", "Seconds that the current WAL write has been waiting for the disk; 0 if no write is in progress.");
         DiskFree = registry.Gauges("kvactors_disk_free_bytes", "Free bytes on the disk that holds the data, or the log.", "directory");
         DiskSize = registry.Gauges("kvactors_disk_size_bytes", "Size in bytes of the disk that holds the data, or the log.", "directory");
-        CertificateEnd = registry.Gauges("kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's client or peer certificate expires.", "use");
+        CertificateEnd = registry.Gauges(
+            "kvactors_certificate_end_timestamp_seconds", "Unix time at which this member's client or peer certificate expires.", "use");
         BackupInterval = registry.Gauge("kvactors_backup_interval_seconds", "Seconds between two scheduled backups; 0 if none are scheduled.");
         NewestBackup = registry.Gauge(
             "kvactors_backup_newest_timestamp_seconds", "Unix time of the lineage's newest good backup in this member's directory; 0 while there is none.");
@@ -317,7 +342,8 @@ public sealed class NodeMetrics
         UnrelatedBackupHistories = registry.Gauge(
             "kvactors_backup_unrelated_histories", "Histories of this cluster in the backup directory that this member's data does not descend from.");
         BackupFailures = registry.Counter("kvactors_backup_failures_total", "Scheduled backups that could not be written or verified.");
-        HeldTurns = registry.Counter("kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
+        HeldTurns = registry.Counter(
+            "kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", 0.1, 2, 10);
         CheckpointFsyncDuration = registry.Histogram("etcd_snap_db_fsync_duration_seconds", "Time to fsync a checkpoint, in seconds.", 0.001, 2, 14);
         SnapshotDuration = registry.Histogram("etcd_disk_backend_snapshot_duration_seconds", "Time to stream a snapshot, in seconds.", .01, 2, 17);
@@ -336,11 +362,15 @@ public sealed class NodeMetrics
         DbSize = registry.Gauge("etcd_mvcc_db_total_size_in_bytes", "Total size of the underlying database physically allocated in bytes.");
         DbSizeInUse = registry.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Total size of the underlying database logically in use in bytes.");
         CompactedKeys = registry.Counter("etcd_debugging_mvcc_db_compaction_keys_total", "Total number of db keys compacted.");
-        LastCompaction = registry.Gauge("etcd_debugging_mvcc_db_compaction_last", "Unix time at which the last compaction ended; 0 if there was none since the start.");
-        CompactionPause = registry.Histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", "Time for which one compaction step blocked writes, in milliseconds.", 1, 2, 13);
-        CompactionDuration = registry.Histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", "Milliseconds from the start of a compaction to its end.", 100, 2, 14);
+        LastCompaction = registry.Gauge(
+            "etcd_debugging_mvcc_db_compaction_last", "Unix time at which the last compaction ended; 0 if there was none since the start.");
+        CompactionPause = registry.Histogram(
+            "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", "Time for which one compaction step blocked writes, in milliseconds.", 1, 2, 13);
+        CompactionDuration = registry.Histogram(
+            "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", "Milliseconds from the start of a compaction to its end.", 100, 2, 14);
         HashDuration = registry.Histogram("etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation.", .01, 2, 15);
-        HashRevisionDuration = registry.Histogram("etcd_mvcc_hash_rev_duration_seconds", "The latency distribution of storage hash by revision operation.", .01, 2, 15);
+        HashRevisionDuration = registry.Histogram(
+            "etcd_mvcc_hash_rev_duration_seconds", "The latency distribution of storage hash by revision operation.", .01, 2, 15);
 
         // Watches and leases
         Watchers = registry.Gauge("etcd_debugging_mvcc_watcher_total", "Total number of watchers.");
@@ -357,7 +387,8 @@ public sealed class NodeMetrics
         // Clients
         ClientReceivedBytes = registry.Counter("etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients.");
         ClientSentBytes = registry.Counter("etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.");
-        ClientRequests = registry.Counters("etcd_server_client_requests_total", "The total number of client requests per client version.", "type", "client_api_version");
+        ClientRequests = registry.Counters(
+            "etcd_server_client_requests_total", "The total number of client requests per client version.", "type", "client_api_version");
         HealthSuccesses = registry.Counter("etcd_server_health_success", "The total number of successful health checks.");
         HealthFailures = registry.Counter("etcd_server_health_failures", "The total number of failed health checks.");
         HealthCheck = registry.Gauges("etcd_server_healthcheck", "The result of each kind of healthcheck.", "type", "name");

@@ -3,7 +3,9 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Model;
 
-/// <summary>The incarnations that a member's data directory remembers, its own and those of other members, and whether the directory may be an old copy.</summary>
+/// <summary>
+/// The incarnations that a member's data directory remembers, its own and those of other members, and whether the directory may be an old copy.
+/// </summary>
 /// <remarks>
 /// A directory that was rolled back (an old disk image, a restored backup) knows fewer incarnations than the other members do. In a copied directory, the
 /// record names a different file than the one that holds it (<see cref="FileIdentity"/>), or the directory's creation time differs from the recorded one.
@@ -73,7 +75,8 @@ public sealed record IncarnationRecord(
     internal static bool IsFirstStart(string? doubt) => doubt is FirstStart or LateStart;
 
     /// <summary>Creates the record of a member that has never run before.</summary>
-    public static IncarnationRecord First(Incarnation incarnation) => new([incarnation.Value], 0, null, ImmutableSortedDictionary<ulong, ImmutableArray<ulong>>.Empty);
+    public static IncarnationRecord First(Incarnation incarnation) =>
+        new([incarnation.Value], 0, null, ImmutableSortedDictionary<ulong, ImmutableArray<ulong>>.Empty);
 
     /// <summary>Creates the record of the incarnation that begins now.</summary>
     /// <param name="previous">The record of the incarnation before; null if there is none.</param>
@@ -99,7 +102,8 @@ public sealed record IncarnationRecord(
             : previous is null ? "the record of its earlier runs is missing"
             : isCopied || previous.DirectoryMadeAt != directoryMadeAt ? "its data directory was copied or restored since its last run"
             : !previous.IsWith(logIncarnation) ? "the log and the data directory are of different runs: one of them was put back to an earlier state"
-            : logIncarnation == previous.LogIncarnation && logFile.IsOtherThan(previous.LogFile) ? "its log's directory was copied or restored since its last run"
+            : logIncarnation == previous.LogIncarnation && logFile.IsOtherThan(previous.LogFile)
+                ? "its log's directory was copied or restored since its last run"
             : previous.Doubt;
         var earlier = previous is null || isFirst ? [] : previous.Incarnations;
         var incarnation = earlier.IsEmpty || now.Value > earlier[^1] ? now.Value : earlier[^1] + MinStep + (now.Value % MinStep);
@@ -120,7 +124,8 @@ public sealed record IncarnationRecord(
 
     /// <summary>Whether both records are equal.</summary>
     public bool Equals(IncarnationRecord? other) =>
-        other is not null && DirectoryMadeAt == other.DirectoryMadeAt && LogIncarnation == other.LogIncarnation && LogFile == other.LogFile && Doubt == other.Doubt
+        other is not null && DirectoryMadeAt == other.DirectoryMadeAt && LogIncarnation == other.LogIncarnation
+            && LogFile == other.LogFile && Doubt == other.Doubt
         && LeastLogForVote == other.LeastLogForVote && LossyTerm == other.LossyTerm && Incarnations.AsSpan().SequenceEqual(other.Incarnations.AsSpan())
         && Peers.Count == other.Peers.Count
         && Peers.All(peer => other.Peers.TryGetValue(peer.Key, out var incarnations) && incarnations.AsSpan().SequenceEqual(peer.Value.AsSpan()));

@@ -115,7 +115,9 @@ public sealed class KeyVersion
         return value;
     }
 
-    /// <summary>Copies the value to the start of <paramref name="target"/>, without an intermediate array. Errors are those of <see cref="ReadValue"/>.</summary>
+    /// <summary>
+    /// Copies the value to the start of <paramref name="target"/>, without an intermediate array. Errors are those of <see cref="ReadValue"/>.
+    /// </summary>
     public void CopyValueTo(Span<byte> target)
     {
         var (holder, offset) = Place;

@@ -66,7 +66,6 @@ internal static class KvWire
     public static int KeyValueFieldSize(KeyVersion kv, bool keysOnly = false) => FieldSize(KeyValueSize(kv, keysOnly));
 
     /// <summary>Size of an Event message.</summary>
-    /// <param name="change">The change.</param>
     /// <param name="previous">Sent as prev_kv if there is one.</param>
     public static int EventSize(KeyVersion change, KeyVersion? previous = null)
     {
@@ -124,7 +123,8 @@ internal static class KvWire
     /// <param name="values">Keeps the value.</param>
     /// <param name="version">The decoded version.</param>
     /// <returns>False if it is not a KeyValue message, or does not match the record: no key, no version, or another revision.</returns>
-    public static bool TryReadRecord(ReadOnlySpan<byte> message, Revision revision, bool tombstone, IValueKeeper values, [NotNullWhen(true)] out KeyVersion? version)
+    public static bool TryReadRecord(
+        ReadOnlySpan<byte> message, Revision revision, bool tombstone, IValueKeeper values, [NotNullWhen(true)] out KeyVersion? version)
     {
         version = null;
         var whole = message;

@@ -29,7 +29,9 @@ internal abstract class Proposal
     /// The term in which this member's Raft appended or forwarded the proposal; 0 before, and <see cref="ulong.MaxValue"/> when it is
     /// unknown whether it was applied. Used by the Raft actor alone.
     /// </summary>
-    /// <remarks>No leader of another term accepts it. If it still waits when an entry of a later term is applied here, it is lost and may be proposed again.</remarks>
+    /// <remarks>
+    /// No leader of another term accepts it. If it still waits when an entry of a later term is applied here, it is lost and may be proposed again.
+    /// </remarks>
     internal ulong ProposedTerm { get; set; }
 
     /// <summary>The decoded request, which this member applies without decoding it again.</summary>
@@ -69,7 +71,6 @@ internal sealed class Proposal<TResponse> : Proposal
     private readonly TaskCompletionSource<Outcome<TResponse>> _promise = new();
 
     /// <summary>Creates a proposal.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="since">The time.</param>
     /// <param name="bytes">The request's wire bytes, if they are known already.</param>
     public Proposal(InternalRaftRequest request, MonotonicTime since, ReadOnlyMemory<byte> bytes = default)

@@ -30,7 +30,8 @@ internal sealed class RequestMemory
     {
         if (bytes >= ValueSegments.LargeValueBytes)
         {
-            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: true)).Memory;      // pinned arrays are allocated apart from small objects, and never move
+            // Pinned arrays are allocated apart from small objects, and never move.
+            return new Block(GC.AllocateUninitializedArray<byte>(bytes, pinned: true)).Memory;
         }
 
         while (true)

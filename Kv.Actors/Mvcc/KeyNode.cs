@@ -54,7 +54,9 @@ internal abstract class KeyNode
     /// <summary>Creates a blank node, which becomes a copy later.</summary>
     protected KeyNode() => _prefixes = [];
 
-    /// <summary>Makes this node a copy of <paramref name="original"/>, which belongs to a published root and does not change any more. It is copied once.</summary>
+    /// <summary>
+    /// Makes this node a copy of <paramref name="original"/>, which belongs to a published root and does not change any more. It is copied once.
+    /// </summary>
     protected void BecomeCopyOf(KeyNode original, long stamp)
     {
         Stamp = stamp;

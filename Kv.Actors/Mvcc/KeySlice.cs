@@ -10,7 +10,6 @@ namespace Kv.Actors.Mvcc;
 /// in a file. For a value in a file, its stored checksum is used, which every read of the value verifies.
 /// </remarks>
 /// <param name="Range">The keys.</param>
-/// <param name="Revision">The revision.</param>
 /// <param name="Hash">CRC-32C over the live keys in order, each with its revisions, version and lease, and length and CRC-32C of its value.</param>
 /// <param name="Keys">Number of keys visited, deleted ones included.</param>
 internal sealed record KeySlice(KeyRange Range, long Revision, uint Hash, int Keys)

@@ -53,7 +53,6 @@ public sealed class MvccRoot : IKvReader
     public long Count(KeyRange range) => RangeReader.CountLive(_tree, range);
 
     /// <summary>Enumerates the versions of a key that compactions leave, the newest first. Deletions are among them.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="before">Only versions of earlier main revisions.</param>
     public IEnumerable<KeyVersion> Versions(byte[] key, long before = long.MaxValue)
     {
@@ -112,7 +111,9 @@ public sealed class MvccRoot : IKvReader
     /// <summary>Hashes the live keys at the start of a range at a revision: see <see cref="KeySlice.Take"/>. The errors are those of a range.</summary>
     internal Outcome<KeySlice> Slice(KeyRange within, long revision, int maxKeys = int.MaxValue, long maxBytes = long.MaxValue)
     {
-        var error = IsPartial ? KvError.TakeoverCopying : revision < CompactRevision ? KvError.Compacted : revision > CurrentRevision ? KvError.FutureRev : KvError.None;
+        var error = IsPartial
+            ? KvError.TakeoverCopying
+            : revision < CompactRevision ? KvError.Compacted : revision > CurrentRevision ? KvError.FutureRev : KvError.None;
         return error != KvError.None ? error : KeySlice.Take(_tree, within, revision, maxKeys, maxBytes);
     }
 

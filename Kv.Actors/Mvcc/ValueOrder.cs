@@ -50,7 +50,9 @@ internal static class ValueOrder
             return order;
         }
 
-        return a.IsWhole && b.IsWhole ? a.Beginning.Length.CompareTo(b.Beginning.Length) : a.Version.ReadValue().Span.SequenceCompareTo(b.Version.ReadValue().Span);
+        return a.IsWhole && b.IsWhole
+            ? a.Beginning.Length.CompareTo(b.Beginning.Length)
+            : a.Version.ReadValue().Span.SequenceCompareTo(b.Version.ReadValue().Span);
     }
 
     private readonly record struct Entry(KeyVersion Version, ReadOnlyMemory<byte> Beginning)

@@ -168,7 +168,8 @@ public sealed partial class KvNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(host);
         return system.Settings.Config.HasPath("kv.name")
             ? NodeBootstrapper.StartAsync(system.Settings.Config, system, metrics, host)
-            : throw new InvalidDataException($"the actor system {system.Name} is not configured for a node: add {nameof(KvNode)}.{nameof(ConfigFor)}(...) to its configuration");
+            : throw new InvalidDataException(
+                $"the actor system {system.Name} is not configured for a node: add {nameof(KvNode)}.{nameof(ConfigFor)}(...) to its configuration");
     }
 
     /// <summary>Creates the configuration that an actor system needs to run a node. The system's own settings stay unchanged.</summary>
@@ -182,7 +183,8 @@ public sealed partial class KvNode : IAsyncDisposable
         NodeExtension.For(system).Node ?? throw new InvalidOperationException($"no node has started in the actor system {system.Name}");
 
     /// <summary>Whether a member has started on this data directory before, so that it needs no member list. Does not check the file for damage.</summary>
-    public static bool HasIdentity(string dataDir) => PhysicalDisk.Instance.FileExists(IdentityFile.PathIn(dataDir)) && !MistakenBootstrap.IsIn(PhysicalDisk.Instance, dataDir);
+    public static bool HasIdentity(string dataDir) =>
+        PhysicalDisk.Instance.FileExists(IdentityFile.PathIn(dataDir)) && !MistakenBootstrap.IsIn(PhysicalDisk.Instance, dataDir);
 
     /// <summary>Runs <c>kv.corruption.initial-check</c>, if it is enabled. Call it after the member is published and before it serves.</summary>
     /// <returns>etcd's message if this member's data differs from another's, in which case it must not serve; otherwise null.</returns>
@@ -194,7 +196,6 @@ public sealed partial class KvNode : IAsyncDisposable
 
     /// <summary>Replicates a request and returns the result of applying it, or the error if it was not accepted.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    /// <param name="request">The request.</param>
     /// <param name="caller">The user whose permissions are checked when the request is applied; null for a client without credentials.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller = null)
         where TResponse : class

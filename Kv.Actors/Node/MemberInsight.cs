@@ -56,14 +56,19 @@ public sealed class MemberInsight
     /// <summary>Has the leader hand leadership over to another voter.</summary>
     /// <returns>As <see cref="KvNode.TransferLeaderAsync"/>, or why the leader could not be asked.</returns>
     public async Task<KvError> TransferLeaderAsync(NodeId target) =>
-        (await AskAsync(default, PeerRpc.TransferLeader, new MoveLeaderRequest { TargetID = target.Value }.ToByteArray(), _node.Settings.RequestTimeout).ConfigureAwait(false)).Error;
+        (await AskAsync(
+            default, PeerRpc.TransferLeader, new MoveLeaderRequest { TargetID = target.Value }.ToByteArray(),
+            _node.Settings.RequestTimeout).ConfigureAwait(false)).Error;
 
     /// <summary>Asks another member to execute a call.</summary>
     /// <param name="member">The member; 0 is the leader.</param>
     /// <param name="call">The kind of the call.</param>
     /// <param name="body">The encoded request.</param>
     /// <param name="limit">The timeout.</param>
-    /// <returns>The answer, or an error: <see cref="KvError.NotCapable"/> from a release that does not know the call, <see cref="KvError.Timeout"/> when there was none in time.</returns>
+    /// <returns>
+    /// The answer, or an error: <see cref="KvError.NotCapable"/> from a release that does not know the call,
+    /// <see cref="KvError.Timeout"/> when there was none in time.
+    /// </returns>
     public async Task<PeerReply> AskAsync(NodeId member, PeerRpc call, ReadOnlyMemory<byte> body, TimeSpan limit)
     {
         var reply = _node.Setup.Shared.Executor.Promise<PeerReply>();

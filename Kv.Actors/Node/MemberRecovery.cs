@@ -9,7 +9,6 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Node;
 
 /// <summary>A backup from which a member can start a new cluster.</summary>
-/// <param name="Path">The file.</param>
 /// <param name="Revision">The store's revision in it.</param>
 /// <param name="Keys">Number of live keys in it.</param>
 public sealed record BackupSummary(string Path, long Revision, long Keys)
@@ -35,10 +34,10 @@ public sealed class MemberRecovery
 
     /// <summary>Reads the settings of the member.</summary>
     /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
-    /// <param name="disk">The disk.</param>
     /// <param name="clock">Provides the timestamps of the files that are written.</param>
     /// <exception cref="InvalidDataException">A setting is missing or out of bounds; the message names it.</exception>
-    public MemberRecovery(IReadOnlyList<string> hocon, IDisk disk, TimeProvider clock) => (_settings, _disk, _clock) = (KvSettings.Read(NodeBootstrapper.Merge(hocon)), disk, clock);
+    public MemberRecovery(IReadOnlyList<string> hocon, IDisk disk, TimeProvider clock) =>
+        (_settings, _disk, _clock) = (KvSettings.Read(NodeBootstrapper.Merge(hocon)), disk, clock);
 
     /// <summary>Whether the settings name a backup to restore.</summary>
     public bool Restores => _settings.RestoreFrom.Length > 0;
@@ -53,7 +52,9 @@ public sealed class MemberRecovery
     public bool IsPuttingBack { get; private set; }
 
     /// <summary>Names of the other members, as the data or the settings know them.</summary>
-    public IReadOnlyList<string> Others => [.. OtherMembers().Select(static member => member.Name.Length > 0 ? member.Name : string.Join(',', member.PeerUrls)).Distinct().Order(StringComparer.Ordinal)];
+    public IReadOnlyList<string> Others =>
+        [.. OtherMembers().Select(static member => member.Name.Length > 0 ? member.Name : string.Join(',', member.PeerUrls))
+            .Distinct().Order(StringComparer.Ordinal)];
 
     /// <summary>The other members, each with name, peer URLs and id.</summary>
     public IReadOnlyList<string> OtherLabels => [.. OtherMembers().Select(static member => member.Label).Order(StringComparer.Ordinal)];
@@ -101,7 +102,8 @@ public sealed class MemberRecovery
         var later = LaterBackups();
         var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
         var lineage = Lineage.None with { FirstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0 };
-        var replaced = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set)).Concat(later.Select(static backup => backup.Lineage));
+        var replaced = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set))
+            .Concat(later.Select(static backup => backup.Lineage));
         ForcedCluster.Order(_disk, _settings, lineage.Replacing([.. replaced]));
     }
 
@@ -116,7 +118,9 @@ public sealed class MemberRecovery
         .FirstOrDefault()?.Label;
 
     /// <summary>Reads the backup that the settings name, and changes nothing.</summary>
-    /// <exception cref="InvalidDataException">There is none, it cannot be used, or this member is not in the cluster that it creates; the message says why.</exception>
+    /// <exception cref="InvalidDataException">
+    /// There is none, it cannot be used, or this member is not in the cluster that it creates; the message says why.
+    /// </exception>
     public BackupSummary ReadBackup()
     {
         var plan = RestorePlan.Create(_disk, _settings, _current);
@@ -206,7 +210,9 @@ public sealed class MemberRecovery
 
     /// <summary>Puts a set back, and sets the member's present data aside in its place.</summary>
     /// <param name="number">A number of <see cref="ListSetAside"/>.</param>
-    /// <returns>Whether the member can start as it is. Otherwise another lineage has served since, and only <see cref="ForceNewCluster"/> serves the data again.</returns>
+    /// <returns>
+    /// Whether the member can start as it is. Otherwise another lineage has served since, and only <see cref="ForceNewCluster"/> serves the data again.
+    /// </returns>
     /// <exception cref="InvalidDataException">There is no such set.</exception>
     /// <exception cref="StorageException">The member runs.</exception>
     public bool PutBack(int number)
@@ -238,7 +244,8 @@ public sealed class MemberRecovery
         ?? (SetAsideData.InterruptedSet(_disk, directory) is { } set && SetAsideData.HasFiles(_disk, directory, set) ? set : null);
 
     private IReadOnlyList<StoredBackup> LaterBackups() => _current is not { } state ? [] : BackupSearch.NewerThan(
-        _disk, _settings.Backup.Directory, new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members), BackupOwner.Of(_settings, state.Lineage.Cluster));
+        _disk, _settings.Backup.Directory, new StoredBackup("", state.Kv.CurrentRevision, state.Lineage, state.Members),
+        BackupOwner.Of(_settings, state.Lineage.Cluster));
 
     private DataDirectory Open() => DataDirectory.Open(_disk, _settings.DataDir, _settings.WalDir, isForced: true);
 

@@ -22,7 +22,9 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Node;
 
-/// <summary>Starts a member: data directory, connections, start plan, actors and features, in this order. If a step fails, the earlier ones are undone.</summary>
+/// <summary>
+/// Starts a member: data directory, connections, start plan, actors and features, in this order. If a step fails, the earlier ones are undone.
+/// </summary>
 internal sealed class NodeBootstrapper
 {
     /// <summary>Bytes of the log that a start may have read but not yet applied.</summary>

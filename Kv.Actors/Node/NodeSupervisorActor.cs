@@ -61,7 +61,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         Receive<Terminated>(PartEnded);
         Receive<NodeSupervisorCommand.SelfRemoved>(_ => ScheduleStop());
         Receive<NodeSupervisorCommand.LostData>(_ => EndWithoutData());
-        Receive<NodeSupervisorCommand.OtherHistory>(other => _setup.Ended.TrySetResult(NodeExitReason.OtherHistory(other.Reason, _setup.Identity.Member, _setup.Settings)));
+        Receive<NodeSupervisorCommand.OtherHistory>(other =>
+            _setup.Ended.TrySetResult(NodeExitReason.OtherHistory(other.Reason, _setup.Identity.Member, _setup.Settings)));
         Receive<NodeSupervisorCommand.OtherLineage>(met => EndSplit(met.Other));
         Receive<NodeSupervisorCommand.RunsElsewhere>(other => _setup.Ended.TrySetResult(NodeExitReason.RunsElsewhere(_setup.Member.Status.Self, other.At)));
         Receive<RemovedLongEnough>(_ => EndRemoved());
@@ -102,11 +103,14 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
     private NodeActors Start()
     {
         var (settings, setup) = (_setup.Settings, _setup);
-        var watch = WatchHubActor.Props(settings.Watch, () => HistoryOf(setup.Member.PublishedState.Current), setup.Shared.Metrics, setup.Shared.Executor, WatchDispatcher, setup.Member.Audience);
+        var watch = WatchHubActor.Props(
+            settings.Watch, () => HistoryOf(setup.Member.PublishedState.Current), setup.Shared.Metrics,
+            setup.Shared.Executor, WatchDispatcher, setup.Member.Audience);
         var hub = Context.ActorOf(watch.WithDispatcher(Dispatcher), "watch");
         var lessor = Context.ActorOf(
             LessorActor.Props(setup.Lessor, setup.Proposer.ForLessor(), settings.ElectionTimeout), "lessor");
-        var storeSetup = new StoreActorSetup(setup.Member, setup.Shared, new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn))
+        var storeSetup = new StoreActorSetup(
+            setup.Member, setup.Shared, new StoreLimits(settings.CompactionBatch, settings.CompactionPause, settings.SlowApply, settings.ApplyTurn))
         {
             Machine = setup.Machine,
             Lessor = lessor,
@@ -209,7 +213,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
 
         var (settings, own, root) = (_setup.Settings, _setup.Member.Status.Lineage, _setup.Member.PublishedState.Current);
-        var isRepaired = settings.ManagesMembers && own.Origin == LineageOrigin.Bootstrap && root is { Kv.CurrentRevision: 1, Leases.Count: 0, Auth.Users.Count: 0 };
+        var isRepaired = settings.ManagesMembers && own.Origin == LineageOrigin.Bootstrap
+            && root is { Kv.CurrentRevision: 1, Leases.Count: 0, Auth.Users.Count: 0 };
         var reason = isRepaired
             ? $"{settings.Name} has bootstrapped an empty cluster, but member {other.Self.Label} has the data of an earlier one. No key was written here"
             : SplitMarker.Reason(own, other, settings);
@@ -229,7 +234,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         }
         catch (IOException failure)
         {
-            _log.Warning("failed to record that this member must not serve; after a restart it stops when it meets the other lineage again: {0}", failure.Message);
+            _log.Warning(
+                "failed to record that this member must not serve; after a restart it stops when it meets the other lineage again: {0}", failure.Message);
         }
     }
 

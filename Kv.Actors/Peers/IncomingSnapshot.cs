@@ -95,7 +95,8 @@ internal sealed class IncomingSnapshot : IDisposable
         () =>
         {
             var (disk, name) = (snapshots.Disk, NameOf(offer.Id));
-            foreach (var other in disk.List(snapshots.Directory).Where(other => other.EndsWith(SnapshotFile.PartSuffix, StringComparison.Ordinal) && other != name))
+            foreach (var other in disk.List(snapshots.Directory)
+                .Where(other => other.EndsWith(SnapshotFile.PartSuffix, StringComparison.Ordinal) && other != name))
             {
                 disk.Delete($"{snapshots.Directory}/{other}");
             }

@@ -17,7 +17,6 @@ internal sealed class MemberListFreshness(TimeSpan settle)
 
     /// <summary>Records a periodic check.</summary>
     /// <param name="hasLeader">Whether this member has a leader and has applied what is committed.</param>
-    /// <param name="now">The time.</param>
     public void Check(bool hasLeader, MonotonicTime now)
     {
         if (_checked is { } last && now.Since(last) > settle)
@@ -38,7 +37,6 @@ internal sealed class MemberListFreshness(TimeSpan settle)
 
     /// <summary>Whether the member list may be outdated.</summary>
     /// <param name="hasLeader">As for <see cref="Check"/>.</param>
-    /// <param name="now">The time.</param>
     public bool MayBeBehind(bool hasLeader, MonotonicTime now)
     {
         Check(hasLeader, now);

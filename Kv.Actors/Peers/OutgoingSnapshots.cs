@@ -150,8 +150,10 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     /// <returns>The failed transfers, and those to offer again because their members are silent. The member's response says where to resume.</returns>
     public IReadOnlyList<OutgoingSnapshot> CheckTimeouts(MonotonicTime now)
     {
-        var sending = _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Sending).ToLookup(snapshot => now.Since(snapshot.Transfer!.ProgressAt) >= limits.SnapshotTimeout);
-        var silent = sending[false].Where(snapshot => now.Since(snapshot.Transfer!.HeardAt) >= _offerAgain && now.Since(snapshot.OfferedAt ?? now) >= _offerAgain);
+        var sending = _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Sending)
+            .ToLookup(snapshot => now.Since(snapshot.Transfer!.ProgressAt) >= limits.SnapshotTimeout);
+        var silent = sending[false].Where(snapshot =>
+            now.Since(snapshot.Transfer!.HeardAt) >= _offerAgain && now.Since(snapshot.OfferedAt ?? now) >= _offerAgain);
         IReadOnlyList<OutgoingSnapshot> changed = [.. FailAll([.. sending[true]], $"nothing arrived for {limits.SnapshotTimeout}", now), .. silent];
         foreach (var source in _sources.FindAll(source => IsUnneeded(source, now)))
         {

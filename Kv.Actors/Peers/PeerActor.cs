@@ -118,7 +118,8 @@ internal sealed class PeerActor : HandlerActor, IWithTimers
         _log.Warning(
             "dropped internal Raft message since sending buffer is full (overloaded network)",
             [
-                ("message-type", (message as PeerMessage.Consensus)?.Message.GetType().Name ?? message.GetType().Name), ("local-member-id", _setup.Member.Status.Self),
+                ("message-type", (message as PeerMessage.Consensus)?.Message.GetType().Name ?? message.GetType().Name),
+                ("local-member-id", _setup.Member.Status.Self),
                 ("remote-peer-id", _member), ("remote-peer-active", true),
             ]);
     }

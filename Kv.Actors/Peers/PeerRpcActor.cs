@@ -163,7 +163,8 @@ internal sealed class PeerRpcActor : HandlerActor, IWithTimers
     private static void Reply(NodeId to, ulong id, PeerReply reply) =>
         Context.Parent.Tell(new PeerCommand.Send(to, new PeerMessage.Answer(id, reply.Error, reply.Body)));
 
-    private static bool MayRepeat(PeerRpc call) => call is PeerRpc.KeepAlive or PeerRpc.TimeToLive or PeerRpc.Status;       // a hash is expensive, and is requested again later anyway
+    // A hash is expensive, and is requested again later anyway.
+    private static bool MayRepeat(PeerRpc call) => call is PeerRpc.KeepAlive or PeerRpc.TimeToLive or PeerRpc.Status;
 
     private sealed class Waiting(ulong id, PeerCommand.Call call, MonotonicTime since)
     {

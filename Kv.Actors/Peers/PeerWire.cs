@@ -25,7 +25,9 @@ public static class PeerWire
         return bytes;
     }
 
-    /// <summary>Decodes a message, which refers to the input bytes without copying them. Never throws: invalid bytes give <see cref="PeerMessage.Unreadable"/>.</summary>
+    /// <summary>
+    /// Decodes a message, which refers to the input bytes without copying them. Never throws: invalid bytes give <see cref="PeerMessage.Unreadable"/>.
+    /// </summary>
     public static PeerMessage Decode(ReadOnlyMemory<byte> bytes)
     {
         try
@@ -189,7 +191,8 @@ public static class PeerWire
                 return new PeerMessage.MemberListRequest([.. members.PeerUrls], members.Number) { Rejoins = members.Rejoins, Name = members.Name };
             case Proto.PeerEnvelope.MemberListResponseFieldNumber:
                 var belong = Proto.MemberListResponse.Parser.ParseFrom(body);
-                return new PeerMessage.MemberListResponse([.. belong.Members.Select(static json => ClusterMember.FromJson(json.Span))], [.. belong.Removed], belong.Number)
+                return new PeerMessage.MemberListResponse(
+                    [.. belong.Members.Select(static json => ClusterMember.FromJson(json.Span))], [.. belong.Removed], belong.Number)
                 {
                     Wait = belong.Wait,
                     SenderLineage = LineageJson.Parse(belong.Lineage),
@@ -216,7 +219,12 @@ public static class PeerWire
                 envelope.Ask = new Proto.PeerAsk { Id = ask.Id, Call = (uint)ask.Call, Body = View(ask.Body) };
                 break;
             case PeerMessage.Answer answer:
-                envelope.Answer = new Proto.PeerAnswer { Id = answer.Id, Error = answer.Error == KvError.None ? "" : answer.Error.ToString(), Body = View(answer.Body) };
+                envelope.Answer = new Proto.PeerAnswer
+                {
+                    Id = answer.Id,
+                    Error = answer.Error == KvError.None ? "" : answer.Error.ToString(),
+                    Body = View(answer.Body),
+                };
                 break;
             case PeerMessage.Removed:
                 envelope.Removed = new Proto.PeerRemoved();
@@ -240,7 +248,13 @@ public static class PeerWire
                 };
                 break;
             case PeerMessage.MemberListRequest ask:
-                envelope.MemberListRequest = new Proto.MemberListRequest { PeerUrls = { ask.PeerUrls }, Number = ask.Number, Rejoins = ask.Rejoins, Name = ask.Name };
+                envelope.MemberListRequest = new Proto.MemberListRequest
+                {
+                    PeerUrls = { ask.PeerUrls },
+                    Number = ask.Number,
+                    Rejoins = ask.Rejoins,
+                    Name = ask.Name,
+                };
                 break;
             case PeerMessage.MemberListResponse members:
                 envelope.MemberListResponse = new Proto.MemberListResponse
@@ -289,6 +303,9 @@ public static class PeerWire
             LearnersNext = { meta.ConfState.LearnersNext },
             AutoLeave = meta.ConfState.AutoLeave,
         },
-        Terms = { meta.Terms.Starts.Select(static start => new Proto.TermStart { Term = start.Term, FirstIndex = start.FirstIndex, Election = start.Election }) },
+        Terms =
+        {
+            meta.Terms.Starts.Select(static start => new Proto.TermStart { Term = start.Term, FirstIndex = start.FirstIndex, Election = start.Election }),
+        },
     };
 }

@@ -6,7 +6,8 @@ using Kv.Actors.Replication;
 
 namespace Kv.Actors.Peers;
 
-/// <content>Members of another lineage. Their messages are dropped; the two sides ask each other for their member lists, and <see cref="LineageConflict"/> decides.</content>
+/// <content>Members of another lineage. Their messages are dropped; the two sides ask each other for their member lists, and
+/// <see cref="LineageConflict"/> decides.</content>
 internal sealed partial class PeersActor
 {
     private const string DifferentRestoresAdvice = ". The two have restored different backups, or have different member lists. Stop all members, "
@@ -62,13 +63,16 @@ internal sealed partial class PeersActor
         }
     }
 
-    /// <summary>Asks the process at these URLs for its lineage and members. Only its answer counts: a copy elsewhere may use the same URLs in its pings.</summary>
+    /// <summary>
+    /// Asks the process at these URLs for its lineage and members. Only its answer counts: a copy elsewhere may use the same URLs in its pings.
+    /// </summary>
     private void AskOtherLineage(ImmutableArray<string> urls)
     {
         var now = Now;
         _questions.RemoveAll(question => now.Since(question.At) > QuestionLife);
         var open = _questions.FindAll(question => now.Since(question.At) < QuestionInterval);
-        if (!KnowsMembers || urls.IsDefaultOrEmpty || open.Count >= _setup.Limits.MaxUnknownMembers || open.Exists(question => question.Urls.SequenceEqual(urls)))
+        if (!KnowsMembers || urls.IsDefaultOrEmpty || open.Count >= _setup.Limits.MaxUnknownMembers
+            || open.Exists(question => question.Urls.SequenceEqual(urls)))
         {
             return;
         }
@@ -86,7 +90,8 @@ internal sealed partial class PeersActor
             return;
         }
 
-        var hasBegunAgain = own.IsPending && answer.Lineage.Id != 0 && HasBegunAgain(own.Tag, status.Self, answer.Members, answer.RemovedIds.Contains(status.Self.Value));
+        var hasBegunAgain = own.IsPending && answer.Lineage.Id != 0
+            && HasBegunAgain(own.Tag, status.Self, answer.Members, answer.RemovedIds.Contains(status.Self.Value));
         var hasOldVolume = own.Id != 0 && answer.Lineage.Id == own.Id && (answer.RemovedIds.Contains(status.Self.Value) || HasMissedGrowth(answer, asked));
         if (!hasBegunAgain && !hasOldVolume && IsOwnLineage(answer) && answer.SenderLineage.Matches(own.Tag))
         {

@@ -147,7 +147,9 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         var received = _setup.Shared.Metrics.Peers.ReceivedBytes.With(member.Id.ToString());
         _peers[member.Id.Value] = new Peer(carrier, member, urls, toldUrls, isUnknown, received, known?.Forwards ?? new ForwardDeduplicator());
         _setup.Shared.Metrics.Peers.Known.With(_self, member.Id.ToString()).Set(1);
-        _log.Info(known is null ? "added remote peer" : "updated remote peer", [("local-member-id", _self), ("remote-peer-id", member.Id), ("remote-peer-urls", urls.ToArray())]);
+        _log.Info(
+            known is null ? "added remote peer" : "updated remote peer",
+            [("local-member-id", _self), ("remote-peer-id", member.Id), ("remote-peer-urls", urls.ToArray())]);
     }
 
     private void Stop(ulong id, Peer peer)
@@ -377,7 +379,8 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     private IEnumerable<ClusterMember> PublishedMembers()
     {
         var published = _setup.Member.PublishedState.Current.Members;
-        return _members.All.Select(member => published.Find(member.Id) is { } known ? member with { Name = known.Name, ClientUrls = known.ClientUrls } : member);
+        return _members.All.Select(member =>
+            published.Find(member.Id) is { } known ? member with { Name = known.Name, ClientUrls = known.ClientUrls } : member);
     }
 
     private string Label(NodeId member) =>
@@ -416,7 +419,8 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
         if (_peers.ContainsKey(refusal.By.Value) && _refused.Refused(refusal.By, refusal.Instead, Now))
         {
             _log.Warning(
-                "this member already runs at {0}, according to member {1}: this process stays out of the cluster, and exits in {2} s unless the other process exits first", refusal.Instead.At, Label(refusal.By),
+                "this member already runs at {0}, according to member {1}: this process stays out of the cluster, "
+                    + "and exits in {2} s unless the other process exits first", refusal.Instead.At, Label(refusal.By),
                 (int)RefusedProcess.Patience.TotalSeconds);
         }
     }
@@ -466,7 +470,8 @@ internal sealed partial class PeersActor : HandlerActor, IWithTimers
     /// <param name="ReceivedBytes">Counts the bytes received from it.</param>
     /// <param name="Forwards">Drops repeated forwards.</param>
     private sealed record Peer(
-        IActorRef Actor, ClusterMember Member, ImmutableArray<string> Urls, ImmutableArray<string> PingedUrls, bool IsUnknown, Counter ReceivedBytes, ForwardDeduplicator Forwards);
+        IActorRef Actor, ClusterMember Member, ImmutableArray<string> Urls, ImmutableArray<string> PingedUrls,
+        bool IsUnknown, Counter ReceivedBytes, ForwardDeduplicator Forwards);
 
     private sealed record RejoinDecided(PeerMessage.MemberListRequest Ask, string Wait);
 }

@@ -34,7 +34,6 @@ internal sealed class RefusedProcess(ulong incarnation)
 
     /// <summary>Returns the process that replaces this one; null as long as this one may continue.</summary>
     /// <param name="others">Number of other members.</param>
-    /// <param name="now">The time.</param>
     public RunningMember? Instead(int others, MonotonicTime now)
     {
         Lapse(now);

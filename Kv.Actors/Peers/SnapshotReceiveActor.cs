@@ -10,7 +10,8 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Receives a leader's snapshot in chunks (<see cref="IncomingSnapshot"/>) and tells Raft when it is complete, verified and durable.</summary>
 /// <remarks>
-/// A partly received snapshot survives a lost connection and a restart: the transfer continues when the same snapshot is offered again. While its sender is silent only the file is kept.
+/// A partly received snapshot survives a lost connection and a restart: the transfer continues when the same snapshot is offered again. While its sender
+/// is silent only the file is kept.
 /// </remarks>
 internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
 {

@@ -26,7 +26,8 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
     /// <summary>Starts without a transfer.</summary>
     public SnapshotSendActor(PeersSetup setup)
     {
-        (_setup, _snapshots) = (setup, new OutgoingSnapshots(setup.Limits, setup.Shared.Metrics.Peers, setup.Member.Status.Self, Incarnation.From(setup.Shared.Clock)));
+        (_setup, _snapshots) =
+            (setup, new OutgoingSnapshots(setup.Limits, setup.Shared.Metrics.Peers, setup.Member.Status.Self, Incarnation.From(setup.Shared.Clock)));
         Receive<RaftMessage.InstallSnapshot>(Want);
         Receive<SourceOpened>(opened => Write(opened.Source, opened.Root));
         ReceiveAsync<SourceGrew>(grew => GrewAsync(grew.Source));
@@ -119,7 +120,9 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         {
             while (snapshot.Stage == OutgoingStage.Sending && snapshot.Transfer!.TryNext(out var offset, out var bytes))
             {
-                var data = bytes == 0 ? source.Tail : await _setup.Shared.Executor.Run("snapshot chunk", () => source.Read(offset, bytes), CancellationToken.None);
+                var data = bytes == 0
+                    ? source.Tail
+                    : await _setup.Shared.Executor.Run("snapshot chunk", () => source.Read(offset, bytes), CancellationToken.None);
                 Send(snapshot, new PeerMessage.SnapshotChunk(source.Id, offset, data, IsTail: bytes == 0));
             }
         }
@@ -156,7 +159,9 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
                     Send(snapshot, snapshot.Offer(Now));
                     break;
                 case OutgoingStage.Delivered:
-                    _log.Info("sent database snapshot: snapshot-index {0} remote-peer-id {1} bytes {2} took {3} ms", index, member, snapshot.SentBytes, snapshot.Took.TotalMilliseconds);
+                    _log.Info(
+                        "sent database snapshot: snapshot-index {0} remote-peer-id {1} bytes {2} took {3} ms",
+                        index, member, snapshot.SentBytes, snapshot.Took.TotalMilliseconds);
                     Context.Parent.Tell(new RaftCommand.SnapshotReported(member.Value, Delivered: true));
                     break;
                 case OutgoingStage.Failed:

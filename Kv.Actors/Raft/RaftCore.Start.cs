@@ -152,7 +152,9 @@ public sealed partial class RaftCore
         return [.. others];
     }
 
-    /// <summary>Counts the whole log as committed. Between <see cref="Replay"/> and <see cref="Start"/>, on a node that will never rejoin its cluster.</summary>
+    /// <summary>
+    /// Counts the whole log as committed. Between <see cref="Replay"/> and <see cref="Start"/>, on a node that will never rejoin its cluster.
+    /// </summary>
     internal void CommitReplayed() => ReplayedCommit = _log.LastIndex;
 
     private void AppendForced(ConfChange change) =>

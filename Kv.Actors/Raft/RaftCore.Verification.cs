@@ -100,7 +100,8 @@ public sealed partial class RaftCore
     /// then proves nothing. Every node with a committed entry of one election refuses candidates of the other, so they cannot win.
     /// </summary>
     private bool IsOfAnotherElection(RaftMessage.VoteRequest request) =>
-        request.LastTerm == _log.LastTerm && request.LastElection != 0 && _log.Terms.ElectionAt(_log.LastIndex) is var own && own != 0 && own != request.LastElection;
+        request.LastTerm == _log.LastTerm && request.LastElection != 0 && _log.Terms.ElectionAt(_log.LastIndex) is var own
+            && own != 0 && own != request.LastElection;
 
     private void EndCatchingUpForVote()
     {

@@ -246,7 +246,8 @@ public sealed partial class RaftCore
         Assert(meta.Index <= _log.Applied, $"snapshot at {meta.Index}, but applied only to {_log.Applied}");
         Assert(meta.Index <= _log.Handed, $"snapshot at {meta.Index}, but the journal has entries only to {_log.Handed}");
         return new RaftEvent.Checkpoint(
-            meta with { Terms = _log.Terms.Before(meta.Index + 1) }, HardState with { Commit = Math.Min(_log.Committed, _log.Handed) }, _log.Slice(meta.Index + 1, _log.Handed));
+            meta with { Terms = _log.Terms.Before(meta.Index + 1) }, HardState with { Commit = Math.Min(_log.Committed, _log.Handed) },
+            _log.Slice(meta.Index + 1, _log.Handed));
     }
 
     /// <summary>Returns the node's state for a status page. Allocates; not for hot paths.</summary>

@@ -19,7 +19,9 @@ public abstract record RaftMessage
     /// <summary>The sender's term; in a pre-vote the term it would campaign in; 0 where terms do not matter.</summary>
     public ulong Term { get; init; }
 
-    /// <summary>The sender's incarnation, set when the message is sent; 0 before. Messages of an earlier incarnation are void once the next one has begun.</summary>
+    /// <summary>
+    /// The sender's incarnation, set when the message is sent; 0 before. Messages of an earlier incarnation are void once the next one has begun.
+    /// </summary>
     public ulong Incarnation { get; internal set; }
 
     /// <summary>
@@ -38,7 +40,8 @@ public abstract record RaftMessage
     /// <param name="KnownMatch">The last committed entry that the receiver has acknowledged to the sender in an earlier incarnation; 0 for none.</param>
     /// <param name="Terms">The elections that the sender's entries come from.</param>
     public sealed record Handshake(
-        ulong AnswersIncarnation, ulong LastIndex, ulong LastTerm, ulong Commit, bool InDoubt, ImmutableArray<ulong> KnownIncarnations, ulong KnownMatch, TermHistory Terms) : RaftMessage
+        ulong AnswersIncarnation, ulong LastIndex, ulong LastTerm, ulong Commit, bool InDoubt,
+        ImmutableArray<ulong> KnownIncarnations, ulong KnownMatch, TermHistory Terms) : RaftMessage
     {
         /// <summary>The sender's latest incarnation or rollback marker that is on its disk; 0 for none.</summary>
         public ulong Mark { get; init; }

@@ -103,7 +103,13 @@ public static partial class RaftWire
             case 10: return new RaftMessage.Propose(ReadBody(body, 1, out _).ToArray()) { From = from, To = to, Term = term };
             case 11:
                 var entries = ReadBody(body, 4, out var append);
-                return new RaftMessage.Append(append.One, append.Two, Slice(entries), append.Three) { From = from, To = to, Term = term, PrevElection = append.Five };
+                return new RaftMessage.Append(append.One, append.Two, Slice(entries), append.Three)
+                {
+                    From = from,
+                    To = to,
+                    Term = term,
+                    PrevElection = append.Five,
+                };
             case 18: return new RaftMessage.InstallSnapshot(ReadInstall(body)) { From = from, To = to, Term = term };
             case 23: return ReadHandshake(body, from, to, term);
         }
@@ -113,7 +119,14 @@ public static partial class RaftWire
         {
             12 => new RaftMessage.AppendAccepted(n.One) { From = from, To = to, Term = term, CommitCanWait = n.Two != 0 },
             13 => new RaftMessage.AppendRejected(n.One, n.Two, n.Three) { From = from, To = to, Term = term },
-            14 => new RaftMessage.VoteRequest(n.One != 0, n.Two, n.Three, n.Four != 0, n.Five, n.Six) { From = from, To = to, Term = term, CommitElection = n.Seven, LastElection = n.Eight },
+            14 => new RaftMessage.VoteRequest(n.One != 0, n.Two, n.Three, n.Four != 0, n.Five, n.Six)
+            {
+                From = from,
+                To = to,
+                Term = term,
+                CommitElection = n.Seven,
+                LastElection = n.Eight,
+            },
             15 => new RaftMessage.VoteReply(n.One != 0, n.Two != 0, n.Three, n.Four) { From = from, To = to, Term = term, CommitElection = n.Five },
             16 => new RaftMessage.Heartbeat(n.One, n.Two) { From = from, To = to, Term = term },
             17 => new RaftMessage.HeartbeatReply(n.One) { From = from, To = to, Term = term },
@@ -171,7 +184,8 @@ public static partial class RaftWire
     {
         RaftMessage.AppendAccepted m => new(m.Index, m.CommitCanWait ? 1UL : 0),
         RaftMessage.AppendRejected m => new(m.Index, m.HintIndex, m.HintTerm),
-        RaftMessage.VoteRequest m => new(m.Pre ? 1UL : 0, m.LastIndex, m.LastTerm, m.Transfer ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection, m.LastElection),
+        RaftMessage.VoteRequest m =>
+            new(m.Pre ? 1UL : 0, m.LastIndex, m.LastTerm, m.Transfer ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection, m.LastElection),
         RaftMessage.VoteReply m => new(m.Pre ? 1UL : 0, m.Granted ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection),
         RaftMessage.Heartbeat m => new(m.Commit, m.ReadPosition),
         RaftMessage.HeartbeatReply m => new(m.ReadPosition),

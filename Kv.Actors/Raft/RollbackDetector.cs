@@ -66,12 +66,16 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     /// <summary>Whether a member's messages are dropped.</summary>
     public bool IsLeftOut(ulong member) => _peers.GetValueOrDefault(member)?.Conflict is not null;
 
-    /// <summary>Whether Raft may process a message: the handshake with the sender's incarnation is done, and there is no conflict with the sender or receiver.</summary>
+    /// <summary>
+    /// Whether Raft may process a message: the handshake with the sender's incarnation is done, and there is no conflict with the sender or receiver.
+    /// </summary>
     public bool Admits(RaftMessage message)
     {
         ArgumentNullException.ThrowIfNull(message);
-        return !IsInDoubt && (message.ToIncarnation == 0 || message.ToIncarnation == record.Current.Value) && _peers.TryGetValue(message.From, out var peer) && peer.Conflict is null && !peer.IsUntold
-            && (peer.Latest?.Incarnation == message.Incarnation || (message is RaftMessage.InstallSnapshot && peer.Latest is not null));   // this member creates InstallSnapshot itself when the file is complete
+        return !IsInDoubt && (message.ToIncarnation == 0 || message.ToIncarnation == record.Current.Value)
+            && _peers.TryGetValue(message.From, out var peer) && peer.Conflict is null && !peer.IsUntold
+            // This member creates InstallSnapshot itself when the file is complete.
+            && (peer.Latest?.Incarnation == message.Incarnation || (message is RaftMessage.InstallSnapshot && peer.Latest is not null));
     }
 
     /// <summary>Whether a member knows this incarnation and so accepts its messages.</summary>
@@ -107,7 +111,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var vouches = Vouches(core);
         foreach (var member in members.Order())
         {
-            if (member != id && Of(member) is var peer && (asksAgain || peer.IsAnother || !peer.IsComplete || peer.ToldMark != _mark || peer.ToldVouches != vouches))
+            if (member != id && Of(member) is var peer
+                && (asksAgain || peer.IsAnother || !peer.IsComplete || peer.ToldMark != _mark || peer.ToldVouches != vouches))
             {
                 (due ??= []).Add(CreateHandshake(core, member, peer, wantsAnswer: asksAgain || peer.IsAnother || !peer.KnowsUs));
             }
@@ -127,8 +132,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         ArgumentNullException.ThrowIfNull(message);
         answer = null;
         var peer = Of(message.From);
-        // Any other incarnation counts as the current one, even with a lower number, as an old copy has on a machine whose clock was set back. If this is a late message of
-        // an incarnation that has ended, the member is asked again and corrects it.
+        // Any other incarnation counts as the current one, even with a lower number, as an old copy has on a machine whose clock was
+        // set back. If this is a late message of an incarnation that has ended, the member is asked again and corrects it.
         var isAnother = message.Incarnation != peer.Incarnation;
         if (isAnother)
         {
@@ -196,7 +201,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         var common = Math.Min(core.Log.Committed, message.Commit);
         if (peer.Conflict is null && !core.Log.Terms.AgreesWith(message.Terms, common))
         {
-            peer.Conflict = $"its history has diverged: entry {common}, committed on both, comes from {Text(message.Terms, common)} there and from {Text(core.Log.Terms, common)} here; "
+            peer.Conflict = $"its history has diverged: entry {common}, committed on both, "
+                + $"comes from {Text(message.Terms, common)} there and from {Text(core.Log.Terms, common)} here; "
                 + $"entries {core.Log.Terms.FirstDifference(message.Terms, common)} to {message.Commit} of that member are missing here";
             return peer.Conflict;
         }
@@ -213,7 +219,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             return null;
         }
 
-        _incarnations = [.. _incarnations.Concat(forgotten).Order().TakeLast(IncarnationRecord.MaxIncarnations)];   // also while in doubt, so that these do not cause a new doubt afterwards
+        // Also while in doubt, so that these do not cause a new doubt afterwards.
+        _incarnations = [.. _incarnations.Concat(forgotten).Order().TakeLast(IncarnationRecord.MaxIncarnations)];
         if (IsInDoubt)
         {
             return null;
@@ -257,7 +264,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>Whether an incarnation is missing in this directory's record, although the record goes back that far.</summary>
-    private bool IsForgotten(ulong incarnation) => !_incarnations.Contains(incarnation) && (incarnation > _incarnations[0] || _incarnations.Length < IncarnationRecord.MaxIncarnations);
+    private bool IsForgotten(ulong incarnation) =>
+        !_incarnations.Contains(incarnation) && (incarnation > _incarnations[0] || _incarnations.Length < IncarnationRecord.MaxIncarnations);
 
     /// <summary>Advances the clock by one tick.</summary>
     public void Tick() => _ticksInDoubt = IsInDoubt ? _ticksInDoubt + 1 : 0;
@@ -313,7 +321,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
     }
 
     /// <summary>Returns a member's handshake to this incarnation; null if there is none, or its messages are dropped.</summary>
-    private RaftMessage.Handshake? AnswerOf(ulong member) => _peers.GetValueOrDefault(member) is { KnowsUs: true, Conflict: null, Latest: var latest } ? latest : null;
+    private RaftMessage.Handshake? AnswerOf(ulong member) =>
+        _peers.GetValueOrDefault(member) is { KnowsUs: true, Conflict: null, Latest: var latest } ? latest : null;
 
     /// <summary>
     /// Determines the current voters as far as this member can know them. An old copy of the data may predate members that it later acknowledged entries with;
@@ -349,7 +358,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
             Doubt = Doubt ?? (core.IsResumptionDurable ? null : _lastDoubt),
             LeastLogForVote = core.LeastLogForVote,
             LossyTerm = IsLossy(core) ? _lossyEnd.Term : 0,
-            Peers = record.Peers.SetItems(_peers.Where(static peer => !peer.Value.Incarnations.IsEmpty).Select(static peer => KeyValuePair.Create(peer.Key, peer.Value.Incarnations))),
+            Peers = record.Peers.SetItems(
+                _peers.Where(static peer => !peer.Value.Incarnations.IsEmpty).Select(static peer => KeyValuePair.Create(peer.Key, peer.Value.Incarnations))),
         };
     }
 
@@ -376,7 +386,8 @@ internal sealed class RollbackDetector(ulong id, IncarnationRecord record, int g
         };
     }
 
-    private static string Text(TermHistory terms, ulong index) => terms.At(index) is { Term: > 0 } start ? $"election {start.Election:x} of term {start.Term}" : "the cluster's foundation";
+    private static string Text(TermHistory terms, ulong index) =>
+        terms.At(index) is { Term: > 0 } start ? $"election {start.Election:x} of term {start.Term}" : "the cluster's foundation";
 
     private Peer Of(ulong member)
     {

@@ -8,7 +8,6 @@ namespace Kv.Actors.Raft;
 /// Two leaders of one term exist only where a member voted twice in it, because its disk forgot the first vote. Their logs then hold different entries
 /// under the same index and term; the election number tells them apart.
 /// </remarks>
-/// <param name="Term">The term.</param>
 /// <param name="FirstIndex">The term's first entry.</param>
 /// <param name="Election">The leader's number; 0 for the entries that bootstrap a cluster.</param>
 public readonly record struct TermStart(ulong Term, ulong FirstIndex, ulong Election);
@@ -120,7 +119,8 @@ public sealed class TermHistory : IEquatable<TermHistory>
     public ulong FirstDifference(TermHistory other, ulong last)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return _starts.Concat(other._starts).Select(static start => start.FirstIndex).Where(index => index < last && !AgreesWith(other, index)).Append(last).Min();
+        return _starts.Concat(other._starts).Select(static start => start.FirstIndex)
+            .Where(index => index < last && !AgreesWith(other, index)).Append(last).Min();
     }
 
     /// <inheritdoc/>
@@ -133,7 +133,8 @@ public sealed class TermHistory : IEquatable<TermHistory>
     public override int GetHashCode() => _starts.IsEmpty ? 0 : HashCode.Combine(_starts.Length, _starts[^1]);
 
     /// <summary>Formats the last terms: <c>5 from 8 (3c…)</c>.</summary>
-    public override string ToString() => string.Join(", ", _starts.TakeLast(3).Select(static start => $"{start.Term} from {start.FirstIndex} ({start.Election:x})"));
+    public override string ToString() =>
+        string.Join(", ", _starts.TakeLast(3).Select(static start => $"{start.Term} from {start.FirstIndex} ({start.Election:x})"));
 
     /// <summary>Distributes a number over 64 bits; the last step of SplitMix64.</summary>
     private static ulong Mix(ulong number)

@@ -28,7 +28,8 @@ internal sealed class HeardProcesses(TimeSpan silence)
     /// <returns>That other process; null if this process is accepted.</returns>
     public RunningMember? Instead(NodeId member, ulong incarnation, MonotonicTime now)
     {
-        if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation && now.Since(heard.Last) < silence && !(heard.IsInDoubt && incarnation < heard.Incarnation))
+        if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation != incarnation
+            && now.Since(heard.Last) < silence && !(heard.IsInDoubt && incarnation < heard.Incarnation))
         {
             return new RunningMember(member, heard.Incarnation, heard.At);
         }
@@ -46,7 +47,6 @@ internal sealed class HeardProcesses(TimeSpan silence)
     /// <param name="member">The member that it claims to be.</param>
     /// <param name="incarnation">Its incarnation; ignored if another incarnation is accepted.</param>
     /// <param name="at">Its address, which is reported to refused processes.</param>
-    /// <param name="now">The time.</param>
     public void Spoke(NodeId member, ulong incarnation, string at, MonotonicTime now)
     {
         if (_heard.TryGetValue(member.Value, out var heard) && heard.Incarnation == incarnation)
@@ -56,7 +56,8 @@ internal sealed class HeardProcesses(TimeSpan silence)
     }
 
     /// <summary>Whether a message shows that its sender is in doubt and does not participate; null if the message does not say.</summary>
-    public static bool? ShowsDoubt(PeerMessage message) => message is PeerMessage.Consensus { Message: var raft } ? raft is RaftMessage.Handshake { InDoubt: true } : null;
+    public static bool? ShowsDoubt(PeerMessage message) =>
+        message is PeerMessage.Consensus { Message: var raft } ? raft is RaftMessage.Handshake { InDoubt: true } : null;
 
     /// <summary>Records whether a process is in doubt; ignored if another process is accepted.</summary>
     public void Doubts(NodeId member, ulong incarnation, bool isInDoubt)

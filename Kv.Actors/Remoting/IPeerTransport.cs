@@ -17,7 +17,6 @@ public interface IPeerTransport
     }
 
     /// <summary>Accepts only messages of this cluster and for this member from now on.</summary>
-    /// <param name="cluster">The cluster.</param>
     /// <param name="self">This member.</param>
     /// <param name="incarnation">Number of this run of the process, by which others detect a second process with the same member id.</param>
     void Identify(ClusterId cluster, NodeId self, Incarnation incarnation)

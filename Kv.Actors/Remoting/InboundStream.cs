@@ -3,7 +3,6 @@ namespace Kv.Actors.Remoting;
 /// <summary>A stream that another member opened. This side only sends keep-alives over it.</summary>
 /// <param name="head">The stream header, which identifies the sender.</param>
 /// <param name="remote">Address and port that it comes from.</param>
-/// <param name="stream">The stream.</param>
 /// <param name="reader">Reads it.</param>
 /// <param name="ending">Cancelled to end the stream; disposed of with this object.</param>
 internal sealed class InboundStream(PeerStreamHead head, string remote, Stream stream, PeerFrameReader reader, CancellationTokenSource ending) : IDisposable

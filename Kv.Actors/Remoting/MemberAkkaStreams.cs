@@ -1,6 +1,8 @@
 namespace Kv.Actors.Remoting;
 
-/// <summary>Streams of Akka.Remote over a member's peer URL. The actor system may start before the member does: its streams wait for <see cref="Attach"/>.</summary>
+/// <summary>
+/// Streams of Akka.Remote over a member's peer URL. The actor system may start before the member does: its streams wait for <see cref="Attach"/>.
+/// </summary>
 /// <param name="address">The member's peer URL.</param>
 internal sealed class MemberAkkaStreams(Uri address) : IAkkaStreams
 {

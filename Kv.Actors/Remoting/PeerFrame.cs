@@ -27,7 +27,8 @@ internal static class PeerFrame
 
     /// <summary>The length of the message that follows.</summary>
     /// <exception cref="InvalidDataException">The length exceeds the limit.</exception>
-    public static int ReadHead(ReadOnlySpan<byte> source, int maxBytes) => BinaryPrimitives.ReadInt32LittleEndian(source) is >= 0 and var length && length <= maxBytes
-        ? length
-        : throw new InvalidDataException($"a message of {BinaryPrimitives.ReadUInt32LittleEndian(source)} bytes exceeds the limit of {maxBytes}");
+    public static int ReadHead(ReadOnlySpan<byte> source, int maxBytes) =>
+        BinaryPrimitives.ReadInt32LittleEndian(source) is >= 0 and var length && length <= maxBytes
+            ? length
+            : throw new InvalidDataException($"a message of {BinaryPrimitives.ReadUInt32LittleEndian(source)} bytes exceeds the limit of {maxBytes}");
 }

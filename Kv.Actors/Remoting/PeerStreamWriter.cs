@@ -54,7 +54,8 @@ internal sealed class PeerStreamWriter(Stream stream, PeerSendQueue queue, Lock 
     }
 
     /// <summary>Whether an exception only means that the connection has ended.</summary>
-    public static bool IsEnd(Exception exception) => exception is IOException or ObjectDisposedException or OperationCanceledException or InvalidOperationException;
+    public static bool IsEnd(Exception exception) =>
+        exception is IOException or ObjectDisposedException or OperationCanceledException or InvalidOperationException;
 
     private async Task WriteAsync()
     {

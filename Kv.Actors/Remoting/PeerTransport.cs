@@ -251,7 +251,10 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         {
             _log.Warning(
                 "prober detected unhealthy status",
-                [("round-tripper-name", "ROUND_TRIPPER_RAFT_MESSAGE"), ("remote-peer-id", member), ("remote-peer-urls", urls), ("rtt", "0s"), ("error", reason.Message)]);
+                [
+                    ("round-tripper-name", "ROUND_TRIPPER_RAFT_MESSAGE"), ("remote-peer-id", member),
+                    ("remote-peer-urls", urls), ("rtt", "0s"), ("error", reason.Message),
+                ]);
         }
 
         // Bitnami's container waits for this error field. Logged once, until the member is reached again.
@@ -394,7 +397,9 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
     {
         var from = inbound.Head.From;
         var urls = string.Join(',', ConnectionsTo(from).SelectMany(static connection => connection.Member.PeerUrls).Distinct());
-        var seen = inbound.Remote.LastIndexOf(':') is > 0 and var port ? inbound.Remote[..port].Replace("::ffff:", "", StringComparison.Ordinal) : inbound.Remote;
+        var seen = inbound.Remote.LastIndexOf(':') is > 0 and var port
+            ? inbound.Remote[..port].Replace("::ffff:", "", StringComparison.Ordinal)
+            : inbound.Remote;
         lock (_gate)
         {
             _heard.Spoke(from, inbound.Head.Incarnation, urls.Length == 0 ? seen : $"{urls}, seen from {seen}", MonotonicTime.Now(_clock));
@@ -419,7 +424,8 @@ internal sealed class PeerTransport : IPeerTransport, IPeerStreamServer, IAsyncD
         Endpoint.Tell(new PeerCommand.Disconnected(member), ActorRefs.NoSender);
     }
 
-    private IEnumerable<PeerConnection> ConnectionsTo(NodeId member) => _connections.Keys.Where(connection => connection.Member.Id == member && !connection.IsClosing);
+    private IEnumerable<PeerConnection> ConnectionsTo(NodeId member) =>
+        _connections.Keys.Where(connection => connection.Member.Id == member && !connection.IsClosing);
 
     private void CheckTimeouts()
     {

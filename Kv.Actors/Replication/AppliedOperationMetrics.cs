@@ -15,7 +15,6 @@ public static class AppliedOperationMetrics
 {
     /// <summary>Counts one applied request.</summary>
     /// <param name="metrics">The metrics to update.</param>
-    /// <param name="request">The request.</param>
     /// <param name="applied">The result of applying the request.</param>
     /// <param name="revokedKeys">The number of keys that were deleted with a revoked lease.</param>
     public static void Add(NodeMetrics metrics, InternalRaftRequest request, ApplyResult applied, long revokedKeys)

@@ -39,7 +39,6 @@ internal sealed class CompactionRun(int stepRecords, TimeProvider clock, NodeMet
     }
 
     /// <summary>Removes the next records that the compaction has made superfluous.</summary>
-    /// <param name="store">The store.</param>
     /// <param name="publish">Publishes the state without them; its duration counts as part of the step.</param>
     /// <returns>Whether there is more to do.</returns>
     public bool Step(MvccStore store, Action publish)

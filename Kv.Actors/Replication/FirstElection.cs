@@ -1,6 +1,9 @@
 namespace Kv.Actors.Replication;
 
-/// <summary>Shortens the wait for the first election after a start, as etcd does: once two other members are connected, two heartbeat intervals are enough to learn whether there is a leader.</summary>
+/// <summary>
+/// Shortens the wait for the first election after a start, as etcd does: once two other members are connected, two heartbeat
+/// intervals are enough to learn whether there is a leader.
+/// </summary>
 /// <param name="isShortened">Whether the wait is shortened at all.</param>
 /// <param name="electionTicks">Ticks of an election timeout.</param>
 /// <param name="tickInterval">Time between two ticks.</param>

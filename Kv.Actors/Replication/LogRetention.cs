@@ -2,7 +2,9 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Decides how much of the log stays in memory: the latest applied entries, for followers that lag, and more while a member is being sent a snapshot.</summary>
+/// <summary>
+/// Decides how much of the log stays in memory: the latest applied entries, for followers that lag, and more while a member is being sent a snapshot.
+/// </summary>
 /// <remarks>
 /// Entries that stay for long are promoted to the old generation, and leave gaps between the keys when they are freed. A million puts of 1 KiB left 600 MB of
 /// gaps with 15,000 retained entries, and none with a few. So no more entries are retained than are useful.

@@ -12,7 +12,8 @@ namespace Kv.Actors.Replication;
 /// <param name="Waiting">Proposals of this member that wait for their answers.</param>
 /// <param name="Connected">Which other members are connected, and since when.</param>
 /// <param name="Snapshots">The incoming and outgoing snapshots on disk.</param>
-internal sealed record MemberState(NodeStatus Status, PublishedState PublishedState, ProposalTable Waiting, PeerConnectivity Connected, ReceivedSnapshots Snapshots)
+internal sealed record MemberState(
+    NodeStatus Status, PublishedState PublishedState, ProposalTable Waiting, PeerConnectivity Connected, ReceivedSnapshots Snapshots)
 {
     private volatile bool _hasGivenUp, _hasPeerWithoutLineage;
 

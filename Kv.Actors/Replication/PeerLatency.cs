@@ -21,6 +21,7 @@ public sealed record PeerLatency(long Count, TimeSpan Last, TimeSpan Least, Time
         var distance = took - Average;
         var average = Average + (distance / (Count + 1));
         return new PeerLatency(
-            Count + 1, took, Count == 0 || took < Least ? took : Least, took > Most ? took : Most, average, Squares + (distance.TotalMilliseconds * (took - average).TotalMilliseconds));
+            Count + 1, took, Count == 0 || took < Least ? took : Least, took > Most ? took : Most, average,
+            Squares + (distance.TotalMilliseconds * (took - average).TotalMilliseconds));
     }
 }

@@ -91,7 +91,9 @@ internal sealed class ProposalTable
     /// <summary>Fails every caller that has waited since before <paramref name="deadline"/>. O(waiting).</summary>
     public void Sweep(MonotonicTime deadline, KvError error) => Sweep(deadline, _ => error);
 
-    /// <summary>Fails every caller that has waited since before <paramref name="deadline"/>, with an error that depends on when it began to wait. O(waiting).</summary>
+    /// <summary>
+    /// Fails every caller that has waited since before <paramref name="deadline"/>, with an error that depends on when it began to wait. O(waiting).
+    /// </summary>
     public void Sweep(MonotonicTime deadline, Func<MonotonicTime, KvError> error)
     {
         ArgumentNullException.ThrowIfNull(error);

@@ -13,7 +13,8 @@ internal sealed partial class RaftActor
 
     private void SaveDueCheckpoint()
     {
-        // Save only between writes, so that the checkpoint's sequence number covers exactly what is durable. Do not save a state that a leader's snapshot is about to replace.
+        // Save only between writes, so that the checkpoint's sequence number covers exactly what is durable. Do not save a state that
+        // a leader's snapshot is about to replace.
         if (_writing || _schedule.Phase != CheckpointPhase.Due || _root is null || _root.AppliedIndex < _core.Log.BaseIndex)
         {
             return;
@@ -21,7 +22,12 @@ internal sealed partial class RaftActor
 
         _schedule.Begin();
         _checkpoints.Saving(_root.Meta);
-        _log.Info("triggering snapshot", [("local-member-id", _setup.Member.Status.Self), ("local-member-applied-index", _root.AppliedIndex), ("local-member-snapshot-index", _core.Log.BaseIndex)]);
+        _log.Info(
+            "triggering snapshot",
+            [
+                ("local-member-id", _setup.Member.Status.Self), ("local-member-applied-index", _root.AppliedIndex),
+                ("local-member-snapshot-index", _core.Log.BaseIndex),
+            ]);
         SaveSnapshot(_setup.Member.Checkpoints.Capture(_root, _core.Checkpoint(_checkpoints.Meta)));
     }
 
@@ -37,7 +43,8 @@ internal sealed partial class RaftActor
         if (obsolete.SnapshotsUpTo > 0)
         {
             var snapshots = _setup.Member.Snapshots;
-            _setup.Shared.Executor.Run("snapshot removal", () => new SnapshotsRemoved(snapshots.RemoveUpTo(obsolete.SnapshotsUpTo)), CancellationToken.None).PipeTo(Self);
+            _setup.Shared.Executor.Run(
+                "snapshot removal", () => new SnapshotsRemoved(snapshots.RemoveUpTo(obsolete.SnapshotsUpTo)), CancellationToken.None).PipeTo(Self);
         }
 
         _schedule.End(isStored: true);

@@ -20,7 +20,9 @@ internal sealed partial class RaftActor
         }
 
         var self = _setup.Member.Status.Self;
-        _log.Info("leadership transfer starting", [("local-member-id", self), ("current-leader-member-id", self), ("transferee-member-id", new NodeId(transfer.Target))]);
+        _log.Info(
+            "leadership transfer starting",
+            [("local-member-id", self), ("current-leader-member-id", self), ("transferee-member-id", new NodeId(transfer.Target))]);
         _transfers.Add(transfer);
         _core.TransferLeader(transfer.Target);
         Drain(urgent: true);
@@ -41,7 +43,8 @@ internal sealed partial class RaftActor
 
         var add = ConfChangeMapper.Encode(new MemberChange.Add(replace.Learner, replace.MaxLearners));
         var proposed = _core.ProposeConfChange(new ConfChangeV2(
-            ConfChangeTransition.Auto, [new ConfChangeSingle(ConfChangeType.RemoveNode, replace.Lost.Value), new ConfChangeSingle(add.Type, add.NodeId)], add.Context));
+            ConfChangeTransition.Auto, [new ConfChangeSingle(ConfChangeType.RemoveNode, replace.Lost.Value), new ConfChangeSingle(add.Type, add.NodeId)],
+            add.Context));
         _setup.Shared.Metrics.ReplacedMembers.Add(proposed.IsAccepted ? 1 : 0);
         Drain(urgent: true);
     }
@@ -101,7 +104,8 @@ internal sealed partial class RaftActor
                     ]);
                 break;
             case ConfChangeType.UpdateNode:
-                _log.Info("updated member", [("cluster-id", cluster), ("local-member-id", self), ("updated-remote-peer-id", id), ("updated-remote-peer-urls", urls)]);
+                _log.Info(
+                    "updated member", [("cluster-id", cluster), ("local-member-id", self), ("updated-remote-peer-id", id), ("updated-remote-peer-urls", urls)]);
                 break;
             case ConfChangeType.AddNode when before is not null:
                 _log.Info("promote member", [("cluster-id", cluster), ("local-member-id", self), ("promoted-member-id", id)]);

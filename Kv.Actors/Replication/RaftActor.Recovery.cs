@@ -67,7 +67,8 @@ internal sealed partial class RaftActor
             CompactLog(applied);
         }
 
-        var committed = _core.TakeReplayed(long.MaxValue);     // no limit is needed: the entries are in memory already, and the replay pauses when there are too many
+        // No limit is needed: the entries are in memory already, and the replay pauses when there are too many.
+        var committed = _core.TakeReplayed(long.MaxValue);
         if (committed.Count > 0)
         {
             _hasReplayedEntries = true;

@@ -52,7 +52,8 @@ internal sealed partial class RaftActor
         {
             _log.Error(
                 _rollbackDetector.IsInDoubt && !wasInDoubt
-                    ? "this member's disk has gone back in time; it does not vote or acknowledge writes until enough other members have answered: {0} reports: {1}"
+                    ? "this member's disk has gone back in time; it does not vote or acknowledge writes until enough other members have answered: "
+                        + "{0} reports: {1}"
                     : "member {0} is left out because its log contradicts this member's. It may have acknowledged writes that are missing here: "
                         + "save its data (kvactors --save-snapshot) before you replace it. Details: {1}",
                 Label(handshake.From), notice);
@@ -141,7 +142,9 @@ internal sealed partial class RaftActor
         {
             if (_rollbackDetector.Missing(_core) is { Count: > 0 } missing)
             {
-                _log.Warning("the cluster starts without members that have not answered. If one of them has earlier data of this cluster, one side stops when they meet: {0}", Text(missing));
+                _log.Warning(
+                    "the cluster starts without members that have not answered. If one of them has earlier data of this cluster, "
+                        + "one side stops when they meet: {0}", Text(missing));
             }
 
             Skip(_firstElection.SkipAfterBootstrap());
@@ -151,7 +154,8 @@ internal sealed partial class RaftActor
         if (isLossy)
         {
             _log.Error(
-                "a majority of the members has lost acknowledged writes, because their data directories are old copies. The cluster continues with the data of the reachable members, and writes "
+                "a majority of the members has lost acknowledged writes, because their data directories are old copies. "
+                + "The cluster continues with the data of the reachable members, and writes "
                 + "acknowledged since the copies were made may be gone: last entry {0}", _core.Log.LastIndex);
             return;
         }
@@ -180,12 +184,15 @@ internal sealed partial class RaftActor
     {
         foreach (var member in _peers.Keys)
         {
-            _setup.Shared.Metrics.Peers.LeftOut.With(_setup.Member.Status.Self.ToString(), new NodeId(member).ToString()).Set(_rollbackDetector.IsLeftOut(member) ? 1 : 0);
+            _setup.Shared.Metrics.Peers.LeftOut.With(_setup.Member.Status.Self.ToString(), new NodeId(member).ToString())
+                .Set(_rollbackDetector.IsLeftOut(member) ? 1 : 0);
         }
 
         if (_rollbackDetector.IsLeftOutByMajority(_core))
         {
-            Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory(string.Join("; ", _rollbackDetector.LeftOut.Select(other => $"member {Label(other.Key)}: {other.Value}"))));
+            Context.Parent.Tell(
+                new NodeSupervisorCommand.OtherHistory(
+                    string.Join("; ", _rollbackDetector.LeftOut.Select(other => $"member {Label(other.Key)}: {other.Value}"))));
         }
     }
 
@@ -211,7 +218,8 @@ internal sealed partial class RaftActor
         if (!_rollbackDetector.IsInDoubt)
         {
             _log.Warning(
-                "this member does not vote until a leader has resent the entries that it lost, up to entry {0} of term {1}; its log ends at {2}, and there is no leader", _core.LeastLogForVote.Index,
+                "this member does not vote until a leader has resent the entries that it lost, up to entry {0} of term {1}; its log ends at {2}, "
+                    + "and there is no leader", _core.LeastLogForVote.Index,
                 _core.LeastLogForVote.Term, _core.Log.LastIndex);
             return;
         }
@@ -257,7 +265,8 @@ internal sealed partial class RaftActor
         }
 
         _isSavingIncarnations = true;
-        _setup.SaveIncarnations(latest).PipeTo(Self, success: () => new IncarnationsSaved(latest, null), failure: static cause => new IncarnationsSaved(null, cause.Message));
+        _setup.SaveIncarnations(latest)
+            .PipeTo(Self, success: () => new IncarnationsSaved(latest, null), failure: static cause => new IncarnationsSaved(null, cause.Message));
     }
 
     /// <summary>Handles the result of writing the incarnation record; a failed write is repeated at the next tick.</summary>

@@ -37,7 +37,10 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         _setup = setup;
         (JournalPluginId, SnapshotPluginId) = (setup.JournalId, setup.SnapshotStoreId);
         _core = new RaftCore(setup.Config with { Incarnation = setup.Incarnations.Current.Value }, setup.Random);
-        _rollbackDetector = new RollbackDetector(setup.Config.Id, setup.Incarnations, 2 * setup.Config.ElectionTicks) { NeedsAllInitialMembers = setup.NeedsAllInitialMembers };
+        _rollbackDetector = new RollbackDetector(setup.Config.Id, setup.Incarnations, 2 * setup.Config.ElectionTicks)
+        {
+            NeedsAllInitialMembers = setup.NeedsAllInitialMembers,
+        };
         _reads = new ReadIndexBatcher(setup.Incarnations.Current, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);
         _forwards = new ForwardWindow(setup.Config.MaxInflightBytes, setup.Member.Waiting.Contains);
@@ -97,7 +100,8 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Command<RaftCommand.Sweep>(_ => Sweep());
         Command<SaveSnapshotSuccess>(saved => CheckpointSaved(saved.Metadata));
         Command<SaveSnapshotFailure>(failed => CheckpointFailed(failed.Cause));
-        Command<DeleteMessagesSuccess>(deleted => _log.Info("compacted Raft logs", [("compact-index", _core.Log.BaseIndex), ("journal-events-up-to", deleted.ToSequenceNr)]));
+        Command<DeleteMessagesSuccess>(deleted =>
+            _log.Info("compacted Raft logs", [("compact-index", _core.Log.BaseIndex), ("journal-events-up-to", deleted.ToSequenceNr)]));
         Command<DeleteMessagesFailure>(failed =>
             _log.Warning("journal events were not removed, the next checkpoint tries again: up to {0}: {1}", failed.ToSequenceNr, failed.Cause.Message));
     }
@@ -173,7 +177,8 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         }
 
         _nextLateHeartbeat = now.Plus(TimeSpan.FromSeconds(1));
-        var (interval, others) = (_setup.Limits.TickInterval, _core.ConfState.AllVoters.Where(id => id != _core.Id).Select(static id => new NodeId(id).ToString()));
+        var (interval, others) =
+            (_setup.Limits.TickInterval, _core.ConfState.AllVoters.Where(id => id != _core.Id).Select(static id => new NodeId(id).ToString()));
         _log.Warning(
             "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
             [
@@ -359,7 +364,8 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             {
                 if (messages[i] is RaftMessage.InstallSnapshot)
                 {
-                    Self.Tell(new RaftCommand.SnapshotReported(messages[i].To, Delivered: false));     // Raft sends that member nothing else until it gets this report
+                    // Raft sends that member nothing else until it gets this report.
+                    Self.Tell(new RaftCommand.SnapshotReported(messages[i].To, Delivered: false));
                 }
 
                 continue;

@@ -24,7 +24,9 @@ internal sealed class RecentRoundTrips
         Volatile.Write(ref slot, Math.Max(slot, (second << 32) | (uint)Math.Clamp(took.TotalMicroseconds, 1, uint.MaxValue)));
     }
 
-    /// <summary>Returns the longest of the last minute, and the number of seconds in which one took longer than <paramref name="limit"/>; null for none.</summary>
+    /// <summary>
+    /// Returns the longest of the last minute, and the number of seconds in which one took longer than <paramref name="limit"/>; null for none.
+    /// </summary>
     public (TimeSpan Longest, int LateSeconds)? Read(MonotonicTime now, TimeSpan limit)
     {
         var (before, longest, late) = (SecondOf(now) - Seconds, 0L, 0);

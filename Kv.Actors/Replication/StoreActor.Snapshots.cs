@@ -31,7 +31,9 @@ internal sealed partial class StoreActor
     private void Installing()
     {
         Receive<Installed>(FinishInstall);
-        Receive<InstallFailed>(static failed => throw failed.Cause as NewerDataException ?? (Exception)new IOException($"A leader's snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause));
+        Receive<InstallFailed>(static failed =>
+            throw failed.Cause as NewerDataException
+                ?? (Exception)new IOException($"A leader's snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause));
         Receive<StoreCommand>(_ => Stash.Stash());
         ReceiveHashes();
     }

@@ -232,7 +232,8 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         // Tokens from before this member started are not restored, because they may have expired long ago.
         if (applied.Response is AuthenticateResponse && (proposal is not null || IsNew(entry.Index)))
         {
-            _setup.Tokens?.Add(request.Authenticate.SecretHash, entry.Index, _machine.Auth.Users[request.Authenticate.Name], MonotonicTime.Now(_setup.Shared.Clock));
+            _setup.Tokens?.Add(
+                request.Authenticate.SecretHash, entry.Index, _machine.Auth.Users[request.Authenticate.Name], MonotonicTime.Now(_setup.Shared.Clock));
         }
 
         if (proposal is null)

@@ -11,7 +11,9 @@ internal sealed class LeaderTransfer(NodeSetup setup, IActorRef raft)
 {
     /// <summary>Registers the handler of transfers that other members pass on.</summary>
     public void ServeTo(PeerRpcHandlers handlers) => handlers.Serve(PeerRpc.TransferLeader, async body => new PeerReply(
-        setup.Member.Status.Raft.IsLeader ? await TransferAsync(new NodeId(MoveLeaderRequest.Parser.ParseFrom(body.Span).TargetID), CancellationToken.None).ConfigureAwait(false) : KvError.NotLeader,
+        setup.Member.Status.Raft.IsLeader
+            ? await TransferAsync(new NodeId(MoveLeaderRequest.Parser.ParseFrom(body.Span).TargetID), CancellationToken.None).ConfigureAwait(false)
+            : KvError.NotLeader,
         default));
 
     /// <summary>Transfers leadership to a voter, and waits until this member follows it.</summary>

@@ -30,7 +30,8 @@ internal sealed class LeaseForwarder(Func<PeerRpc, ReadOnlyMemory<byte>, Task<Pe
             }
 
             var kept = await leases.KeepAliveAsLeaderAsync(new LeaseId(id)).ConfigureAwait(false);
-            var error = kept.Error == KvError.Stopped ? KvError.NotPrimaryLessor : kept.Error;      // "not primary", not "stopped": the caller then asks the next leader
+            // "not primary", not "stopped": the caller then asks the next leader.
+            var error = kept.Error == KvError.Stopped ? KvError.NotPrimaryLessor : kept.Error;
             return Reply(error, new LeaseKeepAliveResponse { ID = id, TTL = kept.TtlSeconds });
         });
         handlers.Serve(PeerRpc.TimeToLive, async body =>
@@ -80,7 +81,9 @@ internal sealed class LeaseForwarder(Func<PeerRpc, ReadOnlyMemory<byte>, Task<Pe
         return new LeaseTime(response.TTL, response.GrantedTTL, [.. response.Keys.Select(static key => key.ToByteArray())]);
     }
 
-    /// <summary>Another member may have applied a grant before this one: everything committed is applied first (docs/reference/semantics/lease.md §4).</summary>
+    /// <summary>
+    /// Another member may have applied a grant before this one: everything committed is applied first (docs/reference/semantics/lease.md §4).
+    /// </summary>
     private static async Task<bool> IsUpToDateAsync(MemberState member, TimeProvider clock)
     {
         try

@@ -10,14 +10,16 @@ namespace Kv.Actors.Node;
 
 /// <summary>Serves linearizable reads: confirms the read index, then returns the published root. Avoids a mailbox where possible.</summary>
 public sealed class LinearizableReader(
-    IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
+    IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock,
+    NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
 {
     private long _quietUntil;
 
     /// <summary>Creates a reader; the executor is not used.</summary>
     [Obsolete("Use the constructor without an executor.")]
     public LinearizableReader(
-        IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, BackgroundExecutor executor, NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
+        IActorRef raft, NodeStatus status, PublishedState published, TimeSpan timeout, TimeProvider clock, BackgroundExecutor executor,
+        NodeMetrics metrics, ILoggingAdapter log, CancellationToken stopping)
         : this(raft, status, published, timeout, clock, metrics, log, stopping)
     {
     }

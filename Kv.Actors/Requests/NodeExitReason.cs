@@ -21,7 +21,8 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
     /// <param name="reason">Which members differ, and at which index.</param>
     /// <param name="member">The member's id.</param>
     internal static NodeExitReason OtherHistory(string reason, NodeId member, KvSettings settings) => new(
-        $"the data of {settings.Name} has a different history than that of most members, so it cannot join them. It may have acknowledged writes that they lack. "
+        $"the data of {settings.Name} has a different history than that of most members, so it cannot join them. "
+        + "It may have acknowledged writes that they lack. "
         + $"Save it first: {RecoveryAdvice.Save(settings.DataDir, settings.WalDir)}. To continue with the others' data, replace this member: "
         + $"{RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, member.ToString(), settings.Name, settings.AdvertisePeerUrls)}. "
         + $"To continue with this member's data, stop all members and run kvactors recover on each, with the saved file in --restore-from. Details: {reason}");
@@ -55,7 +56,8 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
 
     /// <summary>A value can no longer be read from the newest checkpoint or the log.</summary>
     public static NodeExitReason ValueLost(string reason) => new(
-        $"a value cannot be read from the disk any more; the next start verifies the checkpoint and, if it is damaged, uses the previous checkpoint and the log: {reason}");
+        $"a value cannot be read from the disk any more; the next start verifies the checkpoint and, if it is damaged, "
+            + $"uses the previous checkpoint and the log: {reason}");
 
     /// <summary>The log could not be written: a full disk, an error of the device, a file system that has become read-only.</summary>
     public static NodeExitReason LogFailed(string reason) => new(reason);

@@ -13,7 +13,8 @@ using Kv.Actors.State;
 namespace Kv.Actors.Requests;
 
 /// <summary>Replicates requests on behalf of the gateway, the lessor and extensions. Thread-safe.</summary>
-internal sealed class Proposer(ProposalTable waiting, NodeStatus status, PublishedState published, long quotaBytes, int maxRequestBytes, long minLeaseTtlSeconds, TimeProvider clock)
+internal sealed class Proposer(
+    ProposalTable waiting, NodeStatus status, PublishedState published, long quotaBytes, int maxRequestBytes, long minLeaseTtlSeconds, TimeProvider clock)
 {
     private readonly Lock _gate = new();
     private readonly RequestMemory _memory = new();
@@ -42,7 +43,6 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
 
     /// <summary>Replicates a client's request and returns the result of applying it, or the error if it was not accepted.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    /// <param name="request">The request.</param>
     /// <param name="caller">The user whose permissions are checked when the request is applied.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller caller)
         where TResponse : class
@@ -101,7 +101,6 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
 
     /// <summary>Replicates the node's own request. It needs no permissions, and is accepted even while the log is being replayed.</summary>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
-    /// <param name="request">The request.</param>
     /// <param name="term">Proposes it only if this member is the leader of this term; 0 for no such condition.</param>
     public Task<Outcome<TResponse>> ProposeOwnAsync<TResponse>(InternalRaftRequest request, ulong term = 0)
         where TResponse : class
@@ -173,13 +172,15 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
     /// <summary>Creates the lessor's functions for proposals.</summary>
     public LessorProposals ForLessor() => new(
         (term, leases) => Task.WhenAll(leases.Select(lease =>
-            ProposeAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }, new RequestHeader { Internal = true }, (ulong)term))),
+            ProposeAsync<LeaseRevokeResponse>(
+                new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }, new RequestHeader { Internal = true }, (ulong)term))),
         async (term, leases) =>
         {
             var request = new LeaseCheckpointRequest();
             request.Checkpoints.AddRange(leases.Select(static lease =>
                 new LeaseCheckpoint { ID = lease.Id.Value, RemainingTTL = lease.RemainingSeconds }));
-            return (await ProposeAsync<LeaseCheckpointResponse>(new InternalRaftRequest { LeaseCheckpoint = request }, new RequestHeader { Internal = true }, (ulong)term).ConfigureAwait(false)).Error;
+            return (await ProposeAsync<LeaseCheckpointResponse>(
+                new InternalRaftRequest { LeaseCheckpoint = request }, new RequestHeader { Internal = true }, (ulong)term).ConfigureAwait(false)).Error;
         });
 
     /// <summary>Raises the alarm and refuses a request that exceeds this member's quota. The request does not enter the log.</summary>
@@ -208,7 +209,12 @@ internal sealed class Proposer(ProposalTable waiting, NodeStatus status, Publish
     /// <summary>Raises or clears the CORRUPT alarm for a member. The caller retries if the proposal is refused or lost.</summary>
     public Task<Outcome<AlarmResponse>> SetCorruptAsync(ulong member, bool isCorrupt) => ProposeOwnAsync<AlarmResponse>(new InternalRaftRequest
     {
-        Alarm = new AlarmRequest { Action = isCorrupt ? AlarmRequest.Types.AlarmAction.Activate : AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Corrupt, MemberID = member },
+        Alarm = new AlarmRequest
+        {
+            Action = isCorrupt ? AlarmRequest.Types.AlarmAction.Activate : AlarmRequest.Types.AlarmAction.Deactivate,
+            Alarm = AlarmType.Corrupt,
+            MemberID = member,
+        },
     });
 
     private static Task<Outcome<TResponse>> Refused<TResponse>(KvError error)

@@ -54,9 +54,12 @@ public sealed record KvSettings
 
     /// <summary>This member's address in the Akka cluster: its first peer URL.</summary>
     /// <exception cref="InvalidDataException">It has none with a host and a port.</exception>
-    public Uri AkkaAddress => ListenPeerUrls.Count > 0 && Uri.TryCreate(AdvertisePeerUrls[0], UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", Host.Length: > 0 }
-        ? url
-        : throw new InvalidDataException("A setting cannot be used: kv.akka.cluster is on, which needs a peer URL with a host and a port in kv.peer.listen-urls and as the first entry of kv.peer.advertise-urls");
+    public Uri AkkaAddress =>
+        ListenPeerUrls.Count > 0 && Uri.TryCreate(AdvertisePeerUrls[0], UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", Host.Length: > 0 }
+            ? url
+            : throw new InvalidDataException(
+                "A setting cannot be used: kv.akka.cluster is on, "
+                    + "which needs a peer URL with a host and a port in kv.peer.listen-urls and as the first entry of kv.peer.advertise-urls");
 
     /// <summary>Bounds of the traffic between members.</summary>
     public required PeerLimits Peers { get; init; }
@@ -305,10 +308,14 @@ public sealed record KvSettings
             },
             Consul = new ConsulSettings
             {
-                Datacenter = config.GetString("kv.consul.datacenter") is { Length: > 0 } datacenter ? datacenter : throw new ConfigurationException("kv.consul.datacenter is empty: it must be a name, such as dc1"),
+                Datacenter = config.GetString("kv.consul.datacenter") is { Length: > 0 } datacenter
+                    ? datacenter
+                    : throw new ConfigurationException("kv.consul.datacenter is empty: it must be a name, such as dc1"),
                 MinSessionTtl = Time(config, "kv.consul.session-ttl-min", TimeSpan.FromSeconds(1)),
                 MaxValueBytes = (int)Math.Min(Bytes(config, "kv.consul.max-value-bytes", 1), 1 << 30),
-                DnsDomain = config.GetString("kv.consul.dns-domain").Trim('.').ToLowerInvariant() is { Length: > 0 } domain ? domain : throw new ConfigurationException("kv.consul.dns-domain is empty: it must be a name, such as consul"),
+                DnsDomain = config.GetString("kv.consul.dns-domain").Trim('.').ToLowerInvariant() is { Length: > 0 } domain
+                    ? domain
+                    : throw new ConfigurationException("kv.consul.dns-domain is empty: it must be a name, such as consul"),
                 DnsForwarders = [.. Strings(config, "kv.consul.dns-forwarders").Select(static server => ReadDnsServer(server))],
                 DnsUser = config.GetString("kv.consul.dns-user"),
                 MaxCheckCalls = AtLeast(config, "kv.consul.max-check-calls", 1, 100_000),
@@ -326,7 +333,9 @@ public sealed record KvSettings
                 RevokeBatch = AtLeast(config, "kv.lease.revoke-batch", 1),
                 MaxOutstandingRevokes = AtLeast(config, "kv.lease.max-outstanding-revokes", 1),
                 RevokesPerSecond = AtLeast(config, "kv.lease.revokes-per-second", 1),
-                CheckpointInterval = Positive(config, "kv.lease.checkpoint-interval") is var interval && Switch(config, "kv.lease.checkpoint") ? interval : TimeSpan.Zero,
+                CheckpointInterval = Positive(config, "kv.lease.checkpoint-interval") is var interval && Switch(config, "kv.lease.checkpoint")
+                    ? interval
+                    : TimeSpan.Zero,
             }.Validate(),
             AutoCompactionPeriod = mode == "periodic" ? Hours(config, "kv.compaction.auto-retention") : TimeSpan.Zero,
             AutoCompactionRevisions = mode == "revision" ? Whole(config, "kv.compaction.auto-retention") : 0,
@@ -359,7 +368,8 @@ public sealed record KvSettings
     {
         var text = config.GetString("kv.cluster.size");
         return SizeSetting.TryParse(text, out var size) is { } wrong ? throw new ConfigurationException($"kv.cluster.size is {text}: {wrong}")
-            : size.IsGiven && !Switch(config, "kv.cluster.manage") ? throw new ConfigurationException($"kv.cluster.size is {text}, which needs kv.cluster.manage to be on (--manage-members)")
+            : size.IsGiven && !Switch(config, "kv.cluster.manage")
+                ? throw new ConfigurationException($"kv.cluster.size is {text}, which needs kv.cluster.manage to be on (--manage-members)")
             : size;
     }
 
@@ -381,7 +391,8 @@ public sealed record KvSettings
     };
 
     private static IPEndPoint ReadDnsServer(string text) =>
-        !IPEndPoint.TryParse(text, out var server) ? throw new ConfigurationException($"kv.consul.dns-forwarders has \"{text}\": it must be ADDRESS or ADDRESS:PORT")
+        !IPEndPoint.TryParse(text, out var server)
+            ? throw new ConfigurationException($"kv.consul.dns-forwarders has \"{text}\": it must be ADDRESS or ADDRESS:PORT")
         : server.Port == 0 ? new IPEndPoint(server.Address, 53) : server;
 
     /// <summary>Reads the settings of logins. A token lifetime of 0 and a cost that bcrypt does not accept become the defaults, as in etcd.</summary>
@@ -389,13 +400,16 @@ public sealed record KvSettings
     {
         Token = config.GetString("kv.auth.token"),
         TokenLife = TimeSpan.FromSeconds(AtLeast(config, "kv.auth.token-ttl-seconds", 0) is var seconds and > 0 ? seconds : 300),
-        BcryptCost = Number(config, "kv.auth.bcrypt-cost") is var cost and >= AuthSettings.MinBcryptCost and <= AuthSettings.MaxBcryptCost ? (int)cost : AuthSettings.DefaultBcryptCost,
+        BcryptCost = Number(config, "kv.auth.bcrypt-cost") is var cost and >= AuthSettings.MinBcryptCost and <= AuthSettings.MaxBcryptCost
+            ? (int)cost
+            : AuthSettings.DefaultBcryptCost,
     };
 
     private static TlsSettings ReadPeerTls(Config config)
     {
         var wrong = TlsSettings.TryReadProtocols(
-            config.GetString("kv.tls.min-version"), config.GetString("kv.tls.max-version"), Strings(config, "kv.tls.cipher-suites"), out var versions, out var suites);
+            config.GetString("kv.tls.min-version"), config.GetString("kv.tls.max-version"),
+            Strings(config, "kv.tls.cipher-suites"), out var versions, out var suites);
         return wrong is not null ? throw new ConfigurationException(wrong) : new TlsSettings
         {
             CertFile = config.GetString("kv.peer.tls.cert-file"),
@@ -452,7 +466,8 @@ public sealed record KvSettings
         if (election < 5 * heartbeat || election > _longestElection)
         {
             throw new ConfigurationException(
-                $"kv.raft.election-timeout is {election}: it must be at least 5 times kv.raft.heartbeat-interval ({heartbeat}), and at most {_longestElection}");
+                $"kv.raft.election-timeout is {election}: it must be at least 5 times kv.raft.heartbeat-interval ({heartbeat}), "
+                    + $"and at most {_longestElection}");
         }
     }
 }

@@ -53,7 +53,8 @@ public static class ReferenceConfig
     {
         ArgumentNullException.ThrowIfNull(settings);
         ArgumentNullException.ThrowIfNull(config);
-        return !settings.Akka.IsCluster && settings.ListenPeerUrls.Count > 0 && config.GetString("akka.actor.provider", settings.ExtensionPaths.Count > 0 ? "cluster" : "local") is var provider
+        return !settings.Akka.IsCluster && settings.ListenPeerUrls.Count > 0
+            && config.GetString("akka.actor.provider", settings.ExtensionPaths.Count > 0 ? "cluster" : "local") is var provider
             && (provider.Contains("cluster", StringComparison.OrdinalIgnoreCase) || provider.Contains("remote", StringComparison.OrdinalIgnoreCase));
     }
 
@@ -64,8 +65,11 @@ public static class ReferenceConfig
     public static Config For(KvSettings settings, Config config, bool remoting)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        var node = s_required.WithFallback(ForHost(settings, settings.Akka.IsCluster ? s_local.WithFallback(config) : config)).WithFallback(s_scheduler).WithFallback(EventPlugins);
-        return remoting ? RequiredForRemoting(settings).WithFallback(node).WithFallback(ConfigurationFactory.ParseString(RemotingDefaults)).WithFallback(s_transport) : node;
+        var node = s_required.WithFallback(ForHost(settings, settings.Akka.IsCluster ? s_local.WithFallback(config) : config))
+            .WithFallback(s_scheduler).WithFallback(EventPlugins);
+        return remoting
+            ? RequiredForRemoting(settings).WithFallback(node).WithFallback(ConfigurationFactory.ParseString(RemotingDefaults)).WithFallback(s_transport)
+            : node;
     }
 
     /// <summary>Required configuration of an actor system in the Akka cluster of <c>kv.akka.cluster</c>: the store decides who is in it.</summary>
@@ -169,7 +173,8 @@ public static class ReferenceConfig
         }
         """);
 
-    private static readonly Config s_scheduler = ConfigurationFactory.ParseString("""akka.scheduler.implementation = "Kv.Actors.Node.SleepingScheduler, Kv.Actors" """);
+    private static readonly Config s_scheduler = ConfigurationFactory.ParseString(
+        """akka.scheduler.implementation = "Kv.Actors.Node.SleepingScheduler, Kv.Actors" """);
 
     /// <summary>The required configuration of the node's own actor system, besides its storage.</summary>
     private static readonly Config s_required = ConfigurationFactory.ParseString($$"""

@@ -18,5 +18,6 @@ internal static class RuntimeBuild
     /// <param name="setting">Its key.</param>
     /// <param name="asked">The feature that the setting requires.</param>
     public static InvalidDataException Refuse(string setting, string asked) => new(
-        $"A setting cannot be used: {setting} asks for {asked}, which the native program does not support: use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)");
+        $"A setting cannot be used: {setting} asks for {asked}, which the native program does not support: "
+            + "use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)");
 }

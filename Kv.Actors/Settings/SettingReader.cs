@@ -22,7 +22,8 @@ public static class SettingReader
     public static long Number(Config config, string key) => Read(config, key, static (config, key) => config.GetLong(key), "a whole number");
 
     /// <summary>Reads a non-negative whole number.</summary>
-    public static long Whole(Config config, string key) => Number(config, key) is >= 0 and var value ? value : throw Refuse(key, config.GetString(key), "0 or more");
+    public static long Whole(Config config, string key) =>
+        Number(config, key) is >= 0 and var value ? value : throw Refuse(key, config.GetString(key), "0 or more");
 
     /// <summary>Reads a whole number within bounds.</summary>
     public static int AtLeast(Config config, string key, int least, int most = int.MaxValue)
@@ -60,13 +61,16 @@ public static class SettingReader
     }
 
     /// <summary>Reads a time that may be zero.</summary>
-    public static TimeSpan NotNegative(Config config, string key) => Time(config, key) is var value && value >= TimeSpan.Zero ? value : throw Refuse(key, value, "0 or more");
+    public static TimeSpan NotNegative(Config config, string key) =>
+        Time(config, key) is var value && value >= TimeSpan.Zero ? value : throw Refuse(key, value, "0 or more");
 
     /// <summary>Reads a time above zero.</summary>
-    public static TimeSpan Positive(Config config, string key) => Time(config, key) is var value && value > TimeSpan.Zero ? value : throw Refuse(key, value, "above zero");
+    public static TimeSpan Positive(Config config, string key) =>
+        Time(config, key) is var value && value > TimeSpan.Zero ? value : throw Refuse(key, value, "above zero");
 
     /// <summary>Reads a time of at least <paramref name="least"/>.</summary>
-    public static TimeSpan Time(Config config, string key, TimeSpan least) => Time(config, key) is var value && value >= least ? value : throw Refuse(key, value, $"at least {least}");
+    public static TimeSpan Time(Config config, string key, TimeSpan least) =>
+        Time(config, key) is var value && value >= least ? value : throw Refuse(key, value, $"at least {least}");
 
     /// <summary>Reads a time from zero to <paramref name="most"/>.</summary>
     public static TimeSpan AtMost(Config config, string key, TimeSpan most)

@@ -29,7 +29,8 @@ public readonly record struct SizeSetting(int Members, string StatefulSet)
         }
 
         var name = text.StartsWith(Kind, StringComparison.Ordinal) ? text[Kind.Length..] : "";
-        if (name.Length is 0 or > MaxNameLength || !name.All(static letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter is '-' or '.') || name[0] is '-' or '.')
+        if (name.Length is 0 or > MaxNameLength
+            || !name.All(static letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter is '-' or '.') || name[0] is '-' or '.')
         {
             return $"it must be a number of members (0 leaves it to operators), or {Kind}NAME in Kubernetes";
         }

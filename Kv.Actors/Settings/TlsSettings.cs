@@ -4,7 +4,9 @@ using System.Security.Authentication;
 
 namespace Kv.Actors.Settings;
 
-/// <summary>Certificates and rules of one set of TLS listeners: those for other members (<c>kv.peer.tls</c>) or those for clients (<c>kv.client.tls</c>).</summary>
+/// <summary>
+/// Certificates and rules of one set of TLS listeners: those for other members (<c>kv.peer.tls</c>) or those for clients (<c>kv.client.tls</c>).
+/// </summary>
 public sealed record TlsSettings
 {
     /// <summary>File of the certificate, PEM; empty without.</summary>
@@ -63,7 +65,8 @@ public sealed record TlsSettings
     {
         if (AllowedCommonNames.Length > 0 && AllowedHostNames.Length > 0)
         {
-            return $"AllowedCN and AllowedHostname are mutually exclusive (cns={string.Join(',', AllowedCommonNames)}, hostnames={string.Join(',', AllowedHostNames)})";
+            return $"AllowedCN and AllowedHostname are mutually exclusive (cns={string.Join(',', AllowedCommonNames)}, "
+                + $"hostnames={string.Join(',', AllowedHostNames)})";
         }
 
         if ((ClientCertFile.Length > 0) != (ClientKeyFile.Length > 0))
@@ -91,7 +94,8 @@ public sealed record TlsSettings
     /// <param name="versions">The enabled versions.</param>
     /// <param name="suites">The offered cipher suites; empty leaves the choice to the system.</param>
     /// <returns>Null, or etcd's error text.</returns>
-    public static string? TryReadProtocols(string lowest, string highest, IReadOnlyList<string> names, out SslProtocols versions, out ImmutableArray<TlsCipherSuite> suites)
+    public static string? TryReadProtocols(
+        string lowest, string highest, IReadOnlyList<string> names, out SslProtocols versions, out ImmutableArray<TlsCipherSuite> suites)
     {
         (versions, suites) = (SslProtocols.Tls12 | SslProtocols.Tls13, []);
         foreach (var text in (string[])[lowest, highest])
@@ -111,7 +115,12 @@ public sealed record TlsSettings
         }
 
         versions = highest == "TLS1.2" ? SslProtocols.Tls12 : versions;
-        var read = new List<TlsCipherSuite> { TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256 };
+        var read = new List<TlsCipherSuite>
+        {
+            TlsCipherSuite.TLS_AES_128_GCM_SHA256,
+            TlsCipherSuite.TLS_AES_256_GCM_SHA384,
+            TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256,
+        };
         foreach (var name in names)
         {
             var full = name.EndsWith("_CHACHA20_POLY1305", StringComparison.Ordinal) ? $"{name}_SHA256" : name;       // Go accepts both names

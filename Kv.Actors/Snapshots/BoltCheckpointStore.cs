@@ -20,7 +20,8 @@ internal sealed class BoltCheckpointStore(IDisk disk, string directory, string p
 
     /// <inheritdoc/>
     public void WriteInitial(StoreRoot root, RaftEvent.Checkpoint raft, TimeProvider clock) => CheckpointFile.Write(
-        disk, directory, new CheckpointInfo(persistenceId, ICheckpointStore.InitialSequenceNr, clock.GetUtcNow().UtcTicks), new NodeCheckpoint(root, raft).WriteTo);
+        disk, directory, new CheckpointInfo(persistenceId, ICheckpointStore.InitialSequenceNr, clock.GetUtcNow().UtcTicks),
+        new NodeCheckpoint(root, raft).WriteTo);
 
     /// <inheritdoc/>
     public void SetInitialAside()

@@ -27,7 +27,6 @@ internal sealed class CheckpointPreload
     private CheckpointPreload(string path, Task<IncrementalSnapshotLoader?> loaded) => (_path, _loaded) = (path, loaded);
 
     /// <summary>Begins to load the newest checkpoint.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="directory">The directory of checkpoints.</param>
     /// <param name="persistenceId">The persistence id of the state.</param>
     /// <param name="values">Says whether the values stay in the file.</param>
@@ -35,7 +34,8 @@ internal sealed class CheckpointPreload
     /// <returns>Null without a checkpoint, for a small one, and without a thread to do it on.</returns>
     public static CheckpointPreload? Begin(IDisk disk, string directory, string persistenceId, ValuePlacement values, BackgroundExecutor executor)
     {
-        if (!executor.HasThreads || CheckpointFile.List(disk, directory, persistenceId) is not [{ IsCompressed: false } newest, ..] || !IsLarge(disk, newest.Path))
+        if (!executor.HasThreads || CheckpointFile.List(disk, directory, persistenceId) is not [{ IsCompressed: false } newest, ..]
+            || !IsLarge(disk, newest.Path))
         {
             return null;
         }
@@ -43,7 +43,9 @@ internal sealed class CheckpointPreload
         return new CheckpointPreload(newest.Path, executor.Run("checkpoint load", () => Load(disk, newest.Path, values), CancellationToken.None));
     }
 
-    /// <summary>Waits for the end of the load and returns the store with all keys, as <see cref="IncrementalSnapshotLoader.TakeStore"/> does. To be called once.</summary>
+    /// <summary>
+    /// Waits for the end of the load and returns the store with all keys, as <see cref="IncrementalSnapshotLoader.TakeStore"/> does. To be called once.
+    /// </summary>
     /// <param name="checkpoint">The one that recovery begins with, verified.</param>
     /// <returns>Null when another one was loaded, or nothing that can be used.</returns>
     public MvccStore? TakeStore(OpenCheckpoint checkpoint)

@@ -26,11 +26,11 @@ public enum CheckpointPhase
 ///                                       └────── End ── WritingAndDue
 /// </code>
 /// A request that comes while one is being written waits for the next, as the current one may lack the caller's latest writes.
-/// One that fails is tried again when the log has grown by the policy's minimum, then by twice as much, and so on up to what the policy asks for anyway: the disk may
-/// have been full for a moment only, and may as well stay so.
+/// One that fails is tried again when the log has grown by the policy's minimum, then by twice as much, and so on up to what the
+/// policy asks for anyway: the disk may have been full for a moment only, and may as well stay so.
 /// <para>
-/// The log between the two newest checkpoints is kept, and is as large as the state. So when the store rests after a load, one more checkpoint is written, which lets that log go. It needs a later entry, or it
-/// would only replace the newest.
+/// The log between the two newest checkpoints is kept, and is as large as the state. So when the store rests after a load, one more checkpoint is
+/// written, which lets that log go. It needs a later entry, or it would only replace the newest.
 /// </para>
 /// </remarks>
 /// <param name="policy">By how much the log has to grow.</param>
@@ -72,7 +72,8 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
             return;
         }
 
-        if (Phase == CheckpointPhase.Idle && _entries > 0 && _watched.Bytes < policy.MinLogBytes / RestingPart && _keptBytes >= (2 * policy.MinLogBytes) + _bytes)
+        if (Phase == CheckpointPhase.Idle && _entries > 0 && _watched.Bytes < policy.MinLogBytes / RestingPart
+            && _keptBytes >= (2 * policy.MinLogBytes) + _bytes)
         {
             Phase = CheckpointPhase.Due;
         }

@@ -45,7 +45,8 @@ internal sealed class CheckpointTracker
         if (sequenceNr > _replayedTo)
         {
             throw new InvalidDataException(
-                $"events {_replayedTo + 1} to {sequenceNr} of the log are gone, and no checkpoint that can be read holds them: this member has lost data; remove it and add it anew");
+                $"events {_replayedTo + 1} to {sequenceNr} of the log are gone, and no checkpoint that can be read holds them: this member has lost data; "
+                    + "remove it and add it anew");
         }
     }
 

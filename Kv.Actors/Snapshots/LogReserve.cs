@@ -10,7 +10,6 @@ internal static class LogReserve
     private const long Bytes = 256 << 20;
 
     /// <summary>Fails unless a disk has room for another copy.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="directory">The copy's directory.</param>
     /// <param name="copyBytes">Size of the copy.</param>
     /// <param name="missingBytes">Bytes that copies under way have yet to write.</param>
@@ -25,7 +24,8 @@ internal static class LogReserve
         if (free - copyBytes < reserved)
         {
             throw new IOException(string.Create(
-                CultureInfo.InvariantCulture, $"no room for a snapshot of {copyBytes} bytes: the disk of {directory} has {free} free, of which {reserved} are left to the log"));
+                CultureInfo.InvariantCulture,
+                $"no room for a snapshot of {copyBytes} bytes: the disk of {directory} has {free} free, of which {reserved} are left to the log"));
         }
     }
 }

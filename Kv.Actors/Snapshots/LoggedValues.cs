@@ -12,9 +12,9 @@ namespace Kv.Actors.Snapshots;
 ///  log       │ put a=1 │ put b=2 │ txn that failed │ put c=4 │     entries in the order in which they are applied
 ///  changes       a=1       b=2                         c=4         looked for in that order, each behind the one before
 /// </code>
-/// Only the bytes count: wherever a request in the log has those of a key and its value, the value can be read. Clients choose values, so they are compared with
-/// whole fields and never searched for. The place of a change in the log is known roughly, by marks set while changes are applied. Moving is for one thread at a
-/// time, marking for another.
+/// Only the bytes count: wherever a request in the log has those of a key and its value, the value can be read. Clients choose
+/// values, so they are compared with whole fields and never searched for. The place of a change in the log is known roughly, by marks set while changes
+/// are applied. Moving is for one thread at a time, marking for another.
 /// </remarks>
 /// <param name="directory">Directory of the log.</param>
 /// <param name="log">The log, of a journal.</param>

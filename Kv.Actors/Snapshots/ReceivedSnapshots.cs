@@ -8,7 +8,6 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Snapshots;
 
 /// <summary>The directory of snapshots received from a leader, each kept until a checkpoint of this member replaces it.</summary>
-/// <param name="disk">The disk.</param>
 /// <param name="directory">A directory of it.</param>
 internal sealed class ReceivedSnapshots(IDisk disk, string directory)
 {
@@ -43,7 +42,8 @@ internal sealed class ReceivedSnapshots(IDisk disk, string directory)
     {
         if (!disk.FileExists(PathOf(meta)))
         {
-            throw new LostStateException($"{PathOf(meta)}, a snapshot that a leader sent and the log goes on from, is not there", Path.GetFullPath($"{directory}/../.."));
+            throw new LostStateException(
+                $"{PathOf(meta)}, a snapshot that a leader sent and the log goes on from, is not there", Path.GetFullPath($"{directory}/../.."));
         }
 
         using var reader = Open(meta);

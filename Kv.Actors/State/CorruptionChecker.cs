@@ -3,7 +3,6 @@ using Kv.Actors.Model;
 namespace Kv.Actors.State;
 
 /// <summary>The hash that a member answered for a revision.</summary>
-/// <param name="Member">The member.</param>
 /// <param name="Hash">The hash, and the compact revision it was taken under.</param>
 /// <param name="CurrentRevision">The member's current revision.</param>
 public readonly record struct MemberHash(NodeId Member, KvHash Hash, long CurrentRevision);
@@ -22,7 +21,8 @@ public static class CorruptionChecker
     /// <param name="others">The others' hashes at the revision of <paramref name="before"/>.</param>
     public static NodeId? FindCorrupt(MemberHash before, MemberHash after, IEnumerable<MemberHash> others)
     {
-        if (after.Hash.HashRevision == before.Hash.HashRevision && after.Hash.CompactRevision == before.Hash.CompactRevision && after.Hash.Hash != before.Hash.Hash)
+        if (after.Hash.HashRevision == before.Hash.HashRevision && after.Hash.CompactRevision == before.Hash.CompactRevision
+            && after.Hash.Hash != before.Hash.Hash)
         {
             return before.Member;                              // its two hashes of the same history differ
         }

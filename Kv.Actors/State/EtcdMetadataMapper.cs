@@ -52,7 +52,9 @@ public static class EtcdMetadataMapper
             members = members.With(ClusterMember.FromJson(Encoding.UTF8.GetBytes(json)));
         }
 
-        return metadata.RemovedMembers.Aggregate(members, static (set, removed) => set.WithRemoved(new NodeId(removed.Id), [.. removed.LeftOutUrls.Split(' ', StringSplitOptions.RemoveEmptyEntries)]));
+        return metadata.RemovedMembers.Aggregate(
+            members,
+            static (set, removed) => set.WithRemoved(new NodeId(removed.Id), [.. removed.LeftOutUrls.Split(' ', StringSplitOptions.RemoveEmptyEntries)]));
     }
 
     /// <summary>Returns the target version of an enabled downgrade; null if there is none.</summary>
@@ -66,7 +68,8 @@ public static class EtcdMetadataMapper
         }
 
         using var json = JsonDocument.Parse(metadata.DowngradeJson);
-        return json.RootElement.TryGetProperty("enabled", out var enabled) && enabled.ValueKind == JsonValueKind.True && json.RootElement.TryGetProperty("target-version", out var version)
+        return json.RootElement.TryGetProperty("enabled", out var enabled) && enabled.ValueKind == JsonValueKind.True
+            && json.RootElement.TryGetProperty("target-version", out var version)
             ? version.GetString()
             : null;
     }
@@ -76,7 +79,10 @@ public static class EtcdMetadataMapper
         var json = new StringBuilder("{");
         Append(json, "voters", conf.Voters);
         json.Append(CultureInfo.InvariantCulture, $",\"auto_leave\":{(conf.AutoLeave ? "true" : "false")}");
-        foreach (var (name, ids) in (ReadOnlySpan<(string, ImmutableArray<ulong>)>)[("learners", conf.Learners), ("voters_outgoing", conf.VotersOutgoing), ("learners_next", conf.LearnersNext)])
+        foreach (var (name, ids) in (ReadOnlySpan<(string, ImmutableArray<ulong>)>)
+        [
+            ("learners", conf.Learners), ("voters_outgoing", conf.VotersOutgoing), ("learners_next", conf.LearnersNext),
+        ])
         {
             if (!ids.IsEmpty)
             {

@@ -56,7 +56,9 @@ public static class EtcdSchema
         ArgumentNullException.ThrowIfNull(metadata);
         ArgumentNullException.ThrowIfNull(sink);
         WriteBucket(sink, "alarm"u8, metadata.Alarms.Select(alarm => (alarm.ToByteArray(), Array.Empty<byte>())));
-        WriteBucket(sink, "auth"u8, [("authEnabled"u8.ToArray(), [metadata.AuthEnabled ? (byte)1 : (byte)0]), ("authRevision"u8.ToArray(), BigEndian(metadata.AuthRevision))]);
+        WriteBucket(
+            sink, "auth"u8,
+            [("authEnabled"u8.ToArray(), [metadata.AuthEnabled ? (byte)1 : (byte)0]), ("authRevision"u8.ToArray(), BigEndian(metadata.AuthRevision))]);
         WriteBucket(sink, "authRoles"u8, metadata.Roles.Select(role => (role.Name.ToByteArray(), role.ToByteArray())));
         WriteBucket(sink, "authUsers"u8, metadata.Users.Select(user => (user.Name.ToByteArray(), user.ToByteArray())));
         WriteBucket(sink, "cluster"u8, Texts(
@@ -68,7 +70,9 @@ public static class EtcdSchema
         WriteKeys(records ?? root.Records(), sink);
         WriteBucket(sink, "lease"u8, metadata.Leases.Select(lease => (BigEndian((ulong)lease.Id.Value), LeaseMessage(lease))));
         WriteBucket(sink, "members"u8, metadata.Members.Select(member => (Hex(member.Id), Encoding.UTF8.GetBytes(member.Json))));
-        WriteBucket(sink, "members_removed"u8, metadata.RemovedMembers.Select(static removed => (Hex(removed.Id), Encoding.UTF8.GetBytes($"{RemovedMark} {removed.LeftOutUrls}".TrimEnd()))));
+        WriteBucket(
+            sink, "members_removed"u8,
+            metadata.RemovedMembers.Select(static removed => (Hex(removed.Id), Encoding.UTF8.GetBytes($"{RemovedMark} {removed.LeftOutUrls}".TrimEnd()))));
         WriteBucket(sink, "meta"u8, Meta(root, metadata));
     }
 
@@ -153,7 +157,8 @@ public static class EtcdSchema
         foreach (var record in Records(source, "members_removed"))
         {
             var value = Encoding.UTF8.GetString(record.Value);
-            removed.Add((Id("members_removed", record.Key), value.StartsWith($"{RemovedMark} ", StringComparison.Ordinal) ? value[(RemovedMark.Length + 1)..] : ""));
+            removed.Add(
+                (Id("members_removed", record.Key), value.StartsWith($"{RemovedMark} ", StringComparison.Ordinal) ? value[(RemovedMark.Length + 1)..] : ""));
         }
 
         return removed;

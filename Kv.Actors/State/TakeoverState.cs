@@ -42,7 +42,10 @@ public sealed record TakeoverState(TakeoverPhase Phase, ulong Source, ulong Copy
 
     /// <summary>Reads what <see cref="ToJson"/> wrote; empty is <see cref="None"/>.</summary>
     /// <exception cref="JsonException">The JSON is not a valid state.</exception>
-    public static TakeoverState FromJson(string json) => json.Length == 0 ? None : JsonSerializer.Deserialize(json, TakeoverJson.Default.TakeoverState) ?? throw new JsonException("null is not a valid takeover state");
+    public static TakeoverState FromJson(string json) =>
+        json.Length == 0
+            ? None
+            : JsonSerializer.Deserialize(json, TakeoverJson.Default.TakeoverState) ?? throw new JsonException("null is not a valid takeover state");
 
     /// <summary>Writes the state for a checkpoint; empty for <see cref="None"/>.</summary>
     public string ToJson() => Phase == TakeoverPhase.None ? "" : JsonSerializer.Serialize(this, TakeoverJson.Default.TakeoverState);

@@ -191,7 +191,6 @@ public sealed class EventBatch
 }
 
 /// <summary>One event of a batch.</summary>
-/// <param name="Batch">The batch.</param>
 /// <param name="Index">The event's index in the batch.</param>
 public readonly record struct EventRef(EventBatch Batch, int Index);
 

@@ -112,7 +112,9 @@ internal sealed class IntervalTree<T>
         }
     }
 
-    /// <summary>Appends every value whose range contains any of <paramref name="keys"/> to <paramref name="found"/>, once. Visits each distinct range at most once.</summary>
+    /// <summary>
+    /// Appends every value whose range contains any of <paramref name="keys"/> to <paramref name="found"/>, once. Visits each distinct range at most once.
+    /// </summary>
     /// <param name="keys">Ascending.</param>
     /// <param name="found">Gets the values.</param>
     public void Stab(ReadOnlySpan<byte[]> keys, List<T> found)

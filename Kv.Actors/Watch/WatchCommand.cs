@@ -21,7 +21,9 @@ public abstract record WatchHubCommand
     /// <param name="Root">The root after.</param>
     public sealed record Replaced(IWatchHistory Root) : WatchHubCommand;
 
-    /// <summary>From the store: its state is not to be read for a while. Ends all streams, and those that are opened before <see cref="Replaced"/> comes.</summary>
+    /// <summary>
+    /// From the store: its state is not to be read for a while. Ends all streams, and those that are opened before <see cref="Replaced"/> comes.
+    /// </summary>
     public sealed record Closed : WatchHubCommand;
 
     /// <summary>From a stream: push events to these watchers from now on. Answered by <see cref="WatchStreamCommand.Joined"/>.</summary>

@@ -66,7 +66,9 @@ public sealed class WatchCursor
     /// <summary>Data that the hub attaches to the watcher.</summary>
     internal object? HubMark { get; set; }
 
-    /// <summary>Whether the events of a revision were sent before. They come again where a push and a pass through history overlap, and must not reach the client twice.</summary>
+    /// <summary>
+    /// Whether the events of a revision were sent before. They come again where a push and a pass through history overlap, and must not reach the client twice.
+    /// </summary>
     internal bool HasSent(long revision) => revision < Next;
 
     /// <summary>Records that everything below a revision is sent.</summary>

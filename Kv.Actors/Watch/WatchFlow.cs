@@ -23,7 +23,8 @@ internal static class WatchFlow
     /// <param name="materializer">Runs the stream.</param>
     /// <param name="dispatcher">Id of the dispatcher that it runs on.</param>
     public static void Run(WatchDemand demand, Func<WatchResponseBatch, Task> write, Action<Exception?> ended, IMaterializer materializer, string dispatcher) =>
-        Source.FromGraph(new Input(demand)).To(Sink.FromGraph(new Output(write, ended))).WithAttributes(ActorAttributes.CreateDispatcher(dispatcher)).Run(materializer);
+        Source.FromGraph(new Input(demand)).To(Sink.FromGraph(new Output(write, ended)))
+            .WithAttributes(ActorAttributes.CreateDispatcher(dispatcher)).Run(materializer);
 
     /// <summary>Passes the client's demand to the watch stream, and its batches on.</summary>
     private sealed class Input(WatchDemand demand) : GraphStage<SourceShape<WatchResponseBatch>>

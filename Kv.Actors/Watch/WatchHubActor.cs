@@ -37,7 +37,8 @@ internal sealed class WatchHubActor : HandlerActor
     /// <param name="dispatcher">Runs the streams.</param>
     /// <param name="audience">Counts the streams; may be null.</param>
     public WatchHubActor(
-        WatchLimits limits, IWatchHistory first, Func<IWatchHistory> published, NodeMetrics? metrics, BackgroundExecutor executor, string dispatcher, ChangeAudience? audience)
+        WatchLimits limits, IWatchHistory first, Func<IWatchHistory> published, NodeMetrics? metrics,
+        BackgroundExecutor executor, string dispatcher, ChangeAudience? audience)
     {
         ArgumentNullException.ThrowIfNull(published);
         ArgumentNullException.ThrowIfNull(first);
@@ -98,7 +99,8 @@ internal sealed class WatchHubActor : HandlerActor
     /// <param name="dispatcher">Id of the dispatcher that runs the streams and writes to their clients.</param>
     /// <param name="audience">Counts the streams; may be null.</param>
     public static Props Props(
-        WatchLimits limits, Func<IWatchHistory> published, NodeMetrics? metrics = null, BackgroundExecutor? executor = null, string dispatcher = Dispatchers.DefaultDispatcherId,
+        WatchLimits limits, Func<IWatchHistory> published, NodeMetrics? metrics = null,
+        BackgroundExecutor? executor = null, string dispatcher = Dispatchers.DefaultDispatcherId,
         ChangeAudience? audience = null)
     {
         ArgumentNullException.ThrowIfNull(published);
@@ -108,7 +110,6 @@ internal sealed class WatchHubActor : HandlerActor
     }
 
     /// <summary>Opens a stream for a client.</summary>
-    /// <param name="hub">The hub.</param>
     /// <param name="write">See <see cref="WatchStreamSetup.Write"/>.</param>
     /// <param name="executor">Creates the promise; null is <see cref="BackgroundExecutor.Threads"/>.</param>
     public static Task<WatchStream> OpenAsync(IActorRef hub, Func<WatchResponseBatch, Task> write, BackgroundExecutor? executor = null)

@@ -103,10 +103,11 @@ public sealed class WatchMatcher<TStream>(WatchLimits limits)
     }
 
     /// <summary>Matches changes, whole revisions in ascending order.</summary>
-    /// <param name="changes">The changes.</param>
     /// <param name="root">Where previous versions are looked up.</param>
     /// <param name="push">Called once for each stream with matches, in order of revision.</param>
-    /// <param name="left">Called after it for a stream that had too many, with the last revision that was matched for it. All its watchers are excluded until they join again.</param>
+    /// <param name="left">
+    /// Called after it for a stream that had too many, with the last revision that was matched for it. All its watchers are excluded until they join again.
+    /// </param>
     public void Match(IReadOnlyList<KeyVersion> changes, IWatchHistory root, Action<TStream, WatchMatch[]> push, Action<TStream, long> left)
     {
         ArgumentNullException.ThrowIfNull(changes);

@@ -114,7 +114,6 @@ public readonly struct WatchResponse
     /// <summary>Creates a response with some events of one batch.</summary>
     /// <param name="watchId">The watcher's id.</param>
     /// <param name="revision">The header's revision.</param>
-    /// <param name="batch">The batch.</param>
     /// <param name="selected">The indexes of the events, ascending; at least one. Copied unless they are consecutive.</param>
     /// <param name="prevKv">Whether events carry the key's previous version.</param>
     internal static WatchResponse Events(long watchId, long revision, EventBatch batch, ReadOnlySpan<int> selected, bool prevKv)

@@ -87,7 +87,8 @@ internal sealed class WatchResponseQueue(WatchLimits limits)
     /// </summary>
     public void Drop(IReadOnlySet<long> watchIds)
     {
-        var kept = _responses.Where(response => response.Kind is not (WatchResponseKind.Events or WatchResponseKind.Progress) || !watchIds.Contains(response.WatchId)).ToList();
+        var kept = _responses.Where(response =>
+            response.Kind is not (WatchResponseKind.Events or WatchResponseKind.Progress) || !watchIds.Contains(response.WatchId)).ToList();
         Clear();
         foreach (var response in kept)
         {

@@ -356,7 +356,8 @@ public sealed class WatchStreamCore
 
         // A synced watcher still has to receive the queued responses, of which the first is the oldest.
         return last is not null ? new WatchBacklog(last.Spec.Range, Math.Max(0, current - last.Next + 1), QueuedBytes, ReadsHistory: true)
-            : _queue.First is { } first && _watchers.TryGetValue(first.WatchId, out var waiting) ? new WatchBacklog(waiting.Spec.Range, Math.Max(0, current - first.Revision + 1), QueuedBytes, ReadsHistory: false)
+            : _queue.First is { } first && _watchers.TryGetValue(first.WatchId, out var waiting)
+                ? new WatchBacklog(waiting.Spec.Range, Math.Max(0, current - first.Revision + 1), QueuedBytes, ReadsHistory: false)
             : new WatchBacklog(null, 0, QueuedBytes, ReadsHistory: false);
     }
 

@@ -10,7 +10,6 @@ namespace Kv.Gateway.Common;
 /// </code>
 /// Calls start on the thread pool. Failures are cached too. Thread-safe.
 /// </remarks>
-/// <param name="call">The call.</param>
 /// <param name="lifetime">Maximum age of a result; zero if the call must start after the request.</param>
 /// <param name="clock">Measures the age.</param>
 internal sealed class CachedResult<T>(Func<Task<T>> call, TimeSpan lifetime, TimeProvider clock)

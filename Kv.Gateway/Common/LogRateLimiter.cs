@@ -4,7 +4,6 @@ namespace Kv.Gateway.Common;
 /// Rate-limits one kind of log line: allows a burst, then one line per interval. For lines that untrusted clients can trigger, which could otherwise fill the
 /// disk. Thread-safe.
 /// </summary>
-/// <param name="clock">The clock.</param>
 /// <param name="burst">Number of lines allowed at once.</param>
 /// <param name="every">Interval after which one more line is allowed; one second by default.</param>
 internal sealed class LogRateLimiter(TimeProvider clock, int burst = 20, TimeSpan? every = null)

@@ -11,7 +11,8 @@ public sealed record AuditOptions(string Path, LogRotation? Rotation)
     internal static AuditOptions? Read(FlagValues flags)
     {
         var path = flags.Text("audit-log-path");
-        var (megabytes, days, backups) = ((int)flags.Number("audit-log-maxsize"), (int)flags.Number("audit-log-maxage"), (int)flags.Number("audit-log-maxbackup"));
+        var (megabytes, days, backups) =
+            ((int)flags.Number("audit-log-maxsize"), (int)flags.Number("audit-log-maxage"), (int)flags.Number("audit-log-maxbackup"));
         return path.Length == 0 ? null : new AuditOptions(
             path == "-" ? "stdout" : path, megabytes == 0 ? null : new LogRotation(megabytes, days, backups, HasLocalTime: false, Compresses: false));
     }

@@ -12,7 +12,8 @@ internal static class ClientTlsOptions
     public static string? Read(FlagValues flags, out TlsSettings? settings)
     {
         settings = null;
-        if (TlsSettings.TryReadProtocols(flags.Text("tls-min-version"), flags.Text("tls-max-version"), flags.List("cipher-suites"), out var versions, out var suites) is { } wrong)
+        if (TlsSettings.TryReadProtocols(
+            flags.Text("tls-min-version"), flags.Text("tls-max-version"), flags.List("cipher-suites"), out var versions, out var suites) is { } wrong)
         {
             return wrong;
         }
@@ -34,7 +35,8 @@ internal static class ClientTlsOptions
             Versions = versions,
             CipherSuites = suites,
         };
-        var clients = flags.Urls("listen-client-urls").Concat(flags.Urls("listen-client-http-urls")).Concat(ConsulOptions.Read(flags)?.ListenUrls ?? []).FirstOrDefault(static url => url.IsTls);
+        var clients = flags.Urls("listen-client-urls").Concat(flags.Urls("listen-client-http-urls"))
+            .Concat(ConsulOptions.Read(flags)?.ListenUrls ?? []).FirstOrDefault(static url => url.IsTls);
         return (clients ?? flags.Urls("listen-metrics-urls").FirstOrDefault(static url => url.IsTls)) is not { } secure ? null
             : !read.IsEmpty || read.AutoTls ? read.WhyNotListen(secure.ToString())
             : clients is not null ? $"TLS key/cert (--cert-file, --key-file) must be provided for client url {secure} with HTTPS scheme"

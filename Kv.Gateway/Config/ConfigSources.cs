@@ -242,7 +242,8 @@ public static class ConfigSources
 
     /// <summary>Finds a flag that has different values under its old and current names; one value would be ignored silently.</summary>
     private static string? Contradiction(Dictionary<EtcdFlag, string> chosen) => chosen.Keys
-        .Where(old => old.AliasOf is not null and not "help" && chosen.TryGetValue(EtcdFlags.Find(old.AliasOf)!, out var text) && !FlagText.Same(old, text, chosen[old]))
+        .Where(old =>
+            old.AliasOf is not null and not "help" && chosen.TryGetValue(EtcdFlags.Find(old.AliasOf)!, out var text) && !FlagText.Same(old, text, chosen[old]))
         .Select(static old => $"cannot set --{old.Name} and --{old.AliasOf} at the same time, please use --{old.AliasOf} only")
         .FirstOrDefault();
 
@@ -268,7 +269,11 @@ public static class ConfigSources
         var own = (string[])[EtcdFlags.TryClusterFlag, EtcdFlags.TryClusterPortFlag, "data-dir"];
         var others = given.Where(pair => !own.Contains(pair.Key.Name)).Select(static pair => $"--{pair.Key.Name}={pair.Value}").ToList();
         var port = Find(EtcdFlags.TryClusterPortFlag) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : 2379;
-        return new ConfigResult.TryCluster(LocalClusterPlan.For(members, port, Find("data-dir") ?? "kv-cluster", others) with { HasPage = FlagText.Bool(Find("enable-ui") ?? "true") == true });
+        return new ConfigResult.TryCluster(
+            LocalClusterPlan.For(members, port, Find("data-dir") ?? "kv-cluster", others) with
+            {
+                HasPage = FlagText.Bool(Find("enable-ui") ?? "true") == true,
+            });
 
         string? Find(string name) => given.GetValueOrDefault(EtcdFlags.Find(name)!);
     }

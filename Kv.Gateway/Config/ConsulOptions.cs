@@ -15,12 +15,16 @@ public sealed record ConsulOptions(IReadOnlyList<KvUrl> ListenUrls, IPEndPoint? 
     /// <summary>Reads the flags.</summary>
     /// <param name="flags">All flags.</param>
     /// <returns>Null when the API is off.</returns>
-    internal static ConsulOptions? Read(FlagValues flags) => flags.IsTrue("enable-consul") ? new ConsulOptions(flags.Urls("listen-consul-urls"), ReadDnsAddress(flags)) : null;
+    internal static ConsulOptions? Read(FlagValues flags) =>
+        flags.IsTrue("enable-consul") ? new ConsulOptions(flags.Urls("listen-consul-urls"), ReadDnsAddress(flags)) : null;
 
     /// <summary>Validates the DNS address; returns the error, or null.</summary>
     internal static string? CheckDnsAddress(FlagValues flags) =>
-        flags.Text("listen-consul-dns") is { Length: > 0 } text && ReadDnsAddress(flags) is null ? $"invalid value \"{text}\" for --listen-consul-dns: it must be IP:PORT, or empty" : null;
+        flags.Text("listen-consul-dns") is { Length: > 0 } text && ReadDnsAddress(flags) is null
+            ? $"invalid value \"{text}\" for --listen-consul-dns: it must be IP:PORT, or empty"
+            : null;
 
     private static IPEndPoint? ReadDnsAddress(FlagValues flags) =>
-        flags.Text("listen-consul-dns") is var text && text.Contains(':') && IPEndPoint.TryParse(text, out var address) && (address.Port > 0 || text.EndsWith(":0", StringComparison.Ordinal)) ? address : null;
+        flags.Text("listen-consul-dns") is var text && text.Contains(':') && IPEndPoint.TryParse(text, out var address)
+            && (address.Port > 0 || text.EndsWith(":0", StringComparison.Ordinal)) ? address : null;
 }

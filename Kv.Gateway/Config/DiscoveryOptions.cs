@@ -18,11 +18,13 @@ public sealed record DiscoveryOptions(Uri? Url, Uri? Proxy, IReadOnlyList<Uri> E
     internal static string? Read(FlagValues flags, out DiscoveryOptions? options)
     {
         options = null;
-        var (url, proxy, token, listed) = (flags.Text("discovery"), flags.Text("discovery-proxy"), flags.Text("discovery-token"), flags.List("discovery-endpoints"));
+        var (url, proxy, token, listed) =
+            (flags.Text("discovery"), flags.Text("discovery-proxy"), flags.Text("discovery-token"), flags.List("discovery-endpoints"));
         var credentials = (string[])["discovery-cert", "discovery-key", "discovery-cacert", "discovery-user", "discovery-password"];
         if (proxy.Length > 0 && (listed.Count > 0 || token.Length > 0 || credentials.Any(name => flags.Text(name).Length > 0)))
         {
-            return "both v2 discovery settings (discovery, discovery-proxy) and v3 discovery settings (discovery-token, discovery-endpoints, discovery-cert, discovery-key, "
+            return "both v2 discovery settings (discovery, discovery-proxy) and v3 discovery settings (discovery-token, discovery-endpoints, discovery-cert, "
+                + "discovery-key, "
                 + "discovery-cacert, discovery-user, discovery-password) are set";
         }
 

@@ -32,11 +32,16 @@ internal sealed record DnsSearch(IReadOnlyList<string> Domains, int MinDots)
             switch (words.FirstOrDefault())
             {
                 case "search" or "domain":
-                    search = search with { Domains = [.. words.Skip(1).Select(static domain => domain.TrimEnd('.')).Where(static domain => domain.Length > 0)] };
+                    search = search with
+                    {
+                        Domains = [.. words.Skip(1).Select(static domain => domain.TrimEnd('.')).Where(static domain => domain.Length > 0)],
+                    };
                     break;
                 case "options":
                     var dots = words.LastOrDefault(static word => word.StartsWith("ndots:", StringComparison.Ordinal))?["ndots:".Length..];
-                    search = int.TryParse(dots, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? search with { MinDots = Math.Min(number, 15) } : search;
+                    search = int.TryParse(dots, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+                        ? search with { MinDots = Math.Min(number, 15) }
+                        : search;
                     break;
             }
         }

@@ -77,7 +77,8 @@ public sealed record EtcdFlag(string Name, FlagKind Kind, string Default, string
     /// Name of the environment variable: <c>ETCD_</c>, then the name in capitals with underscores. Null for <c>--version</c> and <c>--help</c>, because etcd
     /// images set <c>ETCD_VERSION</c> to the version they contain.
     /// </summary>
-    public string? EnvironmentName => Name is "version" or "help" or "h" or EtcdFlags.TryClusterFlag or EtcdFlags.TryClusterPortFlag or EtcdFlags.SaveSnapshotFlag
-        ? null
-        : (Name == EtcdFlags.HoconFlag ? "KV_" : "ETCD_") + Name.ToUpperInvariant().Replace('-', '_');
+    public string? EnvironmentName =>
+        Name is "version" or "help" or "h" or EtcdFlags.TryClusterFlag or EtcdFlags.TryClusterPortFlag or EtcdFlags.SaveSnapshotFlag
+            ? null
+            : (Name == EtcdFlags.HoconFlag ? "KV_" : "ETCD_") + Name.ToUpperInvariant().Replace('-', '_');
 }

@@ -25,7 +25,11 @@ internal static class FlagRules
         static flags => CheckAdvertised(flags, "initial-advertise-peer-urls"),
         static flags => CheckAdvertised(flags, "advertise-client-urls"),
         static flags => CheckShared(
-            flags, ["listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls", .. flags.IsTrue("enable-consul") ? (string[])["listen-consul-urls"] : []]),
+            flags,
+            [
+                "listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls",
+                .. flags.IsTrue("enable-consul") ? (string[])["listen-consul-urls"] : [],
+            ]),
         CheckOrigins,
         CheckTimes,
         static flags => ReadCluster(flags, out _),
@@ -42,7 +46,8 @@ internal static class FlagRules
         static flags => TracingOptions.Read(flags, out _),
         static flags => CheckPositive(flags, "max-txn-ops", "max-request-bytes"),
         static flags => CheckNotNegative(
-            flags, "compaction-sleep-interval", "warning-apply-duration", "warning-unary-request-duration", "grpc-keepalive-interval", "grpc-keepalive-timeout"),
+            flags, "compaction-sleep-interval", "warning-apply-duration", "warning-unary-request-duration",
+            "grpc-keepalive-interval", "grpc-keepalive-timeout"),
     ];
 
     /// <summary>Returns the error of the first rule that fails; null when all pass.</summary>
@@ -66,13 +71,16 @@ internal static class FlagRules
     {
         var gates = flags.Text("feature-gates");
         return FeatureGates.IsOpen(gates, "LeaseCheckpoint") || flags.IsTrue("experimental-enable-lease-checkpoint") ? null
-            : FeatureGates.IsOpen(gates, "LeaseCheckpointPersist") ? "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint"
-            : flags.IsTrue("experimental-enable-lease-checkpoint-persist") ? "setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint"
+            : FeatureGates.IsOpen(gates, "LeaseCheckpointPersist")
+                ? "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint"
+            : flags.IsTrue("experimental-enable-lease-checkpoint-persist")
+                ? "setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint"
             : null;
     }
 
     private static string? CheckSize(FlagValues flags) =>
-        SizeSetting.TryParse(flags.Text("cluster-size"), out var size) is { } wrong ? $"invalid value \"{flags.Text("cluster-size")}\" for --cluster-size: {wrong}"
+        SizeSetting.TryParse(flags.Text("cluster-size"), out var size) is { } wrong
+            ? $"invalid value \"{flags.Text("cluster-size")}\" for --cluster-size: {wrong}"
         : size.IsGiven && !flags.IsTrue("manage-members") ? $"--cluster-size={size} needs --manage-members"
         : null;
 
@@ -114,10 +122,11 @@ internal static class FlagRules
         return null;
     }
 
-    private static string? CheckDiscovery(FlagValues flags) => ((string[])["discovery", "discovery-endpoints", "discovery-srv"]).Count(name => flags.Text(name).Length > 0)
-        + (flags.Given.GetValueOrDefault("initial-cluster") is { Length: > 0 } ? 1 : 0) > 1
-        ? "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", \"discovery\", \"discovery-endpoints\" or \"discovery-srv\""
-        : null;
+    private static string? CheckDiscovery(FlagValues flags) =>
+        ((string[])["discovery", "discovery-endpoints", "discovery-srv"]).Count(name => flags.Text(name).Length > 0)
+            + (flags.Given.GetValueOrDefault("initial-cluster") is { Length: > 0 } ? 1 : 0) > 1
+            ? "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", \"discovery\", \"discovery-endpoints\" or \"discovery-srv\""
+            : null;
 
     private static string? CheckAdvertised(FlagValues flags, string name)
     {
@@ -151,7 +160,8 @@ internal static class FlagRules
 
     /// <summary>As in etcd, an origin must have a port. It does not match an Origin header without a port.</summary>
     private static string? CheckOrigins(FlagValues flags) =>
-        flags.List("cors").Where(static origin => origin != "*").Select(static origin => KvUrl.TryParse(origin, out _) is { } problem ? $"invalid value \"{origin}\" for --cors: {problem}" : null)
+        flags.List("cors").Where(static origin => origin != "*")
+            .Select(static origin => KvUrl.TryParse(origin, out _) is { } problem ? $"invalid value \"{origin}\" for --cors: {problem}" : null)
             .FirstOrDefault(static problem => problem is not null);
 
     private static string? CheckTimes(FlagValues flags)

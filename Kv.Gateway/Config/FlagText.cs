@@ -41,7 +41,8 @@ public static class FlagText
         "log-level" => text.ToLowerInvariant(),
         "metrics" when text != "extensive" => flag.Default,
         "max-concurrent-streams" or "compaction-batch-limit" when text == "0" => flag.Default,
-        "max-request-bytes" when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes) && bytes > flag.Max => flag.Max.ToString(CultureInfo.InvariantCulture),
+        "max-request-bytes" when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes) && bytes > flag.Max =>
+            flag.Max.ToString(CultureInfo.InvariantCulture),
         "watch-progress-notify-interval" when GoDuration.TryParse(text, out var interval) && interval < _shortestProgressInterval =>
             interval <= TimeSpan.Zero ? flag.Default : GoDuration.Format(_shortestProgressInterval),
         _ => text,

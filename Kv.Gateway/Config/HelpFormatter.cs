@@ -67,7 +67,10 @@ public static class HelpFormatter
             }
         }
 
-        foreach (var (title, support) in new[] { ("Not supported (only the default is accepted)", FlagSupport.Later), ("Accepted with a warning, but ignored", FlagSupport.Never) })
+        foreach (var (title, support) in new[]
+        {
+            ("Not supported (only the default is accepted)", FlagSupport.Later), ("Accepted with a warning, but ignored", FlagSupport.Never),
+        })
         {
             text.Append('\n').Append(title).Append(":\n");
             foreach (var flag in EtcdFlags.All.Where(flag => flag.Support == support && flag.AliasOf is null))

@@ -51,7 +51,8 @@ public sealed record LocalClusterPlan(IReadOnlyList<LocalClusterMember> Members,
             return new LocalClusterMember(name, port, port + 1, log,
             [
                 .. others, $"--name={name}", $"--data-dir={Path.Combine(folder, name)}", $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
-                $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster={cluster}", $"--initial-cluster-token={Path.GetFileName(folder)}",
+                $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster={cluster}",
+                $"--initial-cluster-token={Path.GetFileName(folder)}",
                 "--initial-cluster-state=new", $"--log-outputs={log}", $"--listen-consul-urls=http://127.0.0.1:{ConsulOptions.FirstPort + apart}",
                 $"--listen-consul-dns=127.0.0.1:{ConsulOptions.FirstDnsPort + apart}",
             ]);

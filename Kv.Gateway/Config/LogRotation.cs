@@ -22,7 +22,9 @@ public sealed record LogRotation(int MaxMegabytes, int MaxDays, int MaxBackups, 
             using var document = JsonDocument.Parse(json);
             var root = document.RootElement;
             var megabytes = Number(root, "maxsize");
-            rotation = new LogRotation(megabytes == 0 ? DefaultMegabytes : megabytes, Number(root, "maxage"), Number(root, "maxbackups"), Flag(root, "localtime"), Flag(root, "compress"));
+            rotation = new LogRotation(
+                megabytes == 0 ? DefaultMegabytes : megabytes, Number(root, "maxage"),
+                Number(root, "maxbackups"), Flag(root, "localtime"), Flag(root, "compress"));
             return megabytes < 0 || rotation.MaxDays < 0 || rotation.MaxBackups < 0 ? "invalid log rotation config: numbers must not be negative" : null;
         }
         catch (JsonException wrong)

@@ -131,12 +131,14 @@ internal static class OptionsBuilder
             && (given.GetValueOrDefault("peer-cert-allowed-cn") ?? "").Length + (given.GetValueOrDefault("peer-cert-allowed-hostname") ?? "").Length == 0)
         {
             yield return new ConfigWarning(
-                "clients and members share a CA, so clients can connect to the peer URLs and bypass all permissions; list the members in --peer-cert-allowed-cn",
+                "clients and members share a CA, so clients can connect to the peer URLs and bypass all permissions; "
+                    + "list the members in --peer-cert-allowed-cn",
                 "peer-trusted-ca-file", authority);
         }
     }
 
-    private static IEnumerable<ConfigWarning> TlsWarnings(IReadOnlyDictionary<string, string> given, IEnumerable<KvUrl> urls, string scheme, string field, string prefix)
+    private static IEnumerable<ConfigWarning> TlsWarnings(
+        IReadOnlyDictionary<string, string> given, IEnumerable<KvUrl> urls, string scheme, string field, string prefix)
     {
         foreach (var url in urls.Where(static url => !url.IsTls))
         {
@@ -147,7 +149,8 @@ internal static class OptionsBuilder
 
             if (FlagText.Bool(given.GetValueOrDefault($"{prefix}client-cert-auth") ?? "false") == true)
             {
-                yield return new ConfigWarning($"{scheme} while --{prefix}client-cert-auth is enabled; ignoring client cert auth for this URL", field, url.ToString());
+                yield return new ConfigWarning(
+                    $"{scheme} while --{prefix}client-cert-auth is enabled; ignoring client cert auth for this URL", field, url.ToString());
             }
         }
     }

@@ -26,7 +26,6 @@ public static class SrvDiscovery
 
     /// <summary>Looks up the members.</summary>
     /// <param name="names">The DNS resolver.</param>
-    /// <param name="domain">The domain.</param>
     /// <param name="suffix">Suffix of the service names; empty for none.</param>
     /// <param name="name">This member's name.</param>
     /// <param name="advertised">This member's peer URLs.</param>

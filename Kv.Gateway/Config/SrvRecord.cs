@@ -4,7 +4,6 @@ namespace Kv.Gateway.Config;
 
 /// <summary>One SRV record: host and port of a service.</summary>
 /// <param name="Host">Name of the host, without the dot at its end.</param>
-/// <param name="Port">Port.</param>
 public sealed record SrvRecord(string Host, int Port);
 
 /// <summary>The DNS queries that discovery needs.</summary>

@@ -16,14 +16,19 @@ public sealed record TakeoverOptions(IReadOnlyList<KvUrl> Endpoints, string CaFi
     {
         options = null;
         var endpoints = flags.Urls("take-over-from");
-        var read = new TakeoverOptions(endpoints, flags.Text("take-over-cacert"), flags.Text("take-over-cert"), flags.Text("take-over-key"), flags.Text("take-over-user"), flags.Text("take-over-password-file"));
+        var read = new TakeoverOptions(
+            endpoints, flags.Text("take-over-cacert"), flags.Text("take-over-cert"), flags.Text("take-over-key"),
+            flags.Text("take-over-user"), flags.Text("take-over-password-file"));
         if (endpoints.Count == 0)
         {
-            return string.Concat(read.CaFile, read.CertFile, read.KeyFile, read.User, read.PasswordFile).Length > 0 ? "--take-over-… needs --take-over-from, the etcd to take over from" : null;
+            return string.Concat(read.CaFile, read.CertFile, read.KeyFile, read.User, read.PasswordFile).Length > 0
+                ? "--take-over-… needs --take-over-from, the etcd to take over from"
+                : null;
         }
 
         options = read;
-        return endpoints.FirstOrDefault(static url => url.IsUnix || !url.IsConnectable) is { } unreachable ? $"--take-over-from cannot be {unreachable}: it must list client URLs of an etcd, as http://HOST:PORT"
+        return endpoints.FirstOrDefault(static url => url.IsUnix || !url.IsConnectable) is { } unreachable
+            ? $"--take-over-from cannot be {unreachable}: it must list client URLs of an etcd, as http://HOST:PORT"
             : read.CertFile.Length > 0 != read.KeyFile.Length > 0 ? "--take-over-cert and --take-over-key must be set together"
             : read.User.Length > 0 != read.PasswordFile.Length > 0 ? "--take-over-user and --take-over-password-file must be set together"
             : null;

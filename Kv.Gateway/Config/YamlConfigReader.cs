@@ -62,14 +62,21 @@ internal static class YamlConfigReader
     };
 
     /// <summary>Keys that etcd spells differently from their flags. The flag's name works as a key too.</summary>
-    private static readonly Dictionary<string, string> _otherKeys = new() { ["experimental-snapshot-catch-up-entries"] = "experimental-snapshot-catchup-entries" };
+    private static readonly Dictionary<string, string> _otherKeys = new()
+    {
+        ["experimental-snapshot-catch-up-entries"] = "experimental-snapshot-catchup-entries",
+    };
 
     /// <summary>Flags that a file cannot set.</summary>
     private static readonly string[] _notInFiles =
-        ["client-crl-file", "peer-crl-file", "config-file", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag, EtcdFlags.TryClusterPortFlag, "version", "help", "h"];
+        [
+            "client-crl-file", "peer-crl-file", "config-file", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag,
+            EtcdFlags.TryClusterPortFlag, "version", "help", "h",
+        ];
 
     private static readonly HashSet<string> _sections = new(
-        _keysInSections.Keys.SelectMany(static key => key.Select((letter, at) => letter == '.' ? key[..at] : "").Where(static section => section.Length > 0)), StringComparer.OrdinalIgnoreCase);
+        _keysInSections.Keys.SelectMany(static key => key.Select((letter, at) => letter == '.' ? key[..at] : "").Where(static section => section.Length > 0)),
+        StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The flag that each key sets; a key in a section is <c>section.key</c>. Keys are case-insensitive.</summary>
     internal static IReadOnlyDictionary<string, EtcdFlag> Keys { get; } = EtcdFlags.All

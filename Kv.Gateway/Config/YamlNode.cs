@@ -41,7 +41,9 @@ internal abstract partial record YamlNode(long Line)
     {
         if (parser.TryConsume<AnchorAlias>(out var alias))
         {
-            return anchors.TryGetValue(alias.Value, out var known) ? known : throw new YamlException(alias.Start, alias.End, $"unknown anchor '{alias.Value}' referenced");
+            return anchors.TryGetValue(alias.Value, out var known)
+                ? known
+                : throw new YamlException(alias.Start, alias.End, $"unknown anchor '{alias.Value}' referenced");
         }
 
         var start = parser.Accept<NodeEvent>(out var node) ? node : throw new YamlException("a value is expected");
@@ -124,13 +126,15 @@ internal abstract partial record YamlNode(long Line)
 
         if (Fraction().IsMatch(text) && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var fraction))
         {
-            return new Number(line, fraction == Math.Floor(fraction) && Math.Abs(fraction) < 1e15 ? fraction.ToString("F0", CultureInfo.InvariantCulture) : text);
+            return new Number(
+                line, fraction == Math.Floor(fraction) && Math.Abs(fraction) < 1e15 ? fraction.ToString("F0", CultureInfo.InvariantCulture) : text);
         }
 
         return new Text(line, text);
     }
 
-    [GeneratedRegex("^(?<sign>[-+]?)(?:(?<radix>0x)(?<digits>[0-9a-fA-F_]+)|(?<radix>0b)(?<digits>[01_]+)|(?<radix>0o?)(?<digits>[0-7_]+)|(?<digits>0|[1-9][0-9_]*))$")]
+    [GeneratedRegex(
+        "^(?<sign>[-+]?)(?:(?<radix>0x)(?<digits>[0-9a-fA-F_]+)|(?<radix>0b)(?<digits>[01_]+)|(?<radix>0o?)(?<digits>[0-7_]+)|(?<digits>0|[1-9][0-9_]*))$")]
     private static partial Regex Whole();
 
     [GeneratedRegex(@"^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$")]

@@ -129,7 +129,10 @@ public static class ErrorMap
         KvError.VerifyOnlyKey => new(StatusCode.Unknown, "auth: token signing attempted with verify-only key"),
         KvError.PasswordTooLong => new(StatusCode.Unknown, "bcrypt: password length exceeds 72 bytes"),
         KvError.TakeoverCopying => new(StatusCode.Unavailable, "kvactors: the data of the etcd that this cluster takes over from are still being copied"),
-        KvError.TakeoverFollowing => new(StatusCode.Unavailable, "kvactors: this cluster follows an etcd and takes no writes before the switch (POST /v3/takeover/switch): write to that etcd"),
+        KvError.TakeoverFollowing =>
+            new(
+                StatusCode.Unavailable,
+                "kvactors: this cluster follows an etcd and takes no writes before the switch (POST /v3/takeover/switch): write to that etcd"),
         KvError.TakeoverOutOfStep => new(StatusCode.FailedPrecondition, "kvactors: this cluster follows no etcd"),
         KvError.EventsFull => new(StatusCode.ResourceExhausted, "kvactors: the events of persistent actors have used up their quota (kv.events.quota-bytes)"),
         KvError.HealthUnknownService => new(StatusCode.NotFound, "unknown service"),

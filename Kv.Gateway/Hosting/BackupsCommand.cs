@@ -5,7 +5,6 @@ using Kv.Persistence.Io;
 namespace Kv.Gateway.Hosting;
 
 /// <summary>The command <c>backups DIR</c>: lists and verifies the backups in a directory. It changes nothing.</summary>
-/// <param name="disk">The disk.</param>
 /// <param name="output">Receives the list.</param>
 /// <param name="error">Receives usage and read errors.</param>
 internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter error)

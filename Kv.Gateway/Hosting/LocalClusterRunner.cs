@@ -22,7 +22,8 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
     public async Task<int> RunAsync(CancellationToken stop)
     {
         var sockets = new ListenSockets(ReusesPort: false, ReusesAddress: false);
-        if (plan.Members.SelectMany(static member => new[] { member.ClientPort, member.PeerPort }).FirstOrDefault(port => sockets.IsTaken(new IPEndPoint(IPAddress.Loopback, port))) is var taken and not 0)
+        if (plan.Members.SelectMany(static member => new[] { member.ClientPort, member.PeerPort })
+            .FirstOrDefault(port => sockets.IsTaken(new IPEndPoint(IPAddress.Loopback, port))) is var taken and not 0)
         {
             output.WriteLine($"127.0.0.1:{taken} is in use, perhaps by another trial cluster: choose other ports with --{EtcdFlags.TryClusterPortFlag}");
             return 1;
@@ -33,7 +34,9 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
         foreach (var member in plan.Members)
         {
             Start(member);
-            output.WriteLine($"  {member.Name}  clients http://{member.Endpoint}  peers http://127.0.0.1:{member.PeerPort}  log {member.LogFile}  pid {_running[member].Id}");
+            output.WriteLine(
+                $"  {member.Name}  clients http://{member.Endpoint}  peers http://127.0.0.1:{member.PeerPort}  log {member.LogFile}  pid "
+                    + $"{_running[member].Id}");
         }
 
         var endpoints = string.Join(',', plan.Members.Select(static member => member.Endpoint));

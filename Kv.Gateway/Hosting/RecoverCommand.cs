@@ -44,7 +44,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
     }
 
-    private static string Describe(StoreRoot state) => string.Create(CultureInfo.InvariantCulture, $"revision {state.Kv.CurrentRevision}, {state.Kv.Stats.Keys} keys");
+    private static string Describe(StoreRoot state) =>
+        string.Create(CultureInfo.InvariantCulture, $"revision {state.Kv.CurrentRevision}, {state.Kv.Stats.Keys} keys");
 
     private static string Lines(string start, IEnumerable<string> lines) => string.Concat(lines.Select(line => $"\n{start}{line}"));
 
@@ -109,7 +110,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
 
         recovery.Restore();
-        await output.WriteLineAsync("Start the members as usual once this is done on all of them. The cluster serves when a majority of them runs.").ConfigureAwait(false);
+        await output.WriteLineAsync(
+            "Start the members as usual once this is done on all of them. The cluster serves when a majority of them runs.").ConfigureAwait(false);
         return true;
     }
 
@@ -133,7 +135,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         var number = wanted == RecoverRequest.Newest ? withData.LastOrDefault() : wanted;
         if (!withData.Contains(number))
         {
-            throw new InvalidDataException(wanted == RecoverRequest.Newest ? "no set has data" : FormattableString.Invariant($"there is no set {number} with data"));
+            throw new InvalidDataException(
+                wanted == RecoverRequest.Newest ? "no set has data" : FormattableString.Invariant($"there is no set {number} with data"));
         }
 
         var choice = recovery.IsPuttingBack ? "a command was interrupted, and this set has the data to return to" : "--put-back=NUMBER chooses another";
@@ -173,7 +176,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
 
     /// <summary>Reads the current data, or a set that was set aside. Only the state's counts and members are usable: its files are closed.</summary>
     private Task<StoreRoot> ReadAsync(string suffix) =>
-        StoppedMember.ReadAsync(options, new MemberCopy(Path.Combine(options.DataDir, "recover.data"), suffix), static node => Task.FromResult(node.PublishedState.Current));
+        StoppedMember.ReadAsync(
+            options, new MemberCopy(Path.Combine(options.DataDir, "recover.data"), suffix), static node => Task.FromResult(node.PublishedState.Current));
 
     /// <returns>The state if it can be read, and a description unless there is no data.</returns>
     private async Task<(StoreRoot? State, string? Content)> TryReadAsync(string suffix)

@@ -38,7 +38,8 @@ internal sealed record RecoverRequest(IReadOnlyList<string> Flags)
                 case ["--put-back" or "-put-back", var text]:
                     if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)
                     {
-                        return new ConfigResult.Refused(2, $"invalid value \"{text}\" for flag -put-back: it must be the number of a set, which kvactors recover --put-back lists");
+                        return new ConfigResult.Refused(
+                            2, $"invalid value \"{text}\" for flag -put-back: it must be the number of a set, which kvactors recover --put-back lists");
                     }
 
                     request = request with { PutBack = number };
@@ -58,7 +59,10 @@ internal sealed record RecoverRequest(IReadOnlyList<string> Flags)
         var backup = EtcdFlags.Find("restore-from")!;
         if (given.TryGetValue(backup, out var from) && (from.Length == 0 || request.PutBack is not null))
         {
-            return new ConfigResult.Refused(2, from.Length == 0 ? "--restore-from is empty: name a backup, or leave the flag out" : "--put-back and --restore-from cannot be given together");
+            return new ConfigResult.Refused(
+                2, from.Length == 0
+                    ? "--restore-from is empty: name a backup, or leave the flag out"
+                    : "--put-back and --restore-from cannot be given together");
         }
 
         given.TryAdd(backup, "");

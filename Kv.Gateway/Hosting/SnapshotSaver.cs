@@ -23,7 +23,8 @@ internal static class SnapshotSaver
                 throw new IOException($"{(File.Exists(file) ? file : copy)} already exists: choose another file name");
             }
 
-            var saved = await StoppedMember.ReadAsync(options, new MemberCopy(copy, SalvagesLog: true), node => SaveAsync(options, node, file)).ConfigureAwait(false);
+            var saved = await StoppedMember.ReadAsync(
+                options, new MemberCopy(copy, SalvagesLog: true), node => SaveAsync(options, node, file)).ConfigureAwait(false);
             await output.WriteLineAsync(saved).ConfigureAwait(false);
             return 0;
         }

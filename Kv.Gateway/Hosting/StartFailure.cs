@@ -18,7 +18,8 @@ internal static class StartFailure
                 return $"{folder} is a file, and a directory is needed: choose another with {flag}";
             }
 
-            if (folder is null || failure is not (IOException or UnauthorizedAccessException) || !failure.Message.Contains(Path.GetFullPath(folder), StringComparison.Ordinal))
+            if (folder is null || failure is not (IOException or UnauthorizedAccessException)
+                || !failure.Message.Contains(Path.GetFullPath(folder), StringComparison.Ordinal))
             {
                 continue;
             }
@@ -32,12 +33,14 @@ internal static class StartFailure
             if (failure is UnauthorizedAccessException && !OperatingSystem.IsWindows())
             {
                 var (id, refused) = (Libc.UserId(), Existing(failure.Message.Split('\'') is [_, var path, ..] ? path : wanted));
-                return $"{refused} belongs to {FileOwner.Find(refused)}, and this process, which runs as user {id}, may not write there: run chown -R {id} {Existing(wanted)} (for a Kubernetes volume, set fsGroup), or choose another directory with {flag}";
+                return $"{refused} belongs to {FileOwner.Find(refused)}, and this process, which runs as user {id}, may not write there: "
+                    + $"run chown -R {id} {Existing(wanted)} (for a Kubernetes volume, set fsGroup), or choose another directory with {flag}";
             }
         }
 
         // The node binds the peer URLs itself and does not know the flags.
-        return failure is IOException && failure.Message.StartsWith("listen ", StringComparison.Ordinal) && !failure.Message.Contains("--", StringComparison.Ordinal)
+        return failure is IOException && failure.Message.StartsWith("listen ", StringComparison.Ordinal)
+            && !failure.Message.Contains("--", StringComparison.Ordinal)
             ? $"{failure.Message} (choose another with --listen-peer-urls)"
             : failure.Message;
     }

@@ -45,7 +45,8 @@ internal sealed class StopSignals : IDisposable
             Array.ForEach(_harmless, Libc.Ignore);
         }
 
-        _registrations = [.. new[] { PosixSignal.SIGTERM, PosixSignal.SIGINT, PosixSignal.SIGQUIT }.Select(signal => PosixSignalRegistration.Create(signal, Handle))];
+        _registrations = [.. new[] { PosixSignal.SIGTERM, PosixSignal.SIGINT, PosixSignal.SIGQUIT }.Select(signal =>
+            PosixSignalRegistration.Create(signal, Handle))];
     }
 
     /// <summary>Completes when a signal has requested a stop.</summary>

@@ -112,7 +112,8 @@ internal static class StoppedMember
             var own = HoconOverlay.Text("kv.data-dir", copy.Path)
                 + "kv { wal-dir = \"\", peer.listen-urls = [], backup.directory = \"\", akka.cluster = off, cluster { manage = off, size = 0 } }\n"
                 + "kv.log.warning-apply-duration = 0s\n";
-            await using var node = await MemberRecovery.OpenCopyAsync([own, options.HoconOverlay, KvLoggerActor.Hocon(KvLogLevel.Warn)], copy.SalvagesLog).ConfigureAwait(false);
+            await using var node = await MemberRecovery.OpenCopyAsync(
+                [own, options.HoconOverlay, KvLoggerActor.Hocon(KvLogLevel.Warn)], copy.SalvagesLog).ConfigureAwait(false);
             return await read(node).ConfigureAwait(false);
         }
         finally

@@ -60,7 +60,8 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
 
         if (root.Takeover.Phase == TakeoverPhase.None && (root.Kv.CurrentRevision > 1 || root.Leases.Count > 0 || root.Auth.Users.Count > 0))
         {
-            return $"--take-over-from is for a new cluster, but this cluster has data of its own, at revision {root.Kv.CurrentRevision}: start without the flag to keep that data, or with another --data-dir to take over";
+            return $"--take-over-from is for a new cluster, but this cluster has data of its own, at revision {root.Kv.CurrentRevision}: "
+                + "start without the flag to keep that data, or with another --data-dir to take over";
         }
 
         _running = RunAsync(stop);
@@ -203,7 +204,9 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         if (error is KvError.Compacted or KvError.RequestTooLarge)
         {
             // The next revision is compacted at the source or too large for one request, so copy a new snapshot, which includes it.
-            log.TakeoverCopiesAgain(Root.Kv.CurrentRevision, error == KvError.Compacted ? "the next revision is compacted there" : "the next revision is larger than --max-request-bytes");
+            log.TakeoverCopiesAgain(
+                Root.Kv.CurrentRevision,
+                error == KvError.Compacted ? "the next revision is compacted there" : "the next revision is larger than --max-request-bytes");
             error = await node.Takeover.BeginAsync(cluster).ConfigureAwait(false);
         }
 
@@ -225,7 +228,9 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         var revision = await source.AuthRevisionAsync().ConfigureAwait(false);
         if (TakeoverAuthPolicy.IsCopyDue(Root.Auth, revision, isLast) || (revision is null && isLast && await source.HasUsersAsync().ConfigureAwait(false)))
         {
-            Check(await node.Takeover.CopyUsersAsync(file => source.SnapshotAsync(file, stop), withPermissions: revision is not null || isLast).ConfigureAwait(false));
+            Check(
+                await node.Takeover.CopyUsersAsync(
+                    file => source.SnapshotAsync(file, stop), withPermissions: revision is not null || isLast).ConfigureAwait(false));
         }
     }
 
@@ -299,7 +304,9 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         Check(error);
         if (ours != theirs)
         {
-            throw new IOException($"the data differ at revision {revision}: hash {ours.Hash} here and {theirs.Hash} there, compacted at {ours.CompactRevision} and {theirs.CompactRevision}");
+            throw new IOException(
+                $"the data differ at revision {revision}: hash {ours.Hash} here and {theirs.Hash} there, "
+                    + $"compacted at {ours.CompactRevision} and {theirs.CompactRevision}");
         }
     }
 
@@ -311,21 +318,30 @@ internal sealed class TakeoverRunner(KvNode node, TakeoverOptions? options, ILog
         }
     }
 
-    private static bool IsBroken(Exception failure) => failure is RpcException or IOException or InvalidDataException or StepRefusedException or UnauthorizedAccessException
-        or CryptographicException or NotSupportedException;
+    private static bool IsBroken(Exception failure) =>
+        failure is RpcException or IOException or InvalidDataException or StepRefusedException or UnauthorizedAccessException
+            or CryptographicException or NotSupportedException;
 
     /// <summary>Whether a failure before the first copy persists until an operator changes a flag, so that retrying is useless.</summary>
     private static bool IsRefusal(Exception failure) => failure switch
     {
-        RpcException { StatusCode: StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated or StatusCode.FailedPrecondition or StatusCode.Unimplemented } => true,
+        RpcException
+        {
+            StatusCode: StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated
+            or StatusCode.FailedPrecondition or StatusCode.Unimplemented
+        } => true,
         RpcException { Status.DebugException.InnerException: AuthenticationException } => true,
-        FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException or CryptographicException or InvalidDataException or NotSupportedException => true,
+        FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException or CryptographicException
+            or InvalidDataException or NotSupportedException => true,
         _ => false,
     };
 
-    private static string Describe(Exception failure) => failure is RpcException { Status: var status } ? $"{status.StatusCode}: {status.Detail}" : failure.Message;
+    private static string Describe(Exception failure) =>
+        failure is RpcException { Status: var status } ? $"{status.StatusCode}: {status.Detail}" : failure.Message;
 
     /// <summary>A step was not applied, usually because leadership has changed.</summary>
     private sealed class StepRefusedException(KvError error) : Exception(
-        error == KvError.RequestTooLarge ? "a value in the source is larger than --max-request-bytes allows here: use the source's limit" : $"a step was not replicated: {error}");
+        error == KvError.RequestTooLarge
+            ? "a value in the source is larger than --max-request-bytes allows here: use the source's limit"
+            : $"a step was not replicated: {error}");
 }

@@ -83,7 +83,8 @@ public sealed class KvLoggerActor : UntypedActor, IRequiresMessageQueue<ILoggerM
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void SubscribeToAssociations() => Context.System.EventStream.Subscribe(Self, typeof(AssociatedEvent));
 
-    private static LogSink Sink() => _sinks.GetValueOrDefault(Context.System.Name) ?? (_sinks.Values.ToList() is [var only] ? only : Fallback.Sink);      // an Akka cluster may rename the system
+    // An Akka cluster may rename the system.
+    private static LogSink Sink() => _sinks.GetValueOrDefault(Context.System.Name) ?? (_sinks.Values.ToList() is [var only] ? only : Fallback.Sink);
 
     private void LogReconnection(object message)
     {

@@ -46,7 +46,9 @@ public sealed class KvLoggerProvider(LogSink sink) : ILoggerProvider
                 }
             }
 
-            var (caller, message) = state is IPlacedLine placed ? (placed.Caller, placed.Message) : (eventId.Id == 0 ? _source : $"{_source}:{eventId.Id}", formatter(state, exception));
+            var (caller, message) = state is IPlacedLine placed
+                ? (placed.Caller, placed.Message)
+                : (eventId.Id == 0 ? _source : $"{_source}:{eventId.Id}", formatter(state, exception));
             sink.Write(Level(logLevel), caller, message, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(fields), exception);
         }
 

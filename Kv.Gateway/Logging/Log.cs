@@ -34,7 +34,8 @@ public static partial class Log
         ("initial-cluster-token", options.InitialClusterToken), ("quota-backend-bytes", options.QuotaBytes),
         ("max-request-bytes", options.MaxRequestBytes), ("max-txn-ops", options.MaxTxnOps), ("pre-vote", options.PreVote),
         ("auto-compaction-mode", options.AutoCompactionMode == AutoCompactionMode.Periodic ? "periodic" : "revision"),
-        ("auto-compaction-retention", options.AutoCompactionMode == AutoCompactionMode.Periodic ? options.AutoCompactionRetention : options.AutoCompactionRevisions),
+        ("auto-compaction-retention",
+            options.AutoCompactionMode == AutoCompactionMode.Periodic ? options.AutoCompactionRetention : options.AutoCompactionRevisions),
         ("given", options.Given.Select(g => $"{g.Key}={g.Value}"))]);
 
     /// <summary>Logs a problem in the configuration.</summary>
@@ -97,7 +98,8 @@ public static partial class Log
 
     /// <summary>Warns that an application uses Akka.Cluster, but neither it nor the member defines the cluster's nodes.</summary>
     public static void AkkaClusterOff(this ILogger log) => Write(log, LogLevel.Warning, 25,
-        "this actor system has Akka.Cluster without seed nodes, and kv.akka.cluster is off: set kv.akka.cluster = on to form a cluster of the members. Until then Akka.Remote listens on its own configured address, without TLS", []);
+        "this actor system has Akka.Cluster without seed nodes, and kv.akka.cluster is off: set kv.akka.cluster = on to form a cluster of the members. "
+            + "Until then Akka.Remote listens on its own configured address, without TLS", []);
 
     /// <summary>Logs the member and cluster ids, which show whether the member is in the right cluster.</summary>
     public static void LocalMember(this ILogger log, NodeId member, ClusterId cluster, int members) => Write(log, LogLevel.Information, 15,
@@ -159,17 +161,22 @@ public static partial class Log
     // 30-39: calls. Never keys, values, passwords or tokens.
 
     /// <summary>Logs a slow unary call.</summary>
-    public static void SlowRequest(this ILogger log, string method, TimeSpan took, string code, string remote, long unlogged) => Write(log, LogLevel.Warning, 30,
-        "request stats", [("response type", method), ("time spent", took), ("response code", code), ("remote", remote), ("not-logged-before", unlogged)]);
+    public static void SlowRequest(this ILogger log, string method, TimeSpan took, string code, string remote, long unlogged) =>
+        Write(log, LogLevel.Warning, 30,
+            "request stats", [("response type", method), ("time spent", took), ("response code", code), ("remote", remote), ("not-logged-before", unlogged)]);
 
     /// <summary>Logs a call that failed because of a bug.</summary>
     public static void CallFailed(this ILogger log, string method, Exception exception) =>
         Write(log, LogLevel.Error, 31, "a call failed unexpectedly", [("method", method)], exception);
 
     /// <summary>Logs a slow read in etcd's words, with its keys.</summary>
-    public static void SlowRead(this ILogger log, TimeSpan took, TimeSpan expected, string request, string response, long unlogged) => Write(log, LogLevel.Warning, 32,
-        "apply request took too long",
-        [("took", took), ("expected-duration", expected), ("prefix", "read-only range "), ("request", request), ("response", response), ("not-logged-before", unlogged)]);
+    public static void SlowRead(this ILogger log, TimeSpan took, TimeSpan expected, string request, string response, long unlogged) =>
+        Write(log, LogLevel.Warning, 32,
+            "apply request took too long",
+            [
+                ("took", took), ("expected-duration", expected), ("prefix", "read-only range "),
+                ("request", request), ("response", response), ("not-logged-before", unlogged),
+            ]);
 
     // 40-49: maintenance.
 
@@ -282,17 +289,20 @@ public static partial class Log
         "taking over: copying a new snapshot", [("revision", revision), ("reason", reason)]);
 
     /// <summary>Logs that an administrator asked for the switch.</summary>
-    public static void TakeoverSwitching(this ILogger log, long revision) => Write(log, LogLevel.Information, 94, "taking over: switching", [("revision", revision)]);
+    public static void TakeoverSwitching(this ILogger log, long revision) =>
+        Write(log, LogLevel.Information, 94, "taking over: switching", [("revision", revision)]);
 
     /// <summary>Logs the end of the takeover, and how long neither cluster accepted writes.</summary>
     public static void TakeoverDone(this ILogger log, long revision, TimeSpan withoutWriter, TimeSpan took) => Write(log, LogLevel.Information, 95,
         "taking over: done, this cluster is the writer", [("revision", revision), ("without-writer", withoutWriter), ("took", took)]);
 
     /// <summary>Warns that the switch was aborted; the other cluster still accepts the writes.</summary>
-    public static void TakeoverGivenUp(this ILogger log, string reason) => Write(log, LogLevel.Warning, 96, "taking over: gave up switching", [("reason", reason)]);
+    public static void TakeoverGivenUp(this ILogger log, string reason) =>
+        Write(log, LogLevel.Warning, 96, "taking over: gave up switching", [("reason", reason)]);
 
     /// <summary>Logs that the takeover flags are no longer needed.</summary>
-    public static void TakeoverFlagsUnneeded(this ILogger log) => Write(log, LogLevel.Information, 97, "taking over: already done; --take-over-from has no effect any more", []);
+    public static void TakeoverFlagsUnneeded(this ILogger log) =>
+        Write(log, LogLevel.Information, 97, "taking over: already done; --take-over-from has no effect any more", []);
 
     /// <summary>Returns etcd's fields, plus the subject and serial number that identify the certificate.</summary>
     private static (string, object?)[] Rejection(string remote, string error, string serverName, X509Certificate2? certificate, long unlogged)
@@ -323,7 +333,8 @@ public static partial class Log
     private static IEnumerable<string> Texts(IEnumerable<KvUrl> urls) => urls.Select(u => u.ToString());
 
     private static void Write(
-        ILogger log, LogLevel level, int id, string message, (string Name, object? Value)[] fields, Exception? exception = null, [CallerFilePath] string file = "", [CallerLineNumber] int line = 0)
+        ILogger log, LogLevel level, int id, string message, (string Name, object? Value)[] fields, Exception? exception = null,
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0)
     {
         if (log.IsEnabled(level))
         {
@@ -332,7 +343,8 @@ public static partial class Log
     }
 
     /// <summary>A constant message with its fields, in the form that logging providers expect.</summary>
-    private sealed class Line(string message, (string Name, object? Value)[] fields, string file, int number) : IReadOnlyList<KeyValuePair<string, object?>>, IPlacedLine
+    private sealed class Line(string message, (string Name, object? Value)[] fields, string file, int number)
+        : IReadOnlyList<KeyValuePair<string, object?>>, IPlacedLine
     {
         public string Message => message;
 

@@ -118,7 +118,9 @@ internal sealed class RotatingFile : SequentialStream
             .ToList();
         var now = (_rotation.HasLocalTime ? _clock.GetLocalNow() : _clock.GetUtcNow()).DateTime;
         return aside
-            .Where((file, place) => (_rotation.MaxBackups > 0 && place >= _rotation.MaxBackups) || (_rotation.MaxDays > 0 && now - file.Time > TimeSpan.FromDays(_rotation.MaxDays)))
+            .Where((file, place) =>
+                (_rotation.MaxBackups > 0 && place >= _rotation.MaxBackups)
+                    || (_rotation.MaxDays > 0 && now - file.Time > TimeSpan.FromDays(_rotation.MaxDays)))
             .Select(static file => file.Path);
     }
 

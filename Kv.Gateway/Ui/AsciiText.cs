@@ -38,7 +38,8 @@ internal sealed class AsciiText
             var (end, endCase) = (new Vector<byte>(_text[last]), new Vector<byte>(_cases[last]));
             for (; at <= places - Vector<byte>.Count; at += Vector<byte>.Count)
             {
-                var fits = Vector.Equals(new Vector<byte>(bytes[at..]) | firstCase, first) & Vector.Equals(new Vector<byte>(bytes[(at + last)..]) | endCase, end);
+                var fits = Vector.Equals(new Vector<byte>(bytes[at..]) | firstCase, first) & Vector.Equals(
+                    new Vector<byte>(bytes[(at + last)..]) | endCase, end);
                 if (fits != Vector<byte>.Zero && Find(bytes, at, at + Vector<byte>.Count) is >= 0 and var found)
                 {
                     return found;

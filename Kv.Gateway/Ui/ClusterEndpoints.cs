@@ -28,7 +28,8 @@ internal sealed class ClusterEndpoints
     {
         (_setup, _prefixes) = (setup, new PrefixUsage(setup));
         (_members, _usage) = (Cached(new MemberFiguresRequest()), Cached(new MemberFiguresRequest { Usage = true }));
-        _hour = new CachedResult<ArrayBufferWriter<byte>>(async () => Hour(await reports.AskAsync(new MemberFiguresRequest { Hour = true }).ConfigureAwait(false)), _hourCacheTime, setup.Clock);
+        _hour = new CachedResult<ArrayBufferWriter<byte>>(
+            async () => Hour(await reports.AskAsync(new MemberFiguresRequest { Hour = true }).ConfigureAwait(false)), _hourCacheTime, setup.Clock);
 
         CachedResult<MemberReport[]> Cached(MemberFiguresRequest request) => new(() => reports.AskAsync(request), _cacheTime, setup.Clock);
     }
@@ -52,7 +53,8 @@ internal sealed class ClusterEndpoints
         var (members, prefixes) = (_usage.GetAsync(), _prefixes.FindAsync());
         await Task.WhenAll(members, prefixes).ConfigureAwait(false);
         var found = await prefixes.ConfigureAwait(false);
-        var known = (await members.ConfigureAwait(false)).Where(static member => member.Figures?.Usage is not null).Select(static member => (member.Member.Id, member.Figures!.Usage)).ToList();
+        var known = (await members.ConfigureAwait(false)).Where(static member => member.Figures?.Usage is not null)
+            .Select(static member => (member.Member.Id, member.Figures!.Usage)).ToList();
         await UiResponse.WriteAsync(http, json => UsageJson.Write(json, found, known)).ConfigureAwait(false);
     }
 
@@ -128,7 +130,8 @@ internal sealed class ClusterEndpoints
     /// <summary>Writes the newest backup known to any member, and the error if a member fails to write a newer one.</summary>
     private static void WriteBackup(Utf8JsonWriter json, MemberReport[] members)
     {
-        var known = members.Where(static member => member.Figures?.Backup is not null).Select(static member => (member.Member.Id, member.Figures!.Backup)).ToList();
+        var known = members.Where(static member => member.Figures?.Backup is not null)
+            .Select(static member => (member.Member.Id, member.Figures!.Backup)).ToList();
         if (known.Count == 0)
         {
             json.WriteNull("backup");
@@ -258,9 +261,15 @@ internal sealed class ClusterEndpoints
     {
         var member = new NodeId(alarm.MemberID).ToString();
         var (name, advice, command) = alarm.Alarm == AlarmType.Nospace
-            ? ("NOSPACE", "The store has reached its quota, and writes fail. Compact the history, then clear the alarm. If it comes back at once, delete keys or raise --quota-backend-bytes.",
+            ? (
+                "NOSPACE",
+                "The store has reached its quota, and writes fail. Compact the history, then clear the alarm. If it comes back at once, "
+                    + "delete keys or raise --quota-backend-bytes.",
                 $"etcdctl compact {revision} && etcdctl alarm disarm")
-            : ("CORRUPT", "The data of this member differ from the others', and writes fail. Remove the member, clear the alarm, and add the member again with an empty data directory.",
+            : (
+                "CORRUPT",
+                "The data of this member differ from the others', and writes fail. Remove the member, clear the alarm, "
+                    + "and add the member again with an empty data directory.",
                 $"etcdctl member remove {member} && etcdctl alarm disarm");
         json.WriteStartObject();
         json.WriteString("member", member);

@@ -91,7 +91,8 @@ internal sealed class KeyEndpoints(UiSetup setup)
     public async Task HistoryAsync(HttpContext http)
     {
         var query = new UiQuery(http.Request.Query);
-        var (key, before, limit) = (query.RequiredBytes("key"), query.Number("before", long.MaxValue, 1, long.MaxValue), (int)query.Number("limit", 50, 1, 1000));
+        var (key, before, limit) =
+            (query.RequiredBytes("key"), query.Number("before", long.MaxValue, 1, long.MaxValue), (int)query.Number("limit", 50, 1, 1000));
         var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
         Require(user, key);
         var (keys, times) = (user.Keys(), setup.Insight.Times);
@@ -139,7 +140,8 @@ internal sealed class KeyEndpoints(UiSetup setup)
             throw UiQuery.Invalid("at", "is missing");
         }
 
-        var note = setup.Insight.Times.At(at) ?? throw new RpcException(new Status(StatusCode.NotFound, "this member has no record of the revision at that time"));
+        var note = setup.Insight.Times.At(at)
+            ?? throw new RpcException(new Status(StatusCode.NotFound, "this member has no record of the revision at that time"));
         await UiResponse.WriteAsync(http, json =>
         {
             json.WriteNumber("revision", note.Revision);

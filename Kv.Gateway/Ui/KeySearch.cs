@@ -19,7 +19,6 @@ internal sealed record KeyMatch(KeyVersion Key, bool InValue, int Offset, byte[]
 internal sealed record KeySearchResult(IReadOnlyList<KeyMatch> Matches, long Scanned, byte[]? Next);
 
 /// <summary>Searches keys and values for a string, within a time limit.</summary>
-/// <param name="Text">The text.</param>
 /// <param name="InKeys">Whether to search keys.</param>
 /// <param name="InValues">Whether to search values.</param>
 /// <param name="Limit">Maximum number of matches.</param>

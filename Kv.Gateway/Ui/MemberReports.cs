@@ -8,7 +8,6 @@ using Kv.Gateway.Protos.Kvactorspb;
 namespace Kv.Gateway.Ui;
 
 /// <summary>A member and the metrics that it reported.</summary>
-/// <param name="Member">The member.</param>
 /// <param name="Figures">Null when the member did not reply in time, or runs a release without this request.</param>
 internal sealed record MemberReport(ClusterMember Member, MemberFigures? Figures);
 
@@ -72,7 +71,8 @@ internal sealed class MemberReports(UiSetup setup, MetricsHistory history)
         {
             if (node.Peers.LastMinute(member, now) is { } answers)
             {
-                figures.Answers.Add(new AnswerFigures { Member = member.Value, LongestMs = answers.Longest.TotalMilliseconds, LateSeconds = answers.LateSeconds });
+                figures.Answers.Add(
+                    new AnswerFigures { Member = member.Value, LongestMs = answers.Longest.TotalMilliseconds, LateSeconds = answers.LateSeconds });
             }
         }
 

@@ -13,7 +13,8 @@ internal sealed class MetricsHistory(UiSetup setup)
     /// <summary>Time between two samples.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromHours(1) / Samples;
 
-    private static readonly string[] _methods = ["/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream"];
+    private static readonly string[] _methods =
+        ["/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Range", "/etcdserverpb.KV/RangeStream"];
 
     private readonly Lock _gate = new();
     private readonly Sample[] _samples = [.. Enumerable.Repeat(Sample.Unknown, Samples)];
@@ -50,7 +51,8 @@ internal sealed class MetricsHistory(UiSetup setup)
                 }
 
                 Add(new Sample(
-                    (float)((writes - _writes) / passed.TotalSeconds), (float)((reads - _reads) / passed.TotalSeconds), (float)(P99(_syncs.Last(), syncs) ?? double.NaN),
+                    (float)((writes - _writes) / passed.TotalSeconds), (float)((reads - _reads) / passed.TotalSeconds),
+                    (float)(P99(_syncs.Last(), syncs) ?? double.NaN),
                     setup.Node().PublishedState.Current.Kv.Stats.SizeBytes));
             }
 

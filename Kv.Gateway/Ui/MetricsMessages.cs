@@ -35,7 +35,8 @@ internal static class MetricsMessages
             return one;
         }));
         figures.Singletons.AddRange(akka.Singletons);
-        figures.Shards.AddRange(akka.Shards.Select(static shards => new AkkaShardFigures { Type = shards.Type, Shards = shards.Shards, Entities = shards.Entities }));
+        figures.Shards.AddRange(
+            akka.Shards.Select(static shards => new AkkaShardFigures { Type = shards.Type, Shards = shards.Shards, Entities = shards.Entities }));
         return figures;
     }
 

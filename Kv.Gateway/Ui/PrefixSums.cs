@@ -32,7 +32,6 @@ internal sealed class PrefixSums
 
     /// <summary>Adds a key.</summary>
     /// <param name="key">Not less than the previous key.</param>
-    /// <param name="weight">Its weight.</param>
     public void Add(byte[] key, long weight)
     {
         var common = _last.AsSpan().CommonPrefixLength(key);

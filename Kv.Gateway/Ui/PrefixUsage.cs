@@ -21,7 +21,8 @@ internal sealed class PrefixUsage
 {
     private const int MaxPrefixes = 10, MaxChanges = 10_000, MaxCounted = 20_000, MaxFolders = 1000;
 
-    private static readonly TimeSpan _lifetime = TimeSpan.FromMinutes(5), _cacheTime = TimeSpan.FromSeconds(5), _firstScanWait = TimeSpan.FromMilliseconds(400), _minute = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _lifetime = TimeSpan.FromMinutes(5), _cacheTime = TimeSpan.FromSeconds(5),
+        _firstScanWait = TimeSpan.FromMilliseconds(400), _minute = TimeSpan.FromMinutes(1);
 
     private readonly UiSetup _setup;
     private readonly CachedResult<IReadOnlyList<FolderSum>> _walk;
@@ -51,7 +52,8 @@ internal sealed class PrefixUsage
         if (_sizes is null && await Task.WhenAny(walk, Task.Delay(_firstScanWait, _setup.Clock)).ConfigureAwait(false) != walk)
         {
             return [.. FolderListing.Enumerate(kv, KeyAccess.All, [], null).Take(MaxFolders).Where(static folder => folder.Keys > 0)
-                .OrderByDescending(static folder => folder.Keys).Take(MaxPrefixes).Select(static folder => new PrefixLoad(folder.Name, folder.Keys, null, null))];
+                .OrderByDescending(static folder => folder.Keys).Take(MaxPrefixes)
+                .Select(static folder => new PrefixLoad(folder.Name, folder.Keys, null, null))];
         }
 
         var sizes = _sizes ?? await walk.ConfigureAwait(false);
@@ -71,7 +73,8 @@ internal sealed class PrefixUsage
         return [.. sizes.Select(static folder => folder.Prefix).Concat(busy.Heaviest(MaxPrefixes).Select(static folder => folder.Prefix))
             .DistinctBy(static prefix => Convert.ToBase64String(prefix))
             .Select(prefix => new PrefixLoad(
-                prefix, kv.Count(KeyRange.Prefix(prefix)), sizes.FirstOrDefault(folder => folder.Prefix.AsSpan().SequenceEqual(prefix))?.Weight ?? Weigh(kv, prefix), changes?.PerMinute(prefix)))];
+                prefix, kv.Count(KeyRange.Prefix(prefix)),
+                sizes.FirstOrDefault(folder => folder.Prefix.AsSpan().SequenceEqual(prefix))?.Weight ?? Weigh(kv, prefix), changes?.PerMinute(prefix)))];
     }
 
     private async Task<IReadOnlyList<FolderSum>> WalkAsync()

@@ -18,7 +18,8 @@ internal sealed class SearchEndpoint(UiSetup setup)
     public async Task SearchAsync(HttpContext http)
     {
         var query = new UiQuery(http.Request.Query);
-        var (prefix, after, limit, places) = (query.Bytes("prefix") ?? [], query.Bytes("after"), (int)query.Number("limit", 100, 1, 1000), query.Text("in") ?? "both");
+        var (prefix, after, limit, places) =
+            (query.Bytes("prefix") ?? [], query.Bytes("after"), (int)query.Number("limit", 100, 1, 1000), query.Text("in") ?? "both");
         if (places is not ("keys" or "values" or "both"))
         {
             throw UiQuery.Invalid("in", "must be keys, values or both");
@@ -43,7 +44,10 @@ internal sealed class SearchEndpoint(UiSetup setup)
         try
         {
             var began = setup.Clock.GetTimestamp();
-            found = await UiWork.RunAsync(() => search.Run(keys, user.Access, range, () => setup.Clock.GetElapsedTime(began) >= _limit || http.RequestAborted.IsCancellationRequested)).ConfigureAwait(false);
+            found = await UiWork.RunAsync(() =>
+                search.Run(
+                    keys, user.Access, range,
+                    () => setup.Clock.GetElapsedTime(began) >= _limit || http.RequestAborted.IsCancellationRequested)).ConfigureAwait(false);
         }
         finally
         {

@@ -10,10 +10,10 @@ internal sealed class UiApi
     private readonly SearchEndpoint _search;
 
     /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
-    public UiApi(UiSetup setup, MemberReports reports) => (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup), new SearchEndpoint(setup));
+    public UiApi(UiSetup setup, MemberReports reports) =>
+        (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup), new SearchEndpoint(setup));
 
     /// <summary>Handles a request.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="name">Name of the endpoint.</param>
     /// <exception cref="RpcException">The request is refused.</exception>
     public Task AnswerAsync(HttpContext http, string name)

@@ -19,7 +19,6 @@ internal sealed class UiFiles
     });
 
     /// <summary>Serves a file.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="name">Its path below <see cref="UiPages.Root"/>; empty for the page itself.</param>
     public Task AnswerAsync(HttpContext http, string name)
     {

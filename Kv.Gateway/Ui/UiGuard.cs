@@ -37,7 +37,9 @@ internal sealed class UiGuard(IReadOnlyList<string> whitelist, Func<IEnumerable<
         }
 
         var (site, origin) = (request.Headers["Sec-Fetch-Site"].ToString(), request.Headers.Origin.ToString());
-        return (site.Length > 0 ? site == "same-origin" : origin.Length == 0 || IsSame(origin, request.Host)) ? null : "pages of other origins may not call this";
+        return (site.Length > 0 ? site == "same-origin" : origin.Length == 0 || IsSame(origin, request.Host))
+            ? null
+            : "pages of other origins may not call this";
     }
 
     private bool IsOwn(string host) =>

@@ -18,7 +18,8 @@ internal sealed class UiPages : IAsyncDisposable
     private const string Api = Root + "api/", Calls = Root + "v3/";
 
     private const string Policy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+        + "frame-ancestors 'none'";
 
     private static readonly TimeSpan _firstSample = TimeSpan.FromSeconds(1), _lastNote = TimeSpan.FromSeconds(1);
 
@@ -60,7 +61,9 @@ internal sealed class UiPages : IAsyncDisposable
     /// <summary>The middleware.</summary>
     /// <param name="next">Serves all other paths.</param>
     public RequestDelegate Use(RequestDelegate next) => http =>
-        http.Request.Path.Value is { } path && path.StartsWith("/ui", StringComparison.Ordinal) && (path.Length == 3 || path[3] == '/') ? AnswerAsync(http, path) : next(http);
+        http.Request.Path.Value is { } path && path.StartsWith("/ui", StringComparison.Ordinal) && (path.Length == 3 || path[3] == '/')
+            ? AnswerAsync(http, path)
+            : next(http);
 
     private void Sample()
     {
@@ -102,7 +105,6 @@ internal sealed class UiPages : IAsyncDisposable
     }
 
     /// <summary>Makes a call of etcd's JSON API.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="path">The call's own path.</param>
     private async Task CallAsync(HttpContext http, string path)
     {
@@ -118,7 +120,7 @@ internal sealed class UiPages : IAsyncDisposable
 
         if (!UiCalls.NeedsNoUser(path))
         {
-            await UiUser.FindAsync(http, _setup).ConfigureAwait(false);         // etcd's API returns 400 without a login; the web UI needs 401 to prompt for one
+            await UiUser.FindAsync(http, _setup).ConfigureAwait(false);   // etcd's API returns 400 without a login; the web UI needs 401 to prompt for one
         }
 
         if (path == UiCalls.TransferLeadership)

@@ -19,7 +19,9 @@ internal static class UiResponse
 
     /// <summary>Returns the exception for an error. Any error that a login would fix is UNAUTHENTICATED (401), whatever its code in etcd.</summary>
     public static RpcException Exception(KvError error) =>
-        error is KvError.UserEmpty or KvError.InvalidAuthToken or KvError.AuthOldRevision ? new RpcException(new Status(StatusCode.Unauthenticated, ErrorMap.Text(error))) : ErrorMap.Exception(error);
+        error is KvError.UserEmpty or KvError.InvalidAuthToken or KvError.AuthOldRevision
+            ? new RpcException(new Status(StatusCode.Unauthenticated, ErrorMap.Text(error)))
+            : ErrorMap.Exception(error);
 
     /// <summary>Returns the value, or throws <see cref="Exception"/>.</summary>
     public static T OrRefuse<T>(this Outcome<T> outcome)

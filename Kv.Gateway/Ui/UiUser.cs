@@ -14,7 +14,6 @@ namespace Kv.Gateway.Ui;
 internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bool IsAdmin)
 {
     /// <summary>Authenticates a request.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="setup">Provides the authorizer.</param>
     /// <param name="needsUser">Whether a request without a login is refused.</param>
     /// <exception cref="RpcException">UNAUTHENTICATED when the user must log in.</exception>
@@ -29,7 +28,9 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
             return new UiUser(root, null, KeyAccess.None, IsAdmin: false);
         }
 
-        return error == KvError.None ? new UiUser(root, root.Auth.IsEnabled ? caller.User : null, access, root.CheckAdmin(caller) == KvError.None) : throw UiResponse.Exception(error);
+        return error == KvError.None
+            ? new UiUser(root, root.Auth.IsEnabled ? caller.User : null, access, root.CheckAdmin(caller) == KvError.None)
+            : throw UiResponse.Exception(error);
     }
 
     /// <summary>Returns the state of the keys.</summary>
@@ -72,8 +73,10 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
 
         protected override AuthContext AuthContextCore => throw new NotSupportedException("The identity is in the features.");
 
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException("No call is made on behalf of a web UI user.");
+        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+            throw new NotSupportedException("No call is made on behalf of a web UI user.");
 
-        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => throw new NotSupportedException("The response is not a gRPC message.");
+        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) =>
+            throw new NotSupportedException("The response is not a gRPC message.");
     }
 }

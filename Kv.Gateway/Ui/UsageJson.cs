@@ -32,20 +32,24 @@ internal static class UsageJson
             json.WriteNumber("writesPerMinute", (double?)one.Item.Writes);
             json.WriteNumber("readsPerMinute", (double?)one.Item.Reads);
         });
-        WriteList(json, "methods", All(members, static usage => usage.Methods).GroupBy(static one => one.Item.Path).OrderByDescending(static method => method.Sum(static one => one.Item.Calls)), static (json, method) =>
-        {
-            json.WriteString("method", NameOf(method.Key));
-            json.WriteNumber("callsPerMinute", (double?)method.Sum(static one => one.Item.Calls));
-            json.WriteNumber("p99Ms", CallSamples.Quantile(Add(method.Select(static one => one.Item.Times)), 0.99));
-        });
-        WriteList(json, "watchers", All(members, static usage => usage.Watchers).OrderByDescending(static one => one.Item.BehindRevisions), static (json, one) =>
-        {
-            json.WriteString("client", one.Item.Client);
-            json.WriteString("member", one.Member.ToString());
-            json.WriteBase64String("prefix", PrefixOf(one.Item));
-            json.WriteNumber("behindRevisions", one.Item.BehindRevisions);
-            json.WriteNumber("queuedBytes", one.Item.QueuedBytes);
-        });
+        WriteList(
+            json, "methods",
+            All(members, static usage => usage.Methods).GroupBy(static one => one.Item.Path)
+                .OrderByDescending(static method => method.Sum(static one => one.Item.Calls)), static (json, method) =>
+            {
+                json.WriteString("method", NameOf(method.Key));
+                json.WriteNumber("callsPerMinute", (double?)method.Sum(static one => one.Item.Calls));
+                json.WriteNumber("p99Ms", CallSamples.Quantile(Add(method.Select(static one => one.Item.Times)), 0.99));
+            });
+        WriteList(
+            json, "watchers", All(members, static usage => usage.Watchers).OrderByDescending(static one => one.Item.BehindRevisions), static (json, one) =>
+            {
+                json.WriteString("client", one.Item.Client);
+                json.WriteString("member", one.Member.ToString());
+                json.WriteBase64String("prefix", PrefixOf(one.Item));
+                json.WriteNumber("behindRevisions", one.Item.BehindRevisions);
+                json.WriteNumber("queuedBytes", one.Item.QueuedBytes);
+            });
     }
 
     /// <summary>Returns a method's name without its package: <c>KV.Put</c>.</summary>
@@ -60,7 +64,8 @@ internal static class UsageJson
             : end is [0] ? [] : key[..key.CommonPrefixLength(end)];
     }
 
-    private static IEnumerable<(NodeId Member, T Item)> All<T>(IReadOnlyList<(NodeId Member, UsageFigures Usage)> members, Func<UsageFigures, IEnumerable<T>> list) =>
+    private static IEnumerable<(NodeId Member, T Item)> All<T>(
+        IReadOnlyList<(NodeId Member, UsageFigures Usage)> members, Func<UsageFigures, IEnumerable<T>> list) =>
         members.SelectMany(member => list(member.Usage).Select(item => (member.Member, item)));
 
     private static double[] Add(IEnumerable<IReadOnlyList<double>> times)

@@ -20,7 +20,8 @@ internal static partial class FileOwner
         }
 
         var id = BinaryPrimitives.ReadUInt32LittleEndian(found.AsSpan(OwnerAt)).ToString(CultureInfo.InvariantCulture);
-        return File.Exists("/etc/passwd") && File.ReadLines("/etc/passwd").Select(static line => line.Split(':')).FirstOrDefault(fields => fields.Length > 2 && fields[2] == id) is { } user
+        return File.Exists("/etc/passwd")
+            && File.ReadLines("/etc/passwd").Select(static line => line.Split(':')).FirstOrDefault(fields => fields.Length > 2 && fields[2] == id) is { } user
             ? user[0]
             : $"user {id}";
     }

@@ -32,7 +32,6 @@ public sealed record CheckpointInfo(string PersistenceId, long SequenceNr, long 
 /// <summary>An opened and verified checkpoint, which the receiving actor decodes and disposes.</summary>
 /// <param name="Info">Description of the checkpoint.</param>
 /// <param name="Reader">Reads the buckets.</param>
-/// <param name="Path">The file.</param>
 public sealed record OpenCheckpoint(CheckpointInfo Info, BoltReader Reader, string Path) : IDisposable
 {
     /// <summary>
@@ -70,7 +69,6 @@ public static class CheckpointFile
     private const string PayloadBucket = "kvactors-payload", Suffix = ".db";
 
     /// <summary>A checkpoint file, as its name describes it.</summary>
-    /// <param name="Path">The file.</param>
     /// <param name="SequenceNr">Last event in it.</param>
     /// <param name="Timestamp">UTC ticks.</param>
     public readonly record struct Entry(string Path, long SequenceNr, long Timestamp)
@@ -84,7 +82,10 @@ public static class CheckpointFile
 
     /// <summary>Lists the persistence ids that have checkpoints in a directory, in the form that <see cref="IdOf"/> gives them.</summary>
     public static IReadOnlySet<string> ListIds(IDisk disk, string directory) =>
-        disk.DirectoryExists(directory) ? disk.List(directory).Where(static name => name.Length > 42 && name[42..] is Suffix or Suffix + CompressedCheckpoint.Suffix).Select(static name => name[34..42]).ToHashSet() : new HashSet<string>();
+        disk.DirectoryExists(directory)
+            ? disk.List(directory).Where(static name => name.Length > 42 && name[42..] is Suffix or Suffix + CompressedCheckpoint.Suffix)
+                .Select(static name => name[34..42]).ToHashSet()
+            : new HashSet<string>();
 
     /// <summary>A persistence id as it is in the names of its checkpoints.</summary>
     public static string IdOf(string persistenceId) => Crc32C.Compute(Encoding.UTF8.GetBytes(persistenceId)).ToString("x8", CultureInfo.InvariantCulture);
@@ -108,7 +109,8 @@ public static class CheckpointFile
                 && long.TryParse(name.AsSpan(0, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var sequenceNr)
                 && long.TryParse(name.AsSpan(17, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var timestamp))
             {
-                if (found is not [.., var last] || (last.SequenceNr, last.Timestamp) != (sequenceNr, timestamp))       // otherwise a crash left both forms, and this one sorts second
+                // Otherwise a crash left both forms, and this one sorts second.
+                if (found is not [.., var last] || (last.SequenceNr, last.Timestamp) != (sequenceNr, timestamp))
                 {
                     found.Add(new Entry($"{directory}/{name}", sequenceNr, timestamp));
                 }
@@ -120,14 +122,14 @@ public static class CheckpointFile
     }
 
     /// <summary>Writes a checkpoint, which is durable when this returns. A checkpoint with the same number is replaced.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="directory">Created if missing.</param>
     /// <param name="info">Description of the checkpoint.</param>
     /// <param name="content">Writes the buckets.</param>
     /// <param name="payload">A serialized payload, or null.</param>
     /// <param name="sync">Syncs the data written so far; called after each megabyte and at the end. Null means <see cref="IDiskFile.Sync"/>.</param>
     /// <returns>The file's path.</returns>
-    public static string Write(IDisk disk, string directory, CheckpointInfo info, Action<BoltWriter> content, byte[]? payload = null, Action<IDiskFile>? sync = null)
+    public static string Write(
+        IDisk disk, string directory, CheckpointInfo info, Action<BoltWriter> content, byte[]? payload = null, Action<IDiskFile>? sync = null)
     {
         disk.CreateDirectory(directory);
         var path = string.Create(
@@ -174,7 +176,6 @@ public static class CheckpointFile
     /// Writes a new file with a database followed by its checksum, as <c>etcdctl snapshot save</c> does. When this returns, the content is durable but the
     /// directory entry is not.
     /// </summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="path">The file, which must not exist.</param>
     /// <param name="content">Writes the buckets.</param>
     /// <param name="sync">Syncs the data written so far; called after each megabyte and at the end. Null means <see cref="IDiskFile.Sync"/>.</param>
@@ -210,8 +211,6 @@ public static class CheckpointFile
     }
 
     /// <summary>Opens a checkpoint after reading all of it to verify its checksum.</summary>
-    /// <param name="disk">The disk.</param>
-    /// <param name="path">The file.</param>
     /// <param name="isVerified">Whether <see cref="IsWhole"/> has just verified it.</param>
     /// <exception cref="DamagedFileException">The file is damaged, or the disk cannot read it.</exception>
     public static OpenCheckpoint Open(IDisk disk, string path, bool isVerified = false)
@@ -252,7 +251,8 @@ public static class CheckpointFile
     public static byte[] Payload(OpenCheckpoint checkpoint)
     {
         var bucket = checkpoint.Reader.Bucket(Encoding.UTF8.GetBytes(PayloadBucket));
-        return (bucket is null ? null : checkpoint.Reader.Get(bucket, "payload"u8)) ?? throw new DamagedFileException(checkpoint.Path, 0, "its payload is missing");
+        return (bucket is null ? null : checkpoint.Reader.Get(bucket, "payload"u8))
+            ?? throw new DamagedFileException(checkpoint.Path, 0, "its payload is missing");
     }
 
     /// <summary>Deletes a checkpoint durably.</summary>
@@ -294,7 +294,8 @@ public static class CheckpointFile
         var length = file.Length - TrailerBytes;
         if (length < 4096 || length % 512 != 0)
         {
-            throw new DamagedFileException(file.Path, Math.Max(file.Length, 0), $"its length of {file.Length} bytes is not a whole number of pages plus a checksum");
+            throw new DamagedFileException(
+                file.Path, Math.Max(file.Length, 0), $"its length of {file.Length} bytes is not a whole number of pages plus a checksum");
         }
 
         var trailer = new byte[TrailerBytes];
@@ -354,7 +355,8 @@ public static class CheckpointFile
 
     private static CheckpointInfo ReadOwn(BoltReader reader)
     {
-        var bucket = reader.Bucket(Encoding.UTF8.GetBytes(Bucket)) ?? throw new DamagedFileException(reader.Name, 0, $"it has no bucket {Bucket}: it is a database, but not a checkpoint");
+        var bucket = reader.Bucket(Encoding.UTF8.GetBytes(Bucket))
+            ?? throw new DamagedFileException(reader.Name, 0, $"it has no bucket {Bucket}: it is a database, but not a checkpoint");
         var format = Encoding.UTF8.GetString(Own("format", 1));
         if (format != "1")
         {
@@ -371,7 +373,9 @@ public static class CheckpointFile
         byte[] Own(string key, int bytes)
         {
             var value = reader.Get(bucket, Encoding.UTF8.GetBytes(key));
-            return value is not null && (bytes < 0 || value.Length == bytes) ? value : throw new DamagedFileException(reader.Name, 0, $"{key} in bucket {Bucket} is missing or too short");
+            return value is not null && (bytes < 0 || value.Length == bytes)
+                ? value
+                : throw new DamagedFileException(reader.Name, 0, $"{key} in bucket {Bucket} is missing or too short");
         }
     }
 }

@@ -21,8 +21,10 @@ internal static class CompressedCheckpoint
     private const int PieceBytes = 1 << 20;
     private const long TestedBytes = 8 << 20;
 
-    /// <summary>Writes a compressed copy of a checkpoint beside it, and reads it again to verify it. The copy is durable under <see cref="TemporaryOf"/> when this returns true.</summary>
-    /// <param name="disk">The disk.</param>
+    /// <summary>
+    /// Writes a compressed copy of a checkpoint beside it, and reads it again to verify it. The copy is durable under
+    /// <see cref="TemporaryOf"/> when this returns true.
+    /// </summary>
     /// <param name="path">The checkpoint.</param>
     /// <param name="shouldContinue">Called after each megabyte; may block. Returning false cancels the work.</param>
     /// <returns>False if the work was cancelled, or the copy would save less than an eighth of the file. The copy is then deleted.</returns>

@@ -86,7 +86,9 @@ public sealed class OutgoingSnapshotFile
     public byte[] Read(long offset, int bytes)
     {
         var data = GC.AllocateUninitializedArray<byte>(bytes);
-        return _file.Read(data, offset + SnapshotFile.HeadBytes) == bytes ? data : throw new DamagedFileException(Path, offset, "the file ends before it should");
+        return _file.Read(data, offset + SnapshotFile.HeadBytes) == bytes
+            ? data
+            : throw new DamagedFileException(Path, offset, "the file ends before it should");
     }
 
     /// <summary>Releases the file on behalf of the reader or the writer; it is closed when both have done so.</summary>

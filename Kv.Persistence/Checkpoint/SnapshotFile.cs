@@ -70,7 +70,6 @@ public static class SnapshotFile
 
     /// <summary>Opens a received snapshot.</summary>
     /// <param name="disk">The file system.</param>
-    /// <param name="path">The file.</param>
     /// <param name="verify">Whether to verify the whole file first. Skip this only if it has just been verified.</param>
     /// <exception cref="DamagedFileException">The file is damaged.</exception>
     public static BoltReader Open(IDisk disk, string path, bool verify = true)
@@ -99,7 +98,8 @@ public static class SnapshotFile
         var body = file.Length - TailBytes;
         if (body < 0 || body % PageBytes != 0)
         {
-            throw new DamagedFileException(file.Path, Math.Max(file.Length, 0), $"its length of {file.Length} bytes is not a whole number of pages plus a checksum");
+            throw new DamagedFileException(
+                file.Path, Math.Max(file.Length, 0), $"its length of {file.Length} bytes is not a whole number of pages plus a checksum");
         }
 
         var crc = Checksum(file, 0, HeadBytes, body);

@@ -20,7 +20,8 @@ public static partial class FullCollection
     public static void Begin()
     {
         Span<byte> processors = stackalloc byte[MaxProcessors / 8];
-        if (!OperatingSystem.IsLinux() || !Directory.Exists(Threads) || GetPolicy(CallingThread) != NormalPolicy || GetProcessors(CallingThread, processors.Length, ref processors[0]) != 0)
+        if (!OperatingSystem.IsLinux() || !Directory.Exists(Threads) || GetPolicy(CallingThread) != NormalPolicy
+            || GetProcessors(CallingThread, processors.Length, ref processors[0]) != 0)
         {
             Collect();
             return;

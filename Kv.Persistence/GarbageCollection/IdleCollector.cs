@@ -32,7 +32,8 @@ public sealed class IdleCollector(IdleCollector.Heap heap, TimeProvider clock)
         new Heap(
             static () => GC.GetTotalAllocatedBytes(),
             static () => GC.CollectionCount(0),
-            static () => GC.Collect(1, GCCollectionMode.Forced, blocking: false)),   // both young generations; otherwise the later collection of generation 1 takes longer
+            // Both young generations; otherwise the later collection of generation 1 takes longer.
+            static () => GC.Collect(1, GCCollectionMode.Forced, blocking: false)),
         clock);
 
     /// <summary>Collects if enough was allocated since the last collection of any origin. Call it after each batch of writes.</summary>

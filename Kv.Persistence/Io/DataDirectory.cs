@@ -9,8 +9,8 @@ namespace Kv.Persistence.Io;
 ///  member/wal/              the log, unless it has a directory of its own
 ///  member/snap/             checkpoints
 /// </code>
-/// etcd's own directory has the same layout without <c>kvactors-*</c>; it has <c>member/snap/db</c> and <c>member/wal/*.wal</c>. After such a directory is taken
-/// over (<see cref="Claim"/>), etcd's files stay in place unchanged, with the suffix <c>.etcd-taken-over</c>.
+/// etcd's own directory has the same layout without <c>kvactors-*</c>; it has <c>member/snap/db</c> and <c>member/wal/*.wal</c>.
+/// After such a directory is taken over (<see cref="Claim"/>), etcd's files stay in place unchanged, with the suffix <c>.etcd-taken-over</c>.
 /// </remarks>
 public sealed class DataDirectory : IDisposable
 {
@@ -48,11 +48,13 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Whether the directory was created just now.</summary>
     public bool IsNew { get; }
 
-    /// <summary>Creation time of the format file according to <see cref="IDisk.CreatedAt"/>. It is written once, so a different time means a copy of the directory; the same time proves nothing on Linux.</summary>
+    /// <summary>
+    /// Creation time of the format file according to <see cref="IDisk.CreatedAt"/>. It is written once, so a different time means a copy of the
+    /// directory; the same time proves nothing on Linux.
+    /// </summary>
     public long MadeAt { get; }
 
     /// <summary>Creates or opens a data directory and locks it.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="path">The directory.</param>
     /// <param name="walPath">A directory for the log elsewhere; null for <c>member/wal</c>.</param>
     /// <param name="isForced">Whether to accept a log without a format file as having the current format.</param>

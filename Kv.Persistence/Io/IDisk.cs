@@ -84,7 +84,9 @@ public interface IDiskFile : IDisposable
     /// <returns>Bytes read; fewer than asked for only at the end of the file.</returns>
     int Read(Span<byte> buffer, long offset);
 
-    /// <summary>Writes all of <paramref name="data"/> at <paramref name="offset"/>, extending the file if needed. Not durable before <see cref="Sync"/>.</summary>
+    /// <summary>
+    /// Writes all of <paramref name="data"/> at <paramref name="offset"/>, extending the file if needed. Not durable before <see cref="Sync"/>.
+    /// </summary>
     void Write(ReadOnlySpan<byte> data, long offset);
 
     /// <summary>Makes everything written to this file so far durable, with its length (fdatasync).</summary>

@@ -93,7 +93,8 @@ public sealed partial class PhysicalDisk : IDisk
             }
 
             return new PhysicalFile(path, System.IO.File.OpenHandle(
-                path, mode == DiskOpen.Create ? FileMode.CreateNew : FileMode.Open, mode == DiskOpen.Read ? FileAccess.Read : FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
+                path, mode == DiskOpen.Create ? FileMode.CreateNew : FileMode.Open,
+                mode == DiskOpen.Read ? FileAccess.Read : FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
         }
         catch (IOException e) when (IsFull(e))
         {
@@ -228,7 +229,8 @@ public sealed partial class PhysicalDisk : IDisk
 
     /// <summary>Whether a file keeps its inode number after a remount. FUSE and SMB, for example, assign numbers on first access.</summary>
     private static bool HasLastingInodes(string path) =>
-        new DriveInfo(Path.GetFullPath(path)).DriveFormat is var format && (format.StartsWith("ext", StringComparison.Ordinal) || format.StartsWith("nfs", StringComparison.Ordinal) || format == "xfs");
+        new DriveInfo(Path.GetFullPath(path)).DriveFormat is var format
+            && (format.StartsWith("ext", StringComparison.Ordinal) || format.StartsWith("nfs", StringComparison.Ordinal) || format == "xfs");
 
     /// <inheritdoc/>
     public DiskSpace Space(string path)
@@ -248,7 +250,6 @@ public sealed partial class PhysicalDisk : IDisk
         ? new DiskFullException(path, new Win32Exception(error))
         : new IOException($"{call} of {path} failed: {new Win32Exception(error).Message} (errno {error})", error);
 
-    /// <param name="path">Its path.</param>
     /// <param name="handle">The open file.</param>
     /// <param name="owner">The object that closes the handle; null if this file closes it.</param>
     private sealed class PhysicalFile(string path, SafeFileHandle handle, IDisposable? owner = null) : IDiskFile

@@ -11,28 +11,23 @@ public static partial class RecoveryAdvice
     public const string LaterRelease = "Start the release that wrote it, or a later one";
 
     /// <summary>The command that saves what a stopped member's directory holds, which may be the only copy of acknowledged writes.</summary>
-    /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
     public static string Save(string dataDir, string? walDir) =>
-        $"kvactors --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} --save-snapshot={Quote($"{dataDir}/saved.db")}";
+        $"kvactors --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} "
+        + $"--save-snapshot={Quote($"{dataDir}/saved.db")}";
 
     /// <summary>The commands that replace a member with a new one that starts without data and fetches it from the others.</summary>
-    /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
     /// <param name="member">The member's id.</param>
-    /// <param name="name">Its name.</param>
-    /// <param name="peerUrls">Its peer URLs.</param>
     public static string Replace(string dataDir, string? walDir, string member = "ID", string name = "NAME", IEnumerable<string>? peerUrls = null) =>
         $"etcdctl member remove {member}; {SetAside(dataDir, walDir, "replaced")}; {Join(name, peerUrls)}";
 
     /// <summary>The commands that add a member that is not, or is no longer, part of the cluster.</summary>
-    /// <param name="name">Its name.</param>
-    /// <param name="peerUrls">Its peer URLs.</param>
     public static string Join(string name = "NAME", IEnumerable<string>? peerUrls = null) =>
-        $"etcdctl member add {Quote(name)} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; and start it with the flags that this prints, including --initial-cluster-state=existing";
+        $"etcdctl member add {Quote(name)} --peer-urls={Quote(string.Join(',', peerUrls ?? ["URL"]))}; and start it with the flags that this prints, "
+        + "including --initial-cluster-state=existing";
 
     /// <summary>The command that moves a data directory's content aside, leaving the directory empty.</summary>
-    /// <param name="dataDir">The data directory.</param>
     /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
     /// <param name="suffix">The suffix of the new name.</param>
     public static string SetAside(string dataDir, string? walDir, string suffix) =>

@@ -24,10 +24,10 @@ public static class SmallFile
     public static void Write(IDisk disk, string path, byte[] content) => Replace(disk, path, _ => content);
 
     /// <summary>Creates or replaces a file whose content includes the file's own identity; it is durable when this returns.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="path">The file's path.</param>
     /// <param name="content">Returns the content of the file with this identity.</param>
-    public static void Write(IDisk disk, string path, Func<FileIdentity, byte[]> content) => Replace(disk, path, temporary => content(disk.IdentityOf(temporary)));
+    public static void Write(IDisk disk, string path, Func<FileIdentity, byte[]> content) =>
+        Replace(disk, path, temporary => content(disk.IdentityOf(temporary)));
 
     private static void Replace(IDisk disk, string path, Func<string, byte[]> content)
     {

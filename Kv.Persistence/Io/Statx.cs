@@ -18,7 +18,9 @@ internal static partial class Statx
         Span<byte> found = stackalloc byte[Bytes];
         try
         {
-            return Stat(file, "", EmptyPath, NamesWanted, ref MemoryMarshal.GetReference(found)) == 0 ? BinaryPrimitives.ReadUInt32LittleEndian(found[NamesAt..]) : -1;
+            return Stat(file, "", EmptyPath, NamesWanted, ref MemoryMarshal.GetReference(found)) == 0
+                ? BinaryPrimitives.ReadUInt32LittleEndian(found[NamesAt..])
+                : -1;
         }
         catch (EntryPointNotFoundException)
         {
@@ -45,7 +47,9 @@ internal static partial class Statx
     {
         Span<byte> found = stackalloc byte[Bytes];
         return Read(path, InodeWanted, found)
-            ? (BinaryPrimitives.ReadUInt32LittleEndian(found[DeviceAt..]), BinaryPrimitives.ReadUInt32LittleEndian(found[(DeviceAt + 4)..]), BinaryPrimitives.ReadUInt64LittleEndian(found[InodeAt..]))
+            ? (
+                BinaryPrimitives.ReadUInt32LittleEndian(found[DeviceAt..]), BinaryPrimitives.ReadUInt32LittleEndian(found[(DeviceAt + 4)..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(found[InodeAt..]))
             : default;
     }
 

@@ -68,8 +68,10 @@ public sealed class MissingLogException(string directory, Guid log)
 /// <param name="inner">The error that revealed it.</param>
 public sealed class LostStateException(string what, string dataDir, string? walDir = null, Exception? inner = null)
     : StorageException(
-        $"{what}. This member's data is incomplete, so it would lose acknowledged writes: mount or restore the missing part. If that part is lost, save the remaining data, which may be the only copy: "
-        + $"{RecoveryAdvice.Save(dataDir, walDir)}. Then, if the other members of the cluster are serving, replace this member: {RecoveryAdvice.Replace(dataDir, walDir)}. If it is the only member, start it once with "
+        $"{what}. This member's data is incomplete, so it would lose acknowledged writes: mount or restore the missing part. If that part is lost, "
+        + "save the remaining data, which may be the only copy: "
+        + $"{RecoveryAdvice.Save(dataDir, walDir)}. Then, if the other members of the cluster are serving, replace this member: "
+        + $"{RecoveryAdvice.Replace(dataDir, walDir)}. If it is the only member, start it once with "
         + "--force-new-cluster: it continues from its newest checkpoint and loses all later writes", inner)
 {
     /// <summary>The missing part, without advice on what to do about it.</summary>

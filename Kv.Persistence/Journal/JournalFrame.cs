@@ -163,7 +163,9 @@ public readonly record struct JournalFrame(
     private static int Length(ReadOnlySpan<byte> frames)
     {
         var bytes = frames.Length < FixedBytes ? -1 : BinaryPrimitives.ReadInt32LittleEndian(frames);
-        return bytes >= FixedBytes && bytes <= frames.Length ? bytes : throw new InvalidDataException($"a frame of {bytes} bytes where {frames.Length} are left");
+        return bytes >= FixedBytes && bytes <= frames.Length
+            ? bytes
+            : throw new InvalidDataException($"a frame of {bytes} bytes where {frames.Length} are left");
     }
 
     private static void WriteText(IBufferWriter<byte> target, string text)

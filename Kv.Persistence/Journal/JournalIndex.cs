@@ -17,7 +17,6 @@ public sealed class JournalIndex
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
     /// <summary>Adds a record of events.</summary>
-    /// <param name="persistenceId">The persistence id.</param>
     /// <param name="first">Lowest number in the record.</param>
     /// <param name="last">Highest number in it.</param>
     /// <param name="position">The position of the record. Positions only increase.</param>
@@ -36,7 +35,6 @@ public sealed class JournalIndex
     }
 
     /// <summary>Records that events up to a number are deleted, and the highest number ever stored.</summary>
-    /// <param name="persistenceId">The persistence id.</param>
     /// <param name="deletedTo">Inclusive.</param>
     /// <param name="highest">Survives the deletion of all events.</param>
     /// <param name="position">The position of the deletion record, which must be kept as long as it is the newest one.</param>

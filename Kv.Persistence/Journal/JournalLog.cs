@@ -43,7 +43,8 @@ public sealed class JournalLog : IDisposable
                     // Its checksum is valid, so this is not damage, and the operator must not be advised to continue without it.
                     throw new ForeignDirectoryException(
                         WalDirectory.SegmentPath(directory, position.Sequence),
-                        $"it holds a journal record of type {type}, version {(payload.IsEmpty ? 0 : payload[0])}, which this program does not know. {RecoveryAdvice.LaterRelease}");
+                        $"it holds a journal record of type {type}, version {(payload.IsEmpty ? 0 : payload[0])}, which this program does not know. "
+                            + $"{RecoveryAdvice.LaterRelease}");
                 }
 
                 try
@@ -60,7 +61,6 @@ public sealed class JournalLog : IDisposable
     }
 
     /// <summary>Appends a record of whole atomic writes of one persistence id; completes once it is durable.</summary>
-    /// <param name="persistenceId">The persistence id.</param>
     /// <param name="first">Lowest number in it.</param>
     /// <param name="last">Highest.</param>
     /// <param name="record">The record in the format of <see cref="JournalFrame"/>. Copied before the call returns.</param>

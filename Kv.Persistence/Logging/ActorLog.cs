@@ -13,13 +13,17 @@ public static class ActorLog
 {
     /// <summary>Logs a debug message.</summary>
     public static void Debug(
-        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null, object? d = null, object? e = null, object? f = null, object? g = null,
-        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) => Write(log, LogLevel.DebugLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
+        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null,
+        object? d = null, object? e = null, object? f = null, object? g = null,
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+            Write(log, LogLevel.DebugLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
 
     /// <summary>Logs a change of state.</summary>
     public static void Info(
-        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null, object? d = null, object? e = null, object? f = null, object? g = null,
-        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) => Write(log, LogLevel.InfoLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
+        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null,
+        object? d = null, object? e = null, object? f = null, object? g = null,
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+            Write(log, LogLevel.InfoLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
 
     /// <summary>Logs a change of state with fields.</summary>
     public static void Info(
@@ -28,8 +32,10 @@ public static class ActorLog
 
     /// <summary>Logs a condition that may need an operator's attention.</summary>
     public static void Warning(
-        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null, object? d = null, object? e = null, object? f = null, object? g = null,
-        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) => Write(log, LogLevel.WarningLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
+        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null,
+        object? d = null, object? e = null, object? f = null, object? g = null,
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+            Write(log, LogLevel.WarningLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
 
     /// <summary>Logs a condition that may need an operator's attention, with fields.</summary>
     public static void Warning(
@@ -38,15 +44,21 @@ public static class ActorLog
 
     /// <summary>Logs a failure.</summary>
     public static void Error(
-        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null, object? d = null, object? e = null, object? f = null, object? g = null,
-        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) => Write(log, LogLevel.ErrorLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
+        this ILoggingAdapter log, string format, object? a = null, object? b = null, object? c = null,
+        object? d = null, object? e = null, object? f = null, object? g = null,
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+            Write(log, LogLevel.ErrorLevel, null, format, [a, b, c, d, e, f, g], [], file, line);
 
     /// <summary>Logs a failure and its exception.</summary>
     public static void Error(
-        this ILoggingAdapter log, Exception? cause, string format, object? a = null, object? b = null, object? c = null, object? d = null, object? e = null, object? f = null, object? g = null,
-        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) => Write(log, LogLevel.ErrorLevel, cause, format, [a, b, c, d, e, f, g], [], file, line);
+        this ILoggingAdapter log, Exception? cause, string format, object? a = null, object? b = null, object? c = null,
+        object? d = null, object? e = null, object? f = null, object? g = null,
+        [CallerFilePath] string file = "", [CallerLineNumber] int line = 0) =>
+            Write(log, LogLevel.ErrorLevel, cause, format, [a, b, c, d, e, f, g], [], file, line);
 
-    private static void Write(ILoggingAdapter log, LogLevel level, Exception? cause, string format, object?[]? arguments, (string Name, object? Value)[] fields, string file, int line)
+    private static void Write(
+        ILoggingAdapter log, LogLevel level, Exception? cause, string format, object?[]? arguments,
+        (string Name, object? Value)[] fields, string file, int line)
     {
         ArgumentNullException.ThrowIfNull(log);
         if (log.IsEnabled(level))

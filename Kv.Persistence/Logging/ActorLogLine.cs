@@ -40,7 +40,9 @@ public sealed class ActorLogLine : LogMessage
 
     /// <inheritdoc/>
     public override IEnumerable<object> Parameters() =>
-        _arguments is null ? Fields.Select(static field => Plain(field.Value)) : _arguments[..(Array.FindLastIndex(_arguments, static argument => argument is not null) + 1)].Select(static argument => argument ?? "");
+        _arguments is null
+            ? Fields.Select(static field => Plain(field.Value))
+            : _arguments[..(Array.FindLastIndex(_arguments, static argument => argument is not null) + 1)].Select(static argument => argument ?? "");
 
     /// <summary>The whole line for loggers that do not support fields: <c>removed member: removed-remote-peer-id 8e9e05c52164694d</c>.</summary>
     public override string ToString() => TextOf(Message, Fields);

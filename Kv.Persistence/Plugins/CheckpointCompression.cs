@@ -12,7 +12,6 @@ namespace Kv.Persistence.Plugins;
 /// </code>
 /// Under a load that causes back-to-back checkpoints, none is compressed, because each is soon deleted. The thread runs at low priority.
 /// </remarks>
-/// <param name="disk">The disk.</param>
 /// <param name="directory">The directory of checkpoints.</param>
 /// <param name="minBytes">Smaller files stay as they are.</param>
 /// <param name="files">Held while files are replaced.</param>
@@ -29,7 +28,8 @@ internal sealed class CheckpointCompression(IDisk disk, string directory, long m
     /// <summary>Starts compressing the older checkpoints of a persistence id, and cancels any work in progress.</summary>
     public void Begin(string persistenceId)
     {
-        var older = CheckpointFile.List(disk, directory, persistenceId).Skip(1).Where(entry => !entry.IsCompressed && LengthOf(entry.Path) >= minBytes).ToList();
+        var older = CheckpointFile.List(disk, directory, persistenceId).Skip(1)
+            .Where(entry => !entry.IsCompressed && LengthOf(entry.Path) >= minBytes).ToList();
         if (older.Count == 0)
         {
             return;

@@ -76,32 +76,35 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
-    protected override Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) => _executor.Run("checkpoint load", () =>
-    {
-        ThrowIfFailed();
-        foreach (var found in Matching(persistenceId, criteria))
+    protected override Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        _executor.Run("checkpoint load", () =>
         {
-            var entry = found;
-            try
+            ThrowIfFailed();
+            foreach (var found in Matching(persistenceId, criteria))
             {
-                entry = entry.IsCompressed ? Unpack(entry) : entry;
-                return Load(persistenceId, entry);
-            }
-            catch (DamagedFileException e)
-            {
-                lock (_files)
+                var entry = found;
+                try
                 {
-                    _log.Warning("skipping checkpoint {0} in favor of the next older one, and keeping it as {1}: {2}", entry.Path, CheckpointFile.SetAside(_disk, _directory, persistenceId, entry), e.Message);
+                    entry = entry.IsCompressed ? Unpack(entry) : entry;
+                    return Load(persistenceId, entry);
+                }
+                catch (DamagedFileException e)
+                {
+                    lock (_files)
+                    {
+                        _log.Warning(
+                            "skipping checkpoint {0} in favor of the next older one, and keeping it as {1}: {2}", entry.Path,
+                            CheckpointFile.SetAside(_disk, _directory, persistenceId, entry), e.Message);
+                    }
+                }
+                catch (FileNotFoundException e)
+                {
+                    _log.Warning("skipping checkpoint {0} in favor of the next older one: {1}", entry.Path, e.Message);
                 }
             }
-            catch (FileNotFoundException e)
-            {
-                _log.Warning("skipping checkpoint {0} in favor of the next older one: {1}", entry.Path, e.Message);
-            }
-        }
 
-        return null!;
-    }, cancellationToken);
+            return null!;
+        }, cancellationToken);
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
@@ -133,9 +136,11 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
-    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _executor.Run("checkpoint removal", () => DeleteWhere(
-        metadata.PersistenceId,
-        e => e.SequenceNr == metadata.SequenceNr && (metadata.Timestamp == DateTime.MinValue || metadata.Timestamp.Ticks == e.Timestamp)), cancellationToken);
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) =>
+        _executor.Run("checkpoint removal", () => DeleteWhere(
+            metadata.PersistenceId,
+            e => e.SequenceNr == metadata.SequenceNr && (metadata.Timestamp == DateTime.MinValue || metadata.Timestamp.Ticks == e.Timestamp)),
+            cancellationToken);
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
@@ -189,7 +194,8 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
                 return selected;
             }
 
-            return new SelectedSnapshot(metadata, _serialization.Deserialize(CheckpointFile.Payload(checkpoint), checkpoint.Info.SerializerId, checkpoint.Info.Manifest));
+            return new SelectedSnapshot(
+                metadata, _serialization.Deserialize(CheckpointFile.Payload(checkpoint), checkpoint.Info.SerializerId, checkpoint.Info.Manifest));
         }
         finally
         {

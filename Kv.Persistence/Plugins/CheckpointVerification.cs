@@ -17,7 +17,9 @@ public sealed class CheckpointVerification
     public static CheckpointVerification? Begin(IDisk disk, string path, BackgroundExecutor executor)
     {
         ArgumentNullException.ThrowIfNull(executor);
-        return executor.HasThreads ? new CheckpointVerification(path, executor.Run("checkpoint verification", () => CheckpointFile.IsWhole(disk, path), CancellationToken.None)) : null;
+        return executor.HasThreads
+            ? new CheckpointVerification(path, executor.Run("checkpoint verification", () => CheckpointFile.IsWhole(disk, path), CancellationToken.None))
+            : null;
     }
 
     /// <summary>Waits for the end of the verification if it is of this file.</summary>

@@ -64,7 +64,10 @@ abstract partial class PromptJournal : AsyncWriteJournal
         var (actor, instance) = (write.PersistentActor, write.ActorInstanceId);
         var failure = stored.IsCompletedSuccessfully ? null : stored.Exception?.GetBaseException() ?? new OperationCanceledException();
         var rejected = failure is null ? stored.Result : null;
-        actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, write.Messages.Count(static message => message is AtomicWrite)), Self);
+        actor.Tell(
+            failure is null
+                ? WriteMessagesSuccessful.Instance
+                : new WriteMessagesFailed(failure, write.Messages.Count(static message => message is AtomicWrite)), Self);
         var at = 0;
         foreach (var message in write.Messages)
         {

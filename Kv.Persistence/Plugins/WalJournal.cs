@@ -86,7 +86,8 @@ public class WalJournal : PromptJournal
         if (found.CutFile is not null)
         {
             Logging.GetLogger(system, nameof(WalJournal)).Warning(
-                "{0}: cut {1} bytes off at offset {2}, the remains of a write that a crash interrupted ({3})", found.CutFile, found.CutBytes, found.CutOffset, found.CutReason);
+                "{0}: cut {1} bytes off at offset {2}, the remains of a write that a crash interrupted ({3})",
+                found.CutFile, found.CutBytes, found.CutOffset, found.CutReason);
         }
 
         return journal;
@@ -222,7 +223,8 @@ public class WalJournal : PromptJournal
                     throttle?.Wait(frame.SequenceNr, payload.Length);
                     var value = _serialization.Deserialize(payload.ToArray(), frame.SerializerId, frame.SerializerManifest);
                     recoveryCallback(new Persistent(
-                        value, frame.SequenceNr, persistenceId, frame.Manifest, isDeleted: false, sender: ActorRefs.NoSender, frame.WriterGuid, frame.Timestamp));
+                        value, frame.SequenceNr, persistenceId, frame.Manifest, isDeleted: false,
+                        sender: ActorRefs.NoSender, frame.WriterGuid, frame.Timestamp));
                 });
                 return true;
             },
@@ -254,7 +256,10 @@ public class WalJournal : PromptJournal
             }
             else
             {
-                frame.Write(buffer, representation.Payload is byte[] bytes ? bytes : AkkaSerialization.WithTransport(_system, () => serializer.ToBinary(representation.Payload)));
+                frame.Write(
+                    buffer, representation.Payload is byte[] bytes
+                        ? bytes
+                        : AkkaSerialization.WithTransport(_system, () => serializer.ToBinary(representation.Payload)));
             }
         }
     }
@@ -305,7 +310,8 @@ public class WalJournal : PromptJournal
 
         public void Failed(Exception error)
         {
-            _log.Error(error is DiskFullException ? null : error, "the log accepts no more records: {0}", error.Message);   // a stack trace is useless for a full disk
+            // A stack trace is useless for a full disk.
+            _log.Error(error is DiskFullException ? null : error, "the log accepts no more records: {0}", error.Message);
             system.EventStream.Publish(new StorageFailed(error));
             host?.Failed(error);
         }

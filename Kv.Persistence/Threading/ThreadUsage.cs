@@ -16,7 +16,9 @@ public partial class ThreadUsage
     public virtual TimeSpan Time()
     {
         Span<nint> time = stackalloc nint[2];                  // seconds, nanoseconds
-        return ClockGetTime(ThreadClock, time) == 0 ? new TimeSpan((time[0] * TimeSpan.TicksPerSecond) + (time[1] / TimeSpan.NanosecondsPerTick)) : TimeSpan.Zero;
+        return ClockGetTime(ThreadClock, time) == 0
+            ? new TimeSpan((time[0] * TimeSpan.TicksPerSecond) + (time[1] / TimeSpan.NanosecondsPerTick))
+            : TimeSpan.Zero;
     }
 
     /// <summary>The number of involuntary context switches.</summary>

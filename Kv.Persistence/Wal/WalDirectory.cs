@@ -99,7 +99,8 @@ public static class WalDirectory
                 continue;
             }
 
-            throw new DamagedFileException(SegmentPath(directory, last + 1), 0, $"the file is missing, though {name} was prepared to follow segment {sequence - 1}");
+            throw new DamagedFileException(
+                SegmentPath(directory, last + 1), 0, $"the file is missing, though {name} was prepared to follow segment {sequence - 1}");
         }
     }
 

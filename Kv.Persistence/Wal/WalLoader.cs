@@ -91,7 +91,8 @@ internal sealed class WalLoader
             if (_sealed)
             {
                 throw new DamagedFileException(
-                    WalDirectory.SegmentPath(_directory, segments[i] + 1), 0, $"the file is missing: segment {segments[i]} ends with a seal, so this segment must follow it");
+                    WalDirectory.SegmentPath(_directory, segments[i] + 1), 0,
+                    $"the file is missing: segment {segments[i]} ends with a seal, so this segment must follow it");
             }
 
             var torn = TornWriteDetector.Inspect(segment, end, header);
@@ -166,7 +167,8 @@ internal sealed class WalLoader
                     _neededFrom = Math.Max(_neededFrom, BinaryPrimitives.ReadInt64LittleEndian(payload));
                     break;
                 case 0 or > WalRecord.MaxCallerType:
-                    throw new ForeignDirectoryException(segment.Path, $"it holds a record of type {header.Type}, which this program does not know. {RecoveryAdvice.LaterRelease}");
+                    throw new ForeignDirectoryException(
+                        segment.Path, $"it holds a record of type {header.Type}, which this program does not know. {RecoveryAdvice.LaterRelease}");
                 default:
                     _visit?.Invoke(position, header.Type, payload);
                     break;

@@ -155,7 +155,9 @@ internal sealed class WalLog : IDisposable
     /// <summary>Creates the segment after the current one ahead of need. For a background thread.</summary>
     public void PrepareNext() => _spares.Prepare(Next.Sequence + 1, hasZeros: !_hasLargeWrites);
 
-    /// <summary>Removes the segments below <paramref name="sequence"/>, oldest first. Call after a removal record is durable; for a background thread.</summary>
+    /// <summary>
+    /// Removes the segments below <paramref name="sequence"/>, oldest first. Call after a removal record is durable; for a background thread.
+    /// </summary>
     public void RemoveBelow(long sequence)
     {
         while (FirstSequence < Math.Min(sequence, Next.Sequence))

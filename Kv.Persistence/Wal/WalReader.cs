@@ -60,7 +60,8 @@ public sealed class WalReader : IDisposable
             var expected = header.Type == WalRecord.SealType && read == WalRead.Record ? _next.PreviousCrc : WalRecord.SealCrc(_next);
             if (_segment.Header.PreviousCrc != expected)
             {
-                throw new DamagedFileException(WalDirectory.SegmentPath(_directory, _next.Sequence), _next.Offset, _segment.Problem ?? "previously written records are missing");
+                throw new DamagedFileException(
+                    WalDirectory.SegmentPath(_directory, _next.Sequence), _next.Offset, _segment.Problem ?? "previously written records are missing");
             }
 
             _next = _segment.Next;

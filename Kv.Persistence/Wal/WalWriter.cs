@@ -72,7 +72,6 @@ public sealed class WalWriter : IDisposable
     public WalPosition Next => _log.Next;
 
     /// <summary>Opens or creates the log in <paramref name="directory"/>; verifies every record and passes it to the visitor.</summary>
-    /// <param name="disk">The disk.</param>
     /// <param name="directory">Created if missing; locked while the log is open.</param>
     /// <param name="options">Options of the log.</param>
     /// <param name="visit">Sees every record in order, before this returns.</param>

@@ -9,7 +9,10 @@ namespace Aspire.Hosting;
 /// <summary>Adds KvActors to Aspire applications.</summary>
 public static class KvActorsBuilderExtensions
 {
-    /// <summary>Adds a server. Projects that refer to it get its URL as a connection string, which <c>AddKvClient</c> of Kv.Client finds if the resource is named <c>kv</c>.</summary>
+    /// <summary>
+    /// Adds a server. Projects that refer to it get its URL as a connection string, which <c>AddKvClient</c> of Kv.Client finds if
+    /// the resource is named <c>kv</c>.
+    /// </summary>
     /// <param name="builder">The application.</param>
     /// <param name="name">Name of the resource.</param>
     /// <param name="port">Port for clients; null for any free port.</param>
@@ -18,7 +21,8 @@ public static class KvActorsBuilderExtensions
     /// var kv = builder.AddKvActors("kv");
     /// builder.AddProject&lt;Projects.Shop&gt;("shop").WithReference(kv).WaitFor(kv);
     /// </code></example>
-    public static IResourceBuilder<KvActorsResource> AddKvActors(this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null, string? dataDirectory = null)
+    public static IResourceBuilder<KvActorsResource> AddKvActors(
+        this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null, string? dataDirectory = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         var data = dataDirectory ?? Directory.CreateTempSubdirectory("kv-aspire-").FullName;
@@ -33,7 +37,8 @@ public static class KvActorsBuilderExtensions
             .WithArgs(context =>
             {
                 var resource = (KvActorsResource)context.Resource;
-                ReferenceExpression UrlOf(string endpoint) => ReferenceExpression.Create($"http://127.0.0.1:{resource.GetEndpoint(endpoint).Property(EndpointProperty.TargetPort)}");
+                ReferenceExpression UrlOf(string endpoint) =>
+                    ReferenceExpression.Create($"http://127.0.0.1:{resource.GetEndpoint(endpoint).Property(EndpointProperty.TargetPort)}");
                 var (client, peer) = (UrlOf(KvActorsResource.ClientEndpoint), UrlOf(KvActorsResource.PeerEndpoint));
                 object[] arguments =
                 [

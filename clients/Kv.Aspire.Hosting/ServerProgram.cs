@@ -17,7 +17,9 @@ internal static class ServerProgram
         var program = Directory.EnumerateFiles(folder, $"*{Runtime}").Select(static file => file[..^Runtime.Length])
             .Where(static program => File.Exists(program + Parts) && File.ReadAllText(program + Parts).Contains(Server, StringComparison.Ordinal))
             .OrderByDescending(program => Path.GetFileName(program) == entry?.GetName().Name).ThenBy(static program => program, StringComparer.Ordinal)
-            .FirstOrDefault() ?? throw new InvalidOperationException($"{folder} has no program that depends on {Server}.dll. Reference Kv.Aspire.Hosting in the application's project.");
+            .FirstOrDefault()
+            ?? throw new InvalidOperationException(
+                $"{folder} has no program that depends on {Server}.dll. Reference Kv.Aspire.Hosting in the application's project.");
         return ["exec", "--runtimeconfig", program + Runtime, "--depsfile", program + Parts, Path.Combine(folder, $"{Server}.dll")];
     }
 }

@@ -22,7 +22,9 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
             CachingUnionConverter.UseIn(json.Settings);
         }
 
-        return new(KvClients.Get(system, config), new EventStoreLimits((int)(config.GetByteSize("max-batch-bytes", 512 * 1024) ?? 512 * 1024), config.GetInt("max-txn-ops", 128)));
+        return new(
+            KvClients.Get(system, config),
+            new EventStoreLimits((int)(config.GetByteSize("max-batch-bytes", 512 * 1024) ?? 512 * 1024), config.GetInt("max-txn-ops", 128)));
     }
 
     /// <inheritdoc/>
@@ -40,14 +42,17 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
             return new EventStoreCommit(one.Revision, [one.Succeeded]);
         }
 
-        var done = await client.Transaction().Then([.. writes.Select(write => KvOperation.Nested(TransactionOf(write, limits.Operations - writes.Count)))]).CommitAsync().ConfigureAwait(false);
+        var done = await client.Transaction().Then([.. writes.Select(write => KvOperation.Nested(TransactionOf(write, limits.Operations - writes.Count)))])
+            .CommitAsync().ConfigureAwait(false);
         return new EventStoreCommit(done.Revision, [.. done.Select(static one => one.Nested!.Succeeded)]);
     });
 
     /// <inheritdoc/>
     public Task<EventStorePage> ReadAsync(EventStoreQuery query, CancellationToken cancel) => CallAsync(async () =>
     {
-        var found = await client.ListAsync(KvRange.Between(query.From.AsMemory(), query.End.AsMemory()), new KvReadOptions { Limit = query.Limit, Descending = query.Descending }, cancel).ConfigureAwait(false);
+        var found = await client.ListAsync(
+            KvRange.Between(query.From.AsMemory(), query.End.AsMemory()),
+            new KvReadOptions { Limit = query.Limit, Descending = query.Descending }, cancel).ConfigureAwait(false);
         return new EventStorePage([.. found.Select(EntryOf)], found.HasMore, found.Revision);
     });
 
@@ -58,7 +63,8 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         for (var (at, some) = (0, Math.Min(KeysAtOnce, limits.Operations)); at < keys.Count;)
         {
             var part = keys.Skip(at).Take(some).ToList();
-            var found = await client.Transaction().Then([.. part.Select(static key => KvOperation.Get(key.AsMemory()))]).CommitAsync(cancel).ConfigureAwait(false);
+            var found = await client.Transaction().Then([.. part.Select(static key => KvOperation.Get(key.AsMemory()))])
+                .CommitAsync(cancel).ConfigureAwait(false);
             var bytes = 0L;
             for (var i = 0; i < part.Count; i++)
             {
@@ -76,10 +82,13 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     /// <inheritdoc/>
     public async IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await foreach (var batch in client.WatchBatchesAsync(KvRange.Prefix(prefix.AsMemory()), new KvWatchOptions { FromRevision = from }, cancel).ConfigureAwait(false))
+        await foreach (var batch in client.WatchBatchesAsync(
+            KvRange.Prefix(prefix.AsMemory()), new KvWatchOptions { FromRevision = from }, cancel).ConfigureAwait(false))
         {
             yield return new EventStoreChanges(
-                batch.Revision, batch.IsReset ? [] : [.. batch.Where(static change => change.Kind == KvEventKind.Put).Select(static change => EntryOf(change.Entry))], batch.IsReset);
+                batch.Revision,
+                batch.IsReset ? [] : [.. batch.Where(static change => change.Kind == KvEventKind.Put).Select(static change => EntryOf(change.Entry))],
+                batch.IsReset);
         }
     }
 
@@ -89,7 +98,8 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     /// <inheritdoc/>
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, cancel);
 
-    private static EventStoreEntry EntryOf(KvEntry entry) => new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.CreateRevision == entry.ModRevision);
+    private static EventStoreEntry EntryOf(KvEntry entry) =>
+        new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.CreateRevision == entry.ModRevision);
 
     /// <summary>
     /// Creates the transaction of one write. The server's limit applies to the sum of the operations on the path to the innermost transaction.
@@ -124,7 +134,8 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         }
 
         var groups = operations / 2;
-        return [.. all.Chunk((all.Length + groups - 1) / groups).Select(some => KvOperation.Nested(client.Transaction().Then(Pack(some, operations - groups))))];
+        return [.. all.Chunk((all.Length + groups - 1) / groups)
+            .Select(some => KvOperation.Nested(client.Transaction().Then(Pack(some, operations - groups))))];
     }
 
     private static async Task<T> CallAsync<T>(Func<Task<T>> call)
@@ -146,7 +157,8 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     private static EventStoreFailure KindOf(KvException failure) => failure switch
     {
         KvNoSpaceException when failure.ServerMessage.Contains("events", StringComparison.Ordinal) => EventStoreFailure.Full,
-        _ when failure.ServerMessage.Contains("too large", StringComparison.Ordinal) || failure.ServerMessage.Contains("larger than max", StringComparison.Ordinal) => EventStoreFailure.TooLarge,
+        _ when failure.ServerMessage.Contains("too large", StringComparison.Ordinal)
+            || failure.ServerMessage.Contains("larger than max", StringComparison.Ordinal) => EventStoreFailure.TooLarge,
         _ when failure.ServerMessage.Contains("too many requests", StringComparison.Ordinal) => EventStoreFailure.NotDone,
         _ => EventStoreFailure.Refused,
     };

@@ -5,7 +5,9 @@ using Akka.Event;
 
 namespace Kv.Client.Akka;
 
-/// <summary>An Akka lease, stored as a key with a lease in the cluster, so that it has one owner at a time. For the split brain resolver, singletons and sharding.</summary>
+/// <summary>
+/// An Akka lease, stored as a key with a lease in the cluster, so that it has one owner at a time. For the split brain resolver, singletons and sharding.
+/// </summary>
 /// <remarks><code>
 /// akka.coordination.lease.kv {
 ///   lease-class = "Kv.Client.Akka.KvCoordinationLease, Kv.Client.Akka"
@@ -55,7 +57,8 @@ public sealed class KvCoordinationLease : Lease
         // An owner that restarts before its lease has expired takes it over.
         var free = _client.Transaction().If(KvCondition.Missing(_key)).Then(KvOperation.Put(_key, Settings.OwnerName, lease));
         var own = _client.Transaction().If(KvCondition.Value(_key, Settings.OwnerName)).Then(KvOperation.Put(_key, Settings.OwnerName, lease));
-        if (!(await free.CommitOnceAsync(cancellationToken).ConfigureAwait(false)).Succeeded && !(await own.CommitOnceAsync(cancellationToken).ConfigureAwait(false)).Succeeded)
+        if (!(await free.CommitOnceAsync(cancellationToken).ConfigureAwait(false)).Succeeded
+            && !(await own.CommitOnceAsync(cancellationToken).ConfigureAwait(false)).Succeeded)
         {
             await lease.DisposeAsync().ConfigureAwait(false);
             return false;

@@ -34,8 +34,11 @@ public static class KvHostingExtensions
     /// Console.WriteLine($"{KvHostingExtensions.JournalPath}, {KvHostingExtensions.SnapshotStorePath}");
     /// </code></example>
     /// <param name="builder">The actor system's builder.</param>
-    /// <param name="endpoints">Client URLs of members. Without any, it uses the client that <c>AddKvClient()</c> has registered, or else <c>http://localhost:2379</c>.</param>
-    public static AkkaConfigurationBuilder WithKvPersistence(this AkkaConfigurationBuilder builder, params string[] endpoints) => Add(builder, Plugins(endpoints));
+    /// <param name="endpoints">
+    /// Client URLs of members. Without any, it uses the client that <c>AddKvClient()</c> has registered, or else <c>http://localhost:2379</c>.
+    /// </param>
+    public static AkkaConfigurationBuilder WithKvPersistence(this AkkaConfigurationBuilder builder, params string[] endpoints) =>
+        Add(builder, Plugins(endpoints));
 
     /// <summary>The configuration of the journal, the snapshot store and the queries.</summary>
     internal static string Plugins(IEnumerable<string> endpoints) => $$"""

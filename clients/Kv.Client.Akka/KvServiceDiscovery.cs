@@ -5,7 +5,10 @@ using Akka.Discovery;
 
 namespace Kv.Client.Akka;
 
-/// <summary>Akka service discovery for services that are registered in the cluster, as <c>AddKvRegistration</c> of Kv.Client does: keys <c>services/NAME/…</c>, each with an address.</summary>
+/// <summary>
+/// Akka service discovery for services that are registered in the cluster, as <c>AddKvRegistration</c> of Kv.Client does: keys
+/// <c>services/NAME/…</c>, each with an address.
+/// </summary>
 /// <remarks><code>
 /// akka.discovery {
 ///   method = kv

@@ -17,7 +17,9 @@ namespace Kv.Client;
 public interface IKvLeaderElected
 {
     /// <summary>Works as the leader. When it returns or throws, another process gets its turn.</summary>
-    /// <param name="leadership">The leadership, with a fencing token that is higher for each new leader and a condition for transactions that only the leader may commit.</param>
+    /// <param name="leadership">
+    /// The leadership, with a fencing token that is higher for each new leader and a condition for transactions that only the leader may commit.
+    /// </param>
     /// <param name="stop">Cancelled when the leadership is about to be lost or the host stops. Return at once.</param>
     Task LeadAsync(KvLockHandle leadership, CancellationToken stop);
 }

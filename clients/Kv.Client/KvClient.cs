@@ -11,8 +11,9 @@ namespace Kv.Client;
 
 /// <summary>Client of a KvActors or etcd v3 cluster. It is thread-safe, and one instance per process is enough.</summary>
 /// <remarks>
-/// Calls throw <see cref="KvException"/> or a derived type when they are refused or not answered, and <see cref="OperationCanceledException"/> when they are cancelled.
-/// In unit tests, override the methods that the tested code calls, in a derived class or with a mocking library. <see cref="KvModelFactory"/> creates results.
+/// Calls throw <see cref="KvException"/> or a derived type when they are refused or not answered, and
+/// <see cref="OperationCanceledException"/> when they are cancelled. In unit tests, override the methods that the tested code calls, in a derived class
+/// or with a mocking library. <see cref="KvModelFactory"/> creates results.
 /// </remarks>
 /// <example><code>
 /// await using var kv = new KvClient("http://localhost:2379");
@@ -61,7 +62,8 @@ public class KvClient : IAsyncDisposable, IDisposable
     internal KvConnection Connection => _connection ?? throw StandIn.Exception(nameof(KvClient));
 
     /// <summary>Reads a key; null if it does not exist. The result includes every write acknowledged before the call.</summary>
-    public virtual Task<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default) => GetAsync(key, KvReadOptions.Default, cancellationToken);
+    public virtual Task<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        GetAsync(key, KvReadOptions.Default, cancellationToken);
 
     /// <summary>Reads a key with options; null if it does not exist.</summary>
     /// <exception cref="KvCompactedException">The requested revision has been compacted.</exception>
@@ -109,8 +111,11 @@ public class KvClient : IAsyncDisposable, IDisposable
 
     /// <summary>Writes a key.</summary>
     /// <returns>The revision of the write.</returns>
-    /// <exception cref="KvUnavailableException">No member answered. <see cref="KvUnavailableException.MayBeApplied"/> says whether the key may have been written.</exception>
-    public virtual Task<long> PutAsync(KvBytes key, KvBytes value, CancellationToken cancellationToken = default) => PutAsync(key, value, null, cancellationToken);
+    /// <exception cref="KvUnavailableException">
+    /// No member answered. <see cref="KvUnavailableException.MayBeApplied"/> says whether the key may have been written.
+    /// </exception>
+    public virtual Task<long> PutAsync(KvBytes key, KvBytes value, CancellationToken cancellationToken = default) =>
+        PutAsync(key, value, null, cancellationToken);
 
     /// <summary>Writes a key that is deleted when a lease ends.</summary>
     /// <inheritdoc cref="PutAsync(KvBytes, KvBytes, CancellationToken)"/>
@@ -118,7 +123,6 @@ public class KvClient : IAsyncDisposable, IDisposable
         (await Connection.CallAsync(Rpcs.Put, KvOperation.PutRequestOf(key, value, lease), cancellationToken).ConfigureAwait(false)).Header.Revision;
 
     /// <summary>Writes a key if it has not changed since it was read.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="value">Its new value.</param>
     /// <param name="seenRevision"><see cref="KvEntry.ModRevision"/> as it was read; 0 if there was no such key.</param>
     /// <param name="cancellationToken">Cancels the call; the write may still be applied.</param>
@@ -133,7 +137,8 @@ public class KvClient : IAsyncDisposable, IDisposable
     /// </code></example>
     public virtual async Task<long?> TryPutAsync(KvBytes key, KvBytes value, long seenRevision, CancellationToken cancellationToken = default)
     {
-        var result = await Transaction().If(KvCondition.ModRevision(key).EqualTo(seenRevision)).Then(KvOperation.Put(key, value)).CommitAsync(cancellationToken).ConfigureAwait(false);
+        var result = await Transaction().If(KvCondition.ModRevision(key).EqualTo(seenRevision))
+            .Then(KvOperation.Put(key, value)).CommitAsync(cancellationToken).ConfigureAwait(false);
         return result.Succeeded ? result.Revision : null;
     }
 
@@ -148,7 +153,9 @@ public class KvClient : IAsyncDisposable, IDisposable
     /// <summary>Begins a transaction. <see cref="KvTransaction.CommitAsync"/> executes it.</summary>
     public virtual KvTransaction Transaction() => new(Connection, _session);
 
-    /// <summary>Watches a key or a range. The watch survives lost connections and restarts of servers. It ends only when it is cancelled or the user lacks permission.</summary>
+    /// <summary>
+    /// Watches a key or a range. The watch survives lost connections and restarts of servers. It ends only when it is cancelled or the user lacks permission.
+    /// </summary>
     /// <remarks>
     /// It begins with the first <c>MoveNextAsync</c>. To miss no change, start with the current content (<see cref="KvWatchOptions.IncludeExisting"/>)
     /// or after a revision that you have read. If changes are compacted while the client is disconnected, the watch sends the whole range again, after an
@@ -160,7 +167,8 @@ public class KvClient : IAsyncDisposable, IDisposable
     ///     Console.WriteLine($"{change.Kind} {change.Key} {change.Value}");
     /// }
     /// </code></example>
-    public virtual async IAsyncEnumerable<KvEvent> WatchAsync(KvRange range, KvWatchOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public virtual async IAsyncEnumerable<KvEvent> WatchAsync(
+        KvRange range, KvWatchOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await foreach (var batch in WatchBatchesAsync(range, options, cancellationToken).ConfigureAwait(false))
         {
@@ -177,13 +185,14 @@ public class KvClient : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Watches like <see cref="WatchAsync"/>, but returns batches: all changes of a transaction are in the same batch.</summary>
-    public virtual IAsyncEnumerable<KvEventBatch> WatchBatchesAsync(KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+    public virtual IAsyncEnumerable<KvEventBatch> WatchBatchesAsync(
+        KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
         new Watcher(Connection, range, options ?? KvWatchOptions.Default).RunAsync(cancellationToken);
 
     /// <summary>Creates a lease that is renewed automatically until you dispose of it.</summary>
     /// <param name="ttl">Time until the lease ends if this process crashes; whole seconds, at least 2 with default server settings.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    public virtual Task<KvLease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) => KvLease.GrantAsync(Connection, ttl, cancellationToken);
+    public virtual Task<KvLease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
+        KvLease.GrantAsync(Connection, ttl, cancellationToken);
 
     /// <summary>Revokes a lease, including those of other clients, and deletes its keys.</summary>
     /// <exception cref="KvLeaseNotFoundException">It has already ended.</exception>

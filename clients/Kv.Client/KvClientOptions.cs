@@ -37,12 +37,14 @@ public sealed class KvClientOptions
     /// <summary>Timeout of a call, including all retries. <c>Timeout.InfiniteTimeSpan</c> for none.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Prefix of the keys in which <see cref="KvTransaction.CommitOnceAsync"/> records what was applied. The user needs permission to read and write them.</summary>
+    /// <summary>
+    /// Prefix of the keys in which <see cref="KvTransaction.CommitOnceAsync"/> records what was applied. The user needs permission to read and write them.
+    /// </summary>
     public string MarkerPrefix { get; set; } = "kv-client/";
 
     /// <summary>
-    /// PEM file with the trusted authorities for the servers' certificates; null for those of the operating system. An intermediate authority is enough. The file is read again for
-    /// each connection.
+    /// PEM file with the trusted authorities for the servers' certificates; null for those of the operating system. An intermediate
+    /// authority is enough. The file is read again for each connection.
     /// </summary>
     public string? CertificateAuthorityFile { get; set; }
 
@@ -58,7 +60,10 @@ public sealed class KvClientOptions
     /// <summary>Password of the key, or of a PKCS#12 file; null for none.</summary>
     public string? CertificatePassword { get; set; }
 
-    /// <summary>Changes the options of each TLS handshake, after the settings above have been applied. Use it for certificates from other sources, TLS versions or custom validation.</summary>
+    /// <summary>
+    /// Changes the options of each TLS handshake, after the settings above have been applied. Use it for certificates from other
+    /// sources, TLS versions or custom validation.
+    /// </summary>
     /// <example><code>
     /// // A certificate from a store, with its key there:
     /// using var store = new X509Store(StoreName.My, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
@@ -76,7 +81,8 @@ public sealed class KvClientOptions
     /// <summary>Whether other options would make no difference to a running client. <see cref="MarkerPrefix"/> is only read at the start.</summary>
     internal bool IsSameAs(KvClientOptions other) => Endpoints.SequenceEqual(other.Endpoints, StringComparer.Ordinal)
         && (User, Password, Timeout) == (other.User, other.Password, other.Timeout)
-        && (CertificateAuthorityFile, CertificateFile, KeyFile, CertificatePassword) == (other.CertificateAuthorityFile, other.CertificateFile, other.KeyFile, other.CertificatePassword);
+        && (CertificateAuthorityFile, CertificateFile, KeyFile, CertificatePassword) == (
+            other.CertificateAuthorityFile, other.CertificateFile, other.KeyFile, other.CertificatePassword);
 
     /// <summary>Name of the setting that has the endpoints, for messages.</summary>
     private string _source = $"{nameof(KvClientOptions)}.{nameof(Endpoints)}";

@@ -28,7 +28,8 @@ public sealed class KvEntryList : IReadOnlyList<KvEntry>
         }
     }
 
-    internal KvEntryList(KvEntry[] entries, long revision, long total, bool hasMore) => (_entries, Revision, TotalCount, HasMore) = (entries, revision, total, hasMore);
+    internal KvEntryList(KvEntry[] entries, long revision, long total, bool hasMore) =>
+        (_entries, Revision, TotalCount, HasMore) = (entries, revision, total, hasMore);
 
     /// <summary>The store's revision at the time of the read. A watch that starts at the next one misses no change.</summary>
     public long Revision { get; }

@@ -17,11 +17,14 @@ namespace Kv.Client;
 public sealed class KvEvent
 {
     internal KvEvent(Event proto)
-        : this(proto.Type == Event.Types.EventType.Put ? KvEventKind.Put : KvEventKind.Delete, new KvEntry(proto.Kv), proto.Kv.ModRevision, proto.PrevKv is null ? null : new KvEntry(proto.PrevKv))
+        : this(
+            proto.Type == Event.Types.EventType.Put ? KvEventKind.Put : KvEventKind.Delete, new KvEntry(proto.Kv),
+            proto.Kv.ModRevision, proto.PrevKv is null ? null : new KvEntry(proto.PrevKv))
     {
     }
 
-    internal KvEvent(KvEventKind kind, KvEntry entry, long revision, KvEntry? previous = null) => (Kind, Entry, Revision, Previous) = (kind, entry, revision, previous);
+    internal KvEvent(KvEventKind kind, KvEntry entry, long revision, KvEntry? previous = null) =>
+        (Kind, Entry, Revision, Previous) = (kind, entry, revision, previous);
 
     /// <summary>A put, a delete or a reset.</summary>
     public KvEventKind Kind { get; }

@@ -25,7 +25,6 @@ namespace Kv.Client;
 public class KvException : Exception
 {
     /// <summary>Creates an exception, for tests of error handling.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="innerException">The cause. An exception of gRPC provides the server's status and text.</param>
     public KvException(string message, Exception? innerException = null)
         : this(message, innerException, StatusCode.Unknown)
@@ -44,10 +43,10 @@ public class KvException : Exception
 }
 
 /// <summary>No endpoint answered in time, or the cluster has no leader.</summary>
-/// <param name="message">The message.</param>
 /// <param name="mayBeApplied">Whether the change may have been applied.</param>
 /// <param name="innerException">The cause.</param>
-public sealed class KvUnavailableException(string message, bool mayBeApplied, Exception? innerException = null) : KvException(message, innerException, StatusCode.Unavailable)
+public sealed class KvUnavailableException(string message, bool mayBeApplied, Exception? innerException = null)
+    : KvException(message, innerException, StatusCode.Unavailable)
 {
     /// <summary>Whether the change may have been applied, with only the answer lost. Read before you write again.</summary>
     public bool MayBeApplied { get; } = mayBeApplied;
@@ -63,7 +62,8 @@ public sealed class KvLeaseNotFoundException(string message, Exception? innerExc
 
 /// <summary>The server does not know the user, or the user lacks permission.</summary>
 /// <inheritdoc cref="KvException(string, Exception)" path="/param"/>
-public sealed class KvAccessDeniedException(string message, Exception? innerException = null) : KvException(message, innerException, StatusCode.PermissionDenied);
+public sealed class KvAccessDeniedException(string message, Exception? innerException = null)
+    : KvException(message, innerException, StatusCode.PermissionDenied);
 
 /// <summary>The store has reached its quota and only accepts deletes.</summary>
 /// <inheritdoc cref="KvException(string, Exception)" path="/param"/>

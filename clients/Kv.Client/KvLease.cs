@@ -164,11 +164,13 @@ public sealed class KvLease : IAsyncDisposable
     /// <returns>The remaining seconds; 0 if the lease has ended.</returns>
     private async Task<long> RenewOnceAsync(KvConnection connection, CancellationToken cancellationToken)
     {
-        using var stream = await connection.OpenAsync(Rpcs.KeepAlive, new LeaseKeepAliveRequest { ID = Id }, _counted / 3, cancellationToken).ConfigureAwait(false);
+        using var stream = await connection.OpenAsync(
+            Rpcs.KeepAlive, new LeaseKeepAliveRequest { ID = Id }, _counted / 3, cancellationToken).ConfigureAwait(false);
         try
         {
             stream.CompleteRequest();
-            var answer = await stream.ReadAsync().ConfigureAwait(false) ?? throw new RpcException(new Status(StatusCode.Unavailable, "the server ended the stream without an answer"));
+            var answer = await stream.ReadAsync().ConfigureAwait(false)
+                ?? throw new RpcException(new Status(StatusCode.Unavailable, "the server ended the stream without an answer"));
             await stream.ReadAsync().ConfigureAwait(false);      // read to the end, because an unfinished stream would be reset
             connection.Answered(stream);
             return answer.TTL;

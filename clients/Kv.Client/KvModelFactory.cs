@@ -33,24 +33,22 @@ namespace Kv.Client;
 public static class KvModelFactory
 {
     /// <summary>Creates an entry.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value.</param>
     /// <param name="modRevision">Revision of the last change.</param>
     /// <param name="createRevision">Revision at which the key was created; 0 for that of the last change.</param>
     /// <param name="version">Number of writes.</param>
     /// <param name="leaseId">The lease; 0 for none.</param>
-    public static KvEntry Entry(KvBytes key, KvBytes value, long modRevision = 1, long createRevision = 0, long version = 1, long leaseId = 0) => new(new KeyValue
-    {
-        Key = key.ToProto(),
-        Value = value.ToProto(),
-        ModRevision = modRevision,
-        CreateRevision = createRevision == 0 ? modRevision : createRevision,
-        Version = version,
-        Lease = leaseId,
-    });
+    public static KvEntry Entry(KvBytes key, KvBytes value, long modRevision = 1, long createRevision = 0, long version = 1, long leaseId = 0) =>
+        new(new KeyValue
+        {
+            Key = key.ToProto(),
+            Value = value.ToProto(),
+            ModRevision = modRevision,
+            CreateRevision = createRevision == 0 ? modRevision : createRevision,
+            Version = version,
+            Lease = leaseId,
+        });
 
     /// <summary>Creates the result of a read.</summary>
-    /// <param name="entries">The entries.</param>
     /// <param name="revision">The store's revision.</param>
     /// <param name="totalCount">Number of entries in the range, if a limit excluded some; 0 for the number of <paramref name="entries"/>.</param>
     public static KvEntryList EntryList(IEnumerable<KvEntry> entries, long revision = 1, long totalCount = 0)
@@ -82,7 +80,8 @@ public static class KvModelFactory
     /// <param name="succeeded">Whether all conditions were true.</param>
     /// <param name="results">The results of its operations.</param>
     /// <param name="revision">The store's revision after it.</param>
-    public static KvTransactionResult TransactionResult(bool succeeded, IEnumerable<KvOperationResult>? results = null, long revision = 1) => new(succeeded, [.. results ?? []], revision);
+    public static KvTransactionResult TransactionResult(bool succeeded, IEnumerable<KvOperationResult>? results = null, long revision = 1) =>
+        new(succeeded, [.. results ?? []], revision);
 
     /// <summary>Creates the result of an operation.</summary>
     /// <param name="entries">The entries that were read, or those before a change.</param>
@@ -92,7 +91,6 @@ public static class KvModelFactory
         new(EntryList(entries ?? []), deleted, nested);
 
     /// <summary>Creates a lease without a server.</summary>
-    /// <param name="id">Its id.</param>
     /// <param name="ttl">Its TTL; 10 s if not given.</param>
     /// <param name="lost">Cancel this to lose the lease.</param>
     /// <example><code>
@@ -105,13 +103,10 @@ public static class KvModelFactory
 
     /// <summary>Creates a lock or leadership that is held as long as a lease.</summary>
     /// <param name="key">The holder's key.</param>
-    /// <param name="fencingToken">The fencing token.</param>
-    /// <param name="lease">The lease.</param>
     public static KvLockHandle LockHandle(KvBytes key, long fencingToken, KvLease lease) => new(lease, key, fencingToken);
 
     /// <summary>Creates a group membership that lasts as long as a lease.</summary>
     /// <param name="key">The member's key.</param>
     /// <param name="number">The member's number.</param>
-    /// <param name="lease">The lease.</param>
     public static KvMembership Membership(KvBytes key, long number, KvLease lease) => new(lease, key, number);
 }

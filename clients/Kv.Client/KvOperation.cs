@@ -23,7 +23,6 @@ public sealed class KvOperation
         new(new RequestOp { RequestRange = (options ?? KvReadOptions.Default).ToRequest(keys) });
 
     /// <summary>Writes a key.</summary>
-    /// <param name="key">The key.</param>
     /// <param name="value">Its new value.</param>
     /// <param name="lease">The lease that the key belongs to; null for none.</param>
     /// <param name="returnPrevious">Whether the result contains the previous entry.</param>
@@ -31,10 +30,13 @@ public sealed class KvOperation
         new(new RequestOp { RequestPut = PutRequestOf(key, value, lease, returnPrevious) });
 
     /// <summary>Deletes a key or a range.</summary>
-    /// <param name="keys">The keys.</param>
     /// <param name="returnPrevious">Whether the result contains the deleted entries.</param>
     public static KvOperation Delete(KvRange keys, bool returnPrevious = false) =>
-        new(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = keys.Start.ToProto(), RangeEnd = keys.End.ToProto(), PrevKv = returnPrevious } });
+        new(
+            new RequestOp
+            {
+                RequestDeleteRange = new DeleteRangeRequest { Key = keys.Start.ToProto(), RangeEnd = keys.End.ToProto(), PrevKv = returnPrevious },
+            });
 
     /// <summary>Executes a nested transaction.</summary>
     public static KvOperation Nested(KvTransaction transaction)

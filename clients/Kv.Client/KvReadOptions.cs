@@ -17,7 +17,9 @@ public sealed record KvReadOptions
     /// <summary>Revision to read; 0 for the current one.</summary>
     public long Revision { get; init; }
 
-    /// <summary>Reads the state of the answering member, which is faster but may be slightly outdated. By default a read includes every write acknowledged before it.</summary>
+    /// <summary>
+    /// Reads the state of the answering member, which is faster but may be slightly outdated. By default a read includes every write acknowledged before it.
+    /// </summary>
     public bool AllowStale { get; init; }
 
     /// <summary>Maximum number of entries; 0 for all.</summary>

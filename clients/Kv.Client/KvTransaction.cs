@@ -5,7 +5,9 @@ using Kv.Client.Sessions;
 
 namespace Kv.Client;
 
-/// <summary>Several reads and changes that are applied atomically: those of <see cref="Then"/> if all conditions are true, otherwise those of <see cref="Else"/>.</summary>
+/// <summary>
+/// Several reads and changes that are applied atomically: those of <see cref="Then"/> if all conditions are true, otherwise those of <see cref="Else"/>.
+/// </summary>
 /// <example><code>
 /// var result = await kv.Transaction()
 ///     .If(KvCondition.Missing("leader"))
@@ -21,7 +23,10 @@ public class KvTransaction
 
     internal KvTransaction(KvConnection connection, WriteSession? session) => (_connection, _session) = (connection, session);
 
-    /// <summary>Creates a mock for unit tests, which overrides <see cref="CommitAsync"/> or <see cref="CommitOnceAsync"/>. <see cref="ToString"/> describes the transaction.</summary>
+    /// <summary>
+    /// Creates a mock for unit tests, which overrides <see cref="CommitAsync"/> or <see cref="CommitOnceAsync"/>.
+    /// <see cref="ToString"/> describes the transaction.
+    /// </summary>
     protected KvTransaction()
     {
     }
@@ -46,19 +51,27 @@ public class KvTransaction
     public KvTransaction Else(params ReadOnlySpan<KvOperation> operations) => Add(Request.Failure, operations);
 
     /// <summary>Executes the transaction.</summary>
-    /// <exception cref="KvException">It was refused, or no member answered; <see cref="KvUnavailableException.MayBeApplied"/> says whether it may have been applied.</exception>
+    /// <exception cref="KvException">
+    /// It was refused, or no member answered; <see cref="KvUnavailableException.MayBeApplied"/> says whether it may have been applied.
+    /// </exception>
     public virtual Task<KvTransactionResult> CommitAsync(CancellationToken cancellationToken = default) => SendAsync(Rpcs.Txn, cancellationToken);
 
-    /// <summary>Executes the transaction exactly once. It is retried until the outcome is known, even when answers are lost, the leader changes or servers restart.</summary>
+    /// <summary>
+    /// Executes the transaction exactly once. It is retried until the outcome is known, even when answers are lost, the leader changes or servers restart.
+    /// </summary>
     /// <remarks>
-    /// It writes an additional key under the client's own lease (<see cref="KvClientOptions.MarkerPrefix"/>). It does not return the results of its operations: read them afterwards.
+    /// It writes an additional key under the client's own lease (<see cref="KvClientOptions.MarkerPrefix"/>). It does not return the
+    /// results of its operations: read them afterwards.
     /// </remarks>
     /// <param name="cancellationToken">Cancels the call; the transaction may still be applied.</param>
-    /// <exception cref="KvUnavailableException">No server answered for a minute; <see cref="KvUnavailableException.MayBeApplied"/> says whether it may have been applied.</exception>
+    /// <exception cref="KvUnavailableException">
+    /// No server answered for a minute; <see cref="KvUnavailableException.MayBeApplied"/> says whether it may have been applied.
+    /// </exception>
     /// <example><code>
     /// await kv.Transaction().Then(KvOperation.Put("orders/17", "paid")).CommitOnceAsync();
     /// </code></example>
-    public virtual Task<KvOutcome> CommitOnceAsync(CancellationToken cancellationToken = default) => (_session ?? throw StandIn.Exception(nameof(KvTransaction))).CommitAsync(Request, cancellationToken);
+    public virtual Task<KvOutcome> CommitOnceAsync(CancellationToken cancellationToken = default) =>
+        (_session ?? throw StandIn.Exception(nameof(KvTransaction))).CommitAsync(Request, cancellationToken);
 
     /// <summary>Executes the transaction and retries it when the answer is lost, for transactions whose conditions make a repetition harmless.</summary>
     internal Task<KvTransactionResult> CommitRepeatablyAsync(CancellationToken cancellationToken) =>

@@ -20,9 +20,11 @@ public sealed class KvTransactionResult : IReadOnlyList<KvOperationResult>
     private readonly RepeatedField<ResponseOp> _responses;
 
     internal KvTransactionResult(TxnResponse response, long revision) =>
-        (Succeeded, _results, _responses, Revision) = (response.Succeeded, response.Responses.Count == 0 ? [] : new KvOperationResult?[response.Responses.Count], response.Responses, revision);
+        (Succeeded, _results, _responses, Revision) =
+            (response.Succeeded, response.Responses.Count == 0 ? [] : new KvOperationResult?[response.Responses.Count], response.Responses, revision);
 
-    internal KvTransactionResult(bool succeeded, KvOperationResult[] results, long revision) => (Succeeded, _results, _responses, Revision) = (succeeded, results, [], revision);
+    internal KvTransactionResult(bool succeeded, KvOperationResult[] results, long revision) =>
+        (Succeeded, _results, _responses, Revision) = (succeeded, results, [], revision);
 
     /// <summary>Whether all conditions were true, so that the operations of <see cref="KvTransaction.Then"/> were executed.</summary>
     public bool Succeeded { get; }

@@ -15,7 +15,9 @@ public sealed record KvWatchOptions
     /// <summary>The first revision to report, such as the one after <see cref="KvEntryList.Revision"/>; 0 for changes from now on.</summary>
     public long FromRevision { get; init; }
 
-    /// <summary>First sends the current content of the range, as after a <see cref="KvEventKind.Reset"/>, then the changes. No change is missed in between.</summary>
+    /// <summary>
+    /// First sends the current content of the range, as after a <see cref="KvEventKind.Reset"/>, then the changes. No change is missed in between.
+    /// </summary>
     public bool IncludeExisting { get; init; }
 
     /// <summary>Includes the previous entry in each event.</summary>

@@ -17,7 +17,8 @@ public sealed class AuditTrail : ReceiveActor
     /// <summary>Resumes at the end of the trail.</summary>
     public AuditTrail(KvContext kv)
     {
-        ReceiveAsync<KvChanges>(changes => WriteAsync(changes.Revision, string.Join('\n', changes.Items.Select(static change => $"{change} (was {change.Previous?.Value})"))));
+        ReceiveAsync<KvChanges>(changes =>
+            WriteAsync(changes.Revision, string.Join('\n', changes.Items.Select(static change => $"{change} (was {change.Previous?.Value})"))));
         ReceiveAsync<KvCompacted>(gap => WriteAsync(gap.State.Revision, $"changes from {gap.From} on were compacted before they could be written down"));
         kv.Subscribe(Self, KeyRange.Prefix("config/"), from: kv.State.Last(_trail) is { } last ? RevisionOf(last) + 1 : 1);
 

@@ -40,7 +40,8 @@ public sealed class ChangeCounter : ReceiveActor
         });
         ReceiveAsync<KvChanges>(changes => CountAsync(changes.Revision, changes.Items.Select(static change => change.Key)));
         // Compacted changes count as one change for each key that still exists.
-        ReceiveAsync<KvCompacted>(gap => CountAsync(gap.State.Revision, gap.State.Range(_stock).Where(entry => entry.ModRevision >= gap.From).Select(static entry => entry.Key)));
+        ReceiveAsync<KvCompacted>(gap =>
+            CountAsync(gap.State.Revision, gap.State.Range(_stock).Where(entry => entry.ModRevision >= gap.From).Select(static entry => entry.Key)));
         Receive<Status.Failure>(static failed => throw failed.Cause);
         kv.ReadAsync().PipeTo(Self);
 

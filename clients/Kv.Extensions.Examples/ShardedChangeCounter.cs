@@ -49,7 +49,8 @@ public sealed class ShardedChangeCounter : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <inheritdoc/>
-    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Stop);      // the Terminated handler restarts it if the shard still belongs here
+    // The Terminated handler restarts it if the shard still belongs here.
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Stop);
 
     /// <summary>Starts the shards that this member now owns, and stops those that it no longer owns.</summary>
     private void Share()

@@ -41,7 +41,9 @@ public sealed class Webhook : ReceiveActor
 
             await kv.CommitAsync(new KvTxn().Put(Position, Text(gap.State.Revision)));
         });
-        kv.Subscribe(Self, KeyRange.Prefix("orders/"), from: kv.State.Get(Position) is { } position ? long.Parse(position.Value.ToString(), CultureInfo.InvariantCulture) + 1 : 1);
+        kv.Subscribe(
+            Self, KeyRange.Prefix("orders/"),
+            from: kv.State.Get(Position) is { } position ? long.Parse(position.Value.ToString(), CultureInfo.InvariantCulture) + 1 : 1);
 
         async Task PostAsync(Order order)
         {

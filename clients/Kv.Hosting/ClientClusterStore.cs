@@ -36,7 +36,8 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
     });
 
     /// <inheritdoc/>
-    public Task<IClusterLease> GrantAsync(TimeSpan ttl) => AskAsync<IClusterLease>(async () => new ClientLease(await KvLease.GrantAsync(_kv.Connection, ttl, _ended.Token, renewals: 6).ConfigureAwait(false)));
+    public Task<IClusterLease> GrantAsync(TimeSpan ttl) =>
+        AskAsync<IClusterLease>(async () => new ClientLease(await KvLease.GrantAsync(_kv.Connection, ttl, _ended.Token, renewals: 6).ConfigureAwait(false)));
 
     /// <inheritdoc/>
     public Task<long> WriteAsync(ClusterWrite write) => AskAsync(async () =>

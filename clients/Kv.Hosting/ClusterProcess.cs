@@ -35,14 +35,16 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         _options = options;
         _address = Uri.TryCreate(options.Address, UriKind.Absolute, out var address) && address is { Scheme: "http" or "https", AbsolutePath: "/" }
             ? address
-            : throw new InvalidDataException($"{nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)} is \"{options.Address}\": it must be http://HOST:PORT or https://HOST:PORT");
+            : throw new InvalidDataException(
+                $"{nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)} is \"{options.Address}\": it must be http://HOST:PORT or https://HOST:PORT");
         _settings = KvSettings.Read(ConfigurationFactory.ParseString(HoconOverlay.Lists(
                 ("kv.peer.listen-urls", [ListenUrl()]), ("kv.peer.advertise-urls", [options.Address]), ("kv.akka.nodes", options.Nodes))
             + HoconOverlay.Text("kv.peer.tls.cert-file", options.CertificateFile)
             + HoconOverlay.Text("kv.peer.tls.key-file", options.KeyFile)
             + HoconOverlay.Text("kv.peer.tls.trusted-ca-file", options.CertificateAuthorityFile)).WithFallback(ReferenceConfig.Load()));
         _trusted = new TrustedSenders(_settings.Akka.Nodes, _nodes.Has);
-        _network = new PeerNetwork(_settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
+        _network = new PeerNetwork(
+            _settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
         Cluster = new EmbeddedCluster(this, _settings.MaxPeerMessageBytes, _settings.Akka.Lease);
     }
 
@@ -91,7 +93,9 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         }
         catch (IOException refused) when (_address.Scheme == "https" && refused.InnerException?.GetBaseException() is HttpIOException)
         {
-            throw new IOException($"{url} ended the connection: it seems to refuse this process's certificate ({nameof(KvClusterOptions)}.{nameof(KvClusterOptions.CertificateFile)})", refused);
+            throw new IOException(
+                $"{url} ended the connection: "
+                    + $"it seems to refuse this process's certificate ({nameof(KvClusterOptions)}.{nameof(KvClusterOptions.CertificateFile)})", refused);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -110,7 +114,8 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     public string? WhyNot(PeerStreamHead head) => head.Kind != PeerStreamKind.Akka ? "this process has no copy of the store" : _trusted.WhyNot(head);
 
     /// <inheritdoc/>
-    public Task ServeAsync(PeerStreamHead head, Stream stream, string remote, CancellationToken ended) => Volatile.Read(ref _serve)?.Invoke(stream, ended) ?? Task.CompletedTask;
+    public Task ServeAsync(PeerStreamHead head, Stream stream, string remote, CancellationToken ended) =>
+        Volatile.Read(ref _serve)?.Invoke(stream, ended) ?? Task.CompletedTask;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

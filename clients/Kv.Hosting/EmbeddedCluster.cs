@@ -34,21 +34,27 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
         var settings = AkkaCluster.Get(system).Settings;
         if (settings.DowningProviderType != typeof(StoreDowning))
         {
-            throw new MisconfiguredException($"The store decides who is in the Akka cluster: leave {settings.DowningProviderType.Name} out (akka.cluster.downing-provider-class, or SplitBrainResolver in the options of WithClustering).");
+            throw new MisconfiguredException(
+                $"The store decides who is in the Akka cluster: leave {settings.DowningProviderType.Name} out (akka.cluster.downing-provider-class, "
+                    + "or SplitBrainResolver in the options of WithClustering).");
         }
 
         if (!settings.SeedNodes.IsEmpty)
         {
-            throw new MisconfiguredException("The store knows the nodes of the Akka cluster: leave the seed nodes out (akka.cluster.seed-nodes, or SeedNodes in the options of WithClustering).");
+            throw new MisconfiguredException(
+                "The store knows the nodes of the Akka cluster: leave the seed nodes out (akka.cluster.seed-nodes, "
+                    + "or SeedNodes in the options of WithClustering).");
         }
 
         if (name is not null && name != system.Name)
         {
-            throw new MisconfiguredException($"kv.akka.system is {name}, and this actor system is named {system.Name}: all systems of an Akka cluster have one name.");
+            throw new MisconfiguredException(
+                $"kv.akka.system is {name}, and this actor system is named {system.Name}: all systems of an Akka cluster have one name.");
         }
 
         // A node can only rejoin as a new process. A failure exit code makes the service manager restart it.
-        _ = Policy.Left.Task.ContinueWith(static _ => Environment.ExitCode = 1, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        _ = Policy.Left.Task.ContinueWith(
+            static _ => Environment.ExitCode = 1, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     /// <summary>Waits until the actor system has terminated, then notifies the other nodes.</summary>

@@ -15,9 +15,10 @@ public static class KvClusterHostingExtensions
 {
     /// <summary>Joins the members' Akka cluster (<c>kv.akka.cluster = on</c>) as a node without a copy of the store.</summary>
     /// <remarks>
-    /// The actor system has the same name as the members' (<c>kv.akka.system</c>). Roles, sharding and singletons come from Akka.Cluster.Hosting, without seed nodes and split brain resolver. If the
-    /// process cannot reach the store for a few seconds, its actors stop and it ends with exit code 1, so that its service manager starts it again.
-    /// Persistent actors keep their events in the store, as those in the members do, unless the application names another journal.
+    /// The actor system has the same name as the members' (<c>kv.akka.system</c>). Roles, sharding and singletons come from Akka.Cluster.Hosting, without
+    /// seed nodes and split brain resolver. If the process cannot reach the store for a few seconds, its actors stop and it ends with exit code 1, so
+    /// that its service manager starts it again. Persistent actors keep their events in the store, as those in the members do, unless
+    /// the application names another journal.
     /// </remarks>
     /// <param name="akka">The actor system's builder.</param>
     /// <param name="endpoints">Client URLs of members; see <see cref="KvClusterOptions.Endpoints"/>.</param>
@@ -26,9 +27,13 @@ public static class KvClusterHostingExtensions
     ///     .WithKvCluster("http://localhost:2379")
     ///     .WithActors((system, _) => Akka.Cluster.Cluster.Get(system).RegisterOnMemberUp(() => Console.WriteLine("joined"))));
     /// </code></example>
-    public static AkkaConfigurationBuilder WithKvCluster(this AkkaConfigurationBuilder akka, params string[] endpoints) => akka.WithKvCluster(new KvClusterOptions { Endpoints = endpoints });
+    public static AkkaConfigurationBuilder WithKvCluster(this AkkaConfigurationBuilder akka, params string[] endpoints) =>
+        akka.WithKvCluster(new KvClusterOptions { Endpoints = endpoints });
 
-    /// <summary>Joins the members' Akka cluster with an address and certificates of its own. Otherwise as <see cref="WithKvCluster(AkkaConfigurationBuilder, string[])"/>.</summary>
+    /// <summary>
+    /// Joins the members' Akka cluster with an address and certificates of its own. Otherwise as
+    /// <see cref="WithKvCluster(AkkaConfigurationBuilder, string[])"/>.
+    /// </summary>
     /// <param name="akka">The actor system's builder.</param>
     /// <param name="options">Addresses and certificates.</param>
     /// <exception cref="InvalidDataException">An option is invalid; the message names it.</exception>
@@ -38,7 +43,8 @@ public static class KvClusterHostingExtensions
         ArgumentNullException.ThrowIfNull(options);
         var process = new ClusterProcess(options);
         process.Cluster.AddTo(akka);
-        akka.AddHocon(ConfigurationFactory.ParseString(KvHostingExtensions.Plugins(options.Endpoints)), HoconAddMode.Append);          // the application may name other plug-ins
+        // The application may name other plug-ins.
+        akka.AddHocon(ConfigurationFactory.ParseString(KvHostingExtensions.Plugins(options.Endpoints)), HoconAddMode.Append);
         return akka.StartActors(new ActorStarter((system, _) =>
         {
             var services = DependencyResolver.For(system).Resolver;

@@ -8,11 +8,14 @@ namespace Kv.Hosting;
 /// <summary>Serves the member in an application's actor system through the application's own web server.</summary>
 public static class KvEndpointExtensions
 {
-    /// <summary>Maps the API of the member that <see cref="KvNodeHostingExtensions.WithKvNode"/> adds: gRPC, JSON under <c>/v3/</c>, <c>/health</c>, <c>/metrics</c> and <c>/version</c>.</summary>
+    /// <summary>
+    /// Maps the API of the member that <see cref="KvNodeHostingExtensions.WithKvNode"/> adds: gRPC, JSON under <c>/v3/</c>,
+    /// <c>/health</c>, <c>/metrics</c> and <c>/version</c>.
+    /// </summary>
     /// <remarks>
-    /// The member then opens no listener for clients; the application provides addresses, TLS and middleware. gRPC needs HTTP/2, which Kestrel serves without TLS only on a separate port
-    /// (<c>Protocols = HttpProtocols.Http2</c>). With <c>kv.client.tls.client-cert-auth</c> the common name of an accepted client certificate is the user name.
-    /// If the application has a page at one of these paths, it replaces the member's.
+    /// The member then opens no listener for clients; the application provides addresses, TLS and middleware. gRPC needs HTTP/2, which Kestrel serves
+    /// without TLS only on a separate port (<c>Protocols = HttpProtocols.Http2</c>). With <c>kv.client.tls.client-cert-auth</c> the common name of an
+    /// accepted client certificate is the user name. If the application has a page at one of these paths, it replaces the member's.
     /// </remarks>
     /// <example><code>
     /// var web = WebApplication.CreateBuilder();
@@ -29,6 +32,8 @@ public static class KvEndpointExtensions
         var akka = endpoints.ServiceProvider.GetService<AkkaConfigurationBuilder>();
         return akka is not null && EmbeddedMember.Of(akka) is { } member
             ? member.Map(endpoints)
-            : throw new InvalidOperationException("There is no member to serve: add one with builder.Services.AddAkka(\"NAME\", akka => akka.WithKvNode(\"…\")) before the application is built.");
+            : throw new InvalidOperationException(
+                "There is no member to serve: add one with builder.Services.AddAkka(\"NAME\", "
+                    + "akka => akka.WithKvNode(\"…\")) before the application is built.");
     }
 }

@@ -6,9 +6,13 @@ namespace Kv.Hosting;
 /// <summary>Adds a member of the service to an application's own actor system.</summary>
 public static class KvNodeHostingExtensions
 {
-    /// <summary>Adds a member. It starts with the actor system and stops before it. It serves etcd clients at <c>kv.client.listen-urls</c>, and the application's actors can use it.</summary>
+    /// <summary>
+    /// Adds a member. It starts with the actor system and stops before it. It serves etcd clients at <c>kv.client.listen-urls</c>,
+    /// and the application's actors can use it.
+    /// </summary>
     /// <remarks>
-    /// Actors that are added after it get it with <c>KvNode.Of(system)</c>. It logs to the host's loggers. The health check <c>kv-node</c> fails when the member can no longer work.
+    /// Actors that are added after it get it with <c>KvNode.Of(system)</c>. It logs to the host's loggers. The health check
+    /// <c>kv-node</c> fails when the member can no longer work.
     /// </remarks>
     /// <example><code>
     /// builder.Services.AddAkka("kv", akka => akka
@@ -26,7 +30,8 @@ public static class KvNodeHostingExtensions
         member.AddTo(akka);
         return akka.AddHocon(member.Config, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.EventPlugins, HoconAddMode.Append)              // the application may name other plug-ins
-            .StartActors(new ActorStarter((system, _) => member.StartAsync(system)))       // in the order in which they are added; startup tasks come after all actors
+                                                                                      // In the order in which they are added; startup tasks come after all actors.
+            .StartActors(new ActorStarter((system, _) => member.StartAsync(system)))
             .WithHealthCheck("kv-node", (_, _, _) => Task.FromResult(member.Check()));
     }
 }

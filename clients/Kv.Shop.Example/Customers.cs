@@ -42,7 +42,9 @@ internal sealed class Customers : IDisposable
                 _answers.TryDequeue(out _);
             }
 
-            return new(_carts.Count, _carts.Values.Sum(static cart => (long)cart.Items.Length), _answers.Count, Interlocked.Read(ref _lost), Interlocked.Read(ref _doubled));
+            return new(
+                _carts.Count, _carts.Values.Sum(static cart => (long)cart.Items.Length), _answers.Count,
+                Interlocked.Read(ref _lost), Interlocked.Read(ref _doubled));
         }
     }
 
@@ -63,11 +65,13 @@ internal sealed class Customers : IDisposable
 
     private async Task ShopAsync(int customer)
     {
-        for (var (bought, member) = (0, customer); !_closing.IsCancellationRequested; await Task.Delay(_pause, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing))
+        for (var (bought, member) = (0, customer); !_closing.IsCancellationRequested;
+            await Task.Delay(_pause, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing))
         {
             try
             {
-                using var answer = await _http.PostAsync($"{_members.UrlOf((member % MemberProcesses.Count) + 1)}/carts/customer-{customer}/item-{bought + 1}", content: null, _closing.Token);
+                using var answer = await _http.PostAsync(
+                    $"{_members.UrlOf((member % MemberProcesses.Count) + 1)}/carts/customer-{customer}/item-{bought + 1}", content: null, _closing.Token);
                 answer.EnsureSuccessStatusCode();
                 var cart = (await answer.Content.ReadFromJsonAsync<Content>(_closing.Token))!;
                 bought++;

@@ -54,7 +54,8 @@ internal sealed class MemberProcesses : IDisposable
             var program = Environment.ProcessPath!;
             string[] self = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [typeof(MemberProcesses).Assembly.Location] : [];
             _processes[number - 1]?.Dispose();
-            var process = _processes[number - 1] = Process.Start(new ProcessStartInfo(program, [.. self, $"{number}", $"{_port}", _folder.FullName]) { RedirectStandardInput = true })!;
+            var process = _processes[number - 1] = Process.Start(
+                new ProcessStartInfo(program, [.. self, $"{number}", $"{_port}", _folder.FullName]) { RedirectStandardInput = true })!;
             process.Exited += (_, _) => StartIfItLeft(number, process);
             process.EnableRaisingEvents = true;                // set last, because the process may have exited already
         }

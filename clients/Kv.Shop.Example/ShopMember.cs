@@ -32,7 +32,8 @@ internal static class ShopMember
             .WithShardRegion<Cart>("cart", id => Props.Create(() => new Cart(id)), new ByCart(), new ShardOptions { Role = "shop" }));
         var app = builder.Build();
         app.MapGet("/carts/{cart}", (string cart, IRequiredActor<Cart> carts) => carts.ActorRef.Ask<Content>(new Show(cart), _patience));
-        app.MapPost("/carts/{cart}/{item}", (string cart, string item, IRequiredActor<Cart> carts) => carts.ActorRef.Ask<Content>(new Add(cart, item), _patience));
+        app.MapPost(
+            "/carts/{cart}/{item}", (string cart, string item, IRequiredActor<Cart> carts) => carts.ActorRef.Ask<Content>(new Add(cart, item), _patience));
         await app.StartAsync();
         await Task.WhenAny(Task.Run(Console.In.ReadToEnd), app.WaitForShutdownAsync());          // it also ends when its node has to leave the Akka cluster
         await app.StopAsync();

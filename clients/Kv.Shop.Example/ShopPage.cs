@@ -45,13 +45,15 @@ internal static class ShopPage
         for (var number = 1; number <= MemberProcesses.Count; number++)
         {
             var id = members.IdOf(number);
-            page.Append($"<tr><td>{number}<td>{id?.ToString() ?? "ended"}<td>{(id is { } process ? customers.CartsOn(process) : 0)}<td>{Button(id is null ? "start" : "kill", number)}");
+            page.Append(
+                $"<tr><td>{number}<td>{id?.ToString() ?? "ended"}<td>{(id is { } process ? customers.CartsOn(process) : 0)}<td>{Button(id is null ? "start" : "kill", number)}");
         }
 
         page.Append("</table><h2>Some of them</h2><table><tr><th>Cart<th>Process<th>Items<th>The last ones");
         foreach (var cart in customers.Carts(10))
         {
-            page.Append($"<tr><td>{HtmlEncoder.Default.Encode(cart.Cart)}<td>{cart.Process}<td>{cart.Items.Length}<td>{HtmlEncoder.Default.Encode(string.Join(", ", cart.Items.TakeLast(5)))}");
+            page.Append(
+                $"<tr><td>{HtmlEncoder.Default.Encode(cart.Cart)}<td>{cart.Process}<td>{cart.Items.Length}<td>{HtmlEncoder.Default.Encode(string.Join(", ", cart.Items.TakeLast(5)))}");
         }
 
         return page.Append("</table>").ToString();

@@ -17,11 +17,13 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Io/LockHolder.cs"] = (["File"], "reads the system's list of locks"),
         ["Kv.Persistence/Io/RemovedFiles.cs"] = (["File", "Thread"], "a part of the file system above: the blocks of removed files, freed at a disk's pace"),
         ["Kv.Persistence/Io/StorageExceptions.cs"] = (["File"], "a property of that name"),
-        ["Kv.Persistence/Threading/BackgroundExecutor.cs"] = (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),
+        ["Kv.Persistence/Threading/BackgroundExecutor.cs"] =
+            (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),
         ["Kv.Persistence/GarbageCollection/FullCollection.cs"] = (["Thread"], "finds the collector's thread among those of the process"),
         ["Kv.Persistence/Threading/ThreadUsage.cs"] = (["Thread"], "the one place where a thread yields its processor, so that a test can take it over"),
         ["Kv.Persistence/Threading/KeptThreads.cs"] = (["Thread"], "the threads of long pieces of work, which the executor above hands out"),
-        ["Kv.Persistence/Plugins/CheckpointCompression.cs"] = (["Thread", "Task.Delay"], "compresses at low priority, with pauses, which no shared thread should"),
+        ["Kv.Persistence/Plugins/CheckpointCompression.cs"] =
+            (["Thread", "Task.Delay"], "compresses at low priority, with pauses, which no shared thread should"),
         ["Kv.Persistence/Wal/WalWriter.cs"] = (["Thread"], "the log's own thread: a sync blocks it and nobody else"),
         ["Kv.Persistence/Wal/WalHousekeeper.cs"] = (["Thread"], "zeroes the next segment behind the writer's back, at low priority"),
         ["Kv.Persistence/Wal/WalLog.cs"] = (["File"], "a tuple element of that name"),
@@ -42,7 +44,8 @@ public partial class ClockAndRandomTests
         ["Kv.Actors/Metrics/MetricsInstruments.cs"] = (["Stopwatch"], "turns ticks that a caller took into seconds; it takes none"),
     };
 
-    [GeneratedRegex(@"\b(?:DateTime|DateTimeOffset|Stopwatch|Environment\.TickCount(?:64)?|Guid\.NewGuid|new Random|Random\.Shared|Task\.Run|Task\.Delay|Thread|ThreadPool|File|FileStream|Console)\b")]
+    [GeneratedRegex(
+        @"\b(?:DateTime|DateTimeOffset|Stopwatch|Environment\.TickCount(?:64)?|Guid\.NewGuid|new Random|Random\.Shared|Task\.Run|Task\.Delay|Thread|ThreadPool|File|FileStream|Console)\b")]
     private static partial Regex Forbidden { get; }
 
     [Fact]

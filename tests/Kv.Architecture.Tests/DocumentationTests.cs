@@ -67,7 +67,8 @@ public sealed partial class DocumentationTests
         var root = SourceTree.Root;
         string[] places = ["", "Kv.Actors", "Kv.Gateway", "Kv.Persistence", "tests"];
         var findings = new List<string>();
-        foreach (var page in Directory.EnumerateFiles(root, "*.md", SearchOption.AllDirectories).Where(static page => !page.Contains("/bin/") && !page.Contains("/obj/")))
+        foreach (var page in Directory.EnumerateFiles(root, "*.md", SearchOption.AllDirectories)
+            .Where(static page => !page.Contains("/bin/") && !page.Contains("/obj/")))
         {
             var (text, folder) = (File.ReadAllText(page), Path.GetDirectoryName(page)!);
             findings.AddRange(Link.Matches(text).Select(static match => match.Groups["path"].Value)
@@ -86,7 +87,8 @@ public sealed partial class DocumentationTests
     {
         var root = SourceTree.Root;
         var findings = new List<string>();
-        foreach (var page in SourceTree.Products.Append("tests").SelectMany(place => Directory.EnumerateFiles(Path.Combine(root, place), "*.md", SearchOption.AllDirectories))
+        foreach (var page in SourceTree.Products.Append("tests")
+            .SelectMany(place => Directory.EnumerateFiles(Path.Combine(root, place), "*.md", SearchOption.AllDirectories))
             .Where(static page => !page.Contains("/bin/") && !page.Contains("/obj/")))
         {
             var own = Directory.EnumerateFiles(Path.GetDirectoryName(page)!, "*.cs", SearchOption.AllDirectories).Select(Path.GetFileName).ToList();

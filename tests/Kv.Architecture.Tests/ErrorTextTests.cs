@@ -21,6 +21,8 @@ public partial class ErrorTextTests
     }
 
     private static SortedSet<string> Errors(Regex row, string path) => new(
-        row.Matches(SourceTree.Read(path)).Select(static match => $"{match.Groups["code"].Value.Replace("_", "", StringComparison.Ordinal).ToUpperInvariant()}: {match.Groups["text"].Value}"),
+        row.Matches(SourceTree.Read(path))
+            .Select(static match =>
+                $"{match.Groups["code"].Value.Replace("_", "", StringComparison.Ordinal).ToUpperInvariant()}: {match.Groups["text"].Value}"),
         StringComparer.Ordinal);
 }

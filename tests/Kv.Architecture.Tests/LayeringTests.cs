@@ -27,7 +27,8 @@ public partial class LayeringTests(ITestOutputHelper output)
             .SelectMany(static file => Akka.Matches(file.Code).Select(found => $"{file.Path}:{file.LineOf(found.Index)} has {found.Value}"))
             .ToList();
         Assert.True(findings.Count == 0, SourceTree.Report(
-            $"Only files that end in {string.Join(", ", _shellEndings)} or lie in {string.Join(", ", _shellFolders)} may use Akka. Move the decision into a plain "
+            $"Only files that end in {string.Join(", ", _shellEndings)} or lie in {string.Join(", ", _shellFolders)} may use Akka. "
+            + "Move the decision into a plain "
             + "class and let the shell carry it out, or, if the file is a shell, name it as one:", findings));
     }
 
@@ -71,7 +72,8 @@ public partial class LayeringTests(ITestOutputHelper output)
     {
         var findings = SourceTree.Of("Kv.Actors")
             .Where(static file => file.Name.EndsWith("Command.cs", StringComparison.Ordinal))
-            .SelectMany(static file => ClassOrInterface.Matches(file.Code).Select(found => $"{file.Path}:{file.LineOf(found.Index)} declares {found.Value.Trim()}"))
+            .SelectMany(static file =>
+                ClassOrInterface.Matches(file.Code).Select(found => $"{file.Path}:{file.LineOf(found.Index)} declares {found.Value.Trim()}"))
             .ToList();
         Assert.True(findings.Count == 0, SourceTree.Report("A *Command.cs file is a closed list of sealed records. Move behaviour elsewhere:", findings));
     }
@@ -83,7 +85,8 @@ public partial class LayeringTests(ITestOutputHelper output)
     [Fact]
     public void Long_files_are_listed()
     {
-        var files = SourceTree.Products.Concat(Directory.EnumerateDirectories(Path.Combine(SourceTree.Root, "tests")).Select(static path => $"tests/{Path.GetFileName(path)}"))
+        var files = SourceTree.Products.Concat(
+            Directory.EnumerateDirectories(Path.Combine(SourceTree.Root, "tests")).Select(static path => $"tests/{Path.GetFileName(path)}"))
             .SelectMany(static project => SourceTree.Of(project))
             .ToList();
         var longest = files.Select(static file => (file.Path, Lines: file.Text.AsSpan().Count('\n'))).OrderByDescending(static file => file.Lines).ToList();

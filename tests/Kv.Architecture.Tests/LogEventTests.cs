@@ -29,10 +29,12 @@ public partial class LogEventTests
     public void Metric_names_are_unique_and_every_metric_has_a_help_text()
     {
         var metrics = SourceTree.Products.SelectMany(SourceTree.Of)
-            .SelectMany(static file => Metric.Matches(file.Text).Select(found => (file.Path, Name: found.Groups["name"].Value, Help: found.Groups["help"].Value)))
+            .SelectMany(static file =>
+                Metric.Matches(file.Text).Select(found => (file.Path, Name: found.Groups["name"].Value, Help: found.Groups["help"].Value)))
             .ToList();
         Assert.True(metrics.Count > 50, "the metrics were not found: has their shape changed?");
-        var findings = metrics.GroupBy(static metric => metric.Name).Where(static group => group.Count() > 1).Select(static group => $"{group.Key} is registered {group.Count()} times")
+        var findings = metrics.GroupBy(static metric => metric.Name).Where(static group => group.Count() > 1)
+            .Select(static group => $"{group.Key} is registered {group.Count()} times")
             .Concat(metrics.Where(static metric => metric.Help.Length < 10).Select(static metric => $"{metric.Name} says too little of what it counts"))
             .Concat(metrics.Where(static metric => !MetricName.IsMatch(metric.Name)).Select(static metric => $"{metric.Name} is no name in Prometheus's style"))
             .ToList();
@@ -56,7 +58,9 @@ public partial class LogEventTests
     public void No_log_line_takes_a_value_a_password_or_a_token()
     {
         var findings = SourceTree.Products.SelectMany(SourceTree.Of)
-            .SelectMany(static file => LogCall.Matches(file.Text).Where(static call => Secret.IsMatch(call.Value)).Select(call => $"{file.Path}:{file.LineOf(call.Index)} {call.Value.Trim()}"))
+            .SelectMany(static file =>
+                LogCall.Matches(file.Text).Where(static call => Secret.IsMatch(call.Value))
+                    .Select(call => $"{file.Path}:{file.LineOf(call.Index)} {call.Value.Trim()}"))
             .ToList();
         Assert.True(findings.Count == 0, SourceTree.Report("Log the key's length or the lease's id instead:", findings));
     }

@@ -10,7 +10,8 @@ public class MetricsFedTests
     [Fact]
     public void Every_registered_metric_is_updated_somewhere_in_the_product()
     {
-        var product = string.Join('\n', SourceTree.Products.SelectMany(SourceTree.Of).Where(static file => file.Name != "Metrics.cs").Select(static file => file.Code));
+        var product = string.Join(
+            '\n', SourceTree.Products.SelectMany(SourceTree.Of).Where(static file => file.Name != "Metrics.cs").Select(static file => file.Code));
         var unfed = typeof(NodeMetrics).GetProperties()
             .Where(static property => property.Name != nameof(NodeMetrics.Registry))
             .Where(property => !Regex.IsMatch(product, $@"metrics\??\s*\.\s*{property.Name}\b", RegexOptions.IgnoreCase))

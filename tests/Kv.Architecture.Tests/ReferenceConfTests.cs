@@ -30,7 +30,9 @@ public partial class ReferenceConfTests
         for (var i = 1; i < lines.Length; i++)
         {
             var line = Line.Match(lines[i]);
-            inDispatcher = line.Groups["open"].Success ? line.Groups["key"].Value.EndsWith("dispatcher", StringComparison.Ordinal) : inDispatcher && lines[i].Trim() != "}";
+            inDispatcher = line.Groups["open"].Success
+                ? line.Groups["key"].Value.EndsWith("dispatcher", StringComparison.Ordinal)
+                : inDispatcher && lines[i].Trim() != "}";
             if (inDispatcher)
             {
                 continue;                                      // Akka's own keys; the block has a comment
@@ -57,10 +59,13 @@ public partial class ReferenceConfTests
         var inSettings = ReadBySettings();
         var flags = FlagKeys();
         var builder = string.Concat(SourceTree.Of("Kv.Gateway")
-            .Where(static file => file.Name is "OptionsBuilder.cs" or "FlagRules.cs" || file.Name.EndsWith("Options.cs", StringComparison.Ordinal)).Select(static file => file.Text));
+            .Where(static file => file.Name is "OptionsBuilder.cs" or "FlagRules.cs" || file.Name.EndsWith("Options.cs", StringComparison.Ordinal))
+            .Select(static file => file.Text));
         var discovery = SourceTree.Read("Kv.Gateway/Config/SrvDiscovery.cs");   // done before there is a node
         var unread = Keys("hocon/reference.conf")
-            .Where(key => !inSettings.Contains(key) && !discovery.Contains($"\"{key}\"", StringComparison.Ordinal) && !(flags.TryGetValue(key, out var flag) && builder.Contains($"\"{flag}\"", StringComparison.Ordinal)))
+            .Where(key =>
+                !inSettings.Contains(key) && !discovery.Contains($"\"{key}\"", StringComparison.Ordinal)
+                    && !(flags.TryGetValue(key, out var flag) && builder.Contains($"\"{flag}\"", StringComparison.Ordinal)))
             .ToList();
         Assert.True(unread.Count == 0, SourceTree.Report(
             "Keys that nobody reads: read them in KvSettings (or, for an etcd flag, in OptionsBuilder), or take them out:", unread));
@@ -73,7 +78,9 @@ public partial class ReferenceConfTests
         var text = SourceTree.Read("hocon/reference.conf");
         var missing = SourceTree.Of("Kv.Actors").Concat(SourceTree.Of("Kv.Gateway"))
             .SelectMany(static file => KeyLiteral.Matches(file.Text).Select(found => (file.Path, Key: found.Groups["key"].Value)))
-            .Where(found => !found.Key.StartsWith("kv.persistence.", StringComparison.Ordinal) && !known.Contains(found.Key) && !text.Contains($"\n{found.Key} {{", StringComparison.Ordinal))
+            .Where(found =>
+                !found.Key.StartsWith("kv.persistence.", StringComparison.Ordinal) && !known.Contains(found.Key)
+                    && !text.Contains($"\n{found.Key} {{", StringComparison.Ordinal))
             .Select(static found => $"{found.Path} reads {found.Key}")
             .Distinct()
             .ToList();
@@ -100,11 +107,13 @@ public partial class ReferenceConfTests
     [Fact]
     public void Every_setting_is_used_by_something()
     {
-        var users = string.Join('\n', SourceTree.Products.SelectMany(SourceTree.Of).Where(static file => file.Name != "KvSettings.cs").Select(static file => file.Text));
+        var users = string.Join(
+            '\n', SourceTree.Products.SelectMany(SourceTree.Of).Where(static file => file.Name != "KvSettings.cs").Select(static file => file.Text));
         var own = SourceTree.Of("Kv.Actors").Single(static file => file.Name == "KvSettings.cs").Code;
         var unused = typeof(KvSettings).GetProperties()
             .Where(static property => property.Name != "EqualityContract")
-            .Where(property => !Regex.IsMatch(users, $@"\b_?settings\.{property.Name}\b", RegexOptions.IgnoreCase) && Regex.Count(own, $@"\b{property.Name}\b") <= 2)
+            .Where(property =>
+                !Regex.IsMatch(users, $@"\b_?settings\.{property.Name}\b", RegexOptions.IgnoreCase) && Regex.Count(own, $@"\b{property.Name}\b") <= 2)
             .Select(static property => property.Name)
             .ToList();
         Assert.True(unused.Count == 0, SourceTree.Report("These settings have no effect; implement them or refuse the key:", unused));
@@ -119,7 +128,8 @@ public partial class ReferenceConfTests
     }
 
     private static HashSet<string> ReadBySettings() =>
-        [.. KeyLiteral.Matches(SourceTree.Read("Kv.Actors/Settings/KvSettings.cs") + SourceTree.Read("Kv.Actors/Settings/AkkaSettings.cs")).Select(static found => found.Groups["key"].Value)];
+        [.. KeyLiteral.Matches(SourceTree.Read("Kv.Actors/Settings/KvSettings.cs") + SourceTree.Read("Kv.Actors/Settings/AkkaSettings.cs"))
+            .Select(static found => found.Groups["key"].Value)];
 
     /// <summary>Maps HOCON keys to flags, using the flag table.</summary>
     private static Dictionary<string, string> FlagKeys() =>

@@ -59,7 +59,9 @@ public class TestFoldersTests
             .Select(static file => (file.Path, Declared: Declared(file.Code), Expected: NamespaceOf(file.Path)))
             .Where(static file => file.Declared is not null && file.Declared != file.Expected)
             // Extension methods stand where their callers look already, as .NET's own do, or look before they find Akka's of the same names.
-            .Where(static file => !(file.Path.EndsWith("Extensions.cs", StringComparison.Ordinal) && file.Declared!.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal)))
+            .Where(static file =>
+                !(file.Path.EndsWith("Extensions.cs", StringComparison.Ordinal)
+                    && file.Declared!.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal)))
             .Where(static file => !(file.Path.StartsWith("Kv.Persistence/Logging/", StringComparison.Ordinal) && file.Declared == "Kv"))
             .Select(static file => $"{file.Path} declares {file.Declared}, its folder says {file.Expected}")
             .ToList();

@@ -51,9 +51,12 @@ internal sealed record RoundReport
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"seed {Seed}: {(Violations.Count == 0 ? "nothing found" : $"{Violations.Count} VIOLATIONS")} in {Time.TotalSeconds:F0}s; {Known} answered, {Failed} failed, {Unknown} unknown ({UnknownThatHappened} happened); "
-        + $"revision {Revisions}; {Events} events on {WatchSessions} watches ({CompactedWatches} compacted); {Leases} leases ({LeasesExpired} expired); {Compactions} compactions; {Terms} terms; "
-        + $"longest without a write {LongestOutage.Time.TotalSeconds:F1}s (until {LongestOutage.Until.TotalSeconds:F1}s); checked in {CheckTime.TotalSeconds:F1}s, {CheckSteps} steps");
+        $"seed {Seed}: {(Violations.Count == 0 ? "nothing found" : $"{Violations.Count} VIOLATIONS")} in {Time.TotalSeconds:F0}s; {Known} answered, "
+        + $"{Failed} failed, {Unknown} unknown ({UnknownThatHappened} happened); "
+        + $"revision {Revisions}; {Events} events on {WatchSessions} watches ({CompactedWatches} compacted); {Leases} leases ({LeasesExpired} expired); "
+        + $"{Compactions} compactions; {Terms} terms; "
+        + $"longest without a write {LongestOutage.Time.TotalSeconds:F1}s (until {LongestOutage.Until.TotalSeconds:F1}s); "
+        + $"checked in {CheckTime.TotalSeconds:F1}s, {CheckSteps} steps");
 }
 
 /// <summary>The report of all rounds.</summary>
@@ -66,8 +69,11 @@ internal sealed record ChaosReport(IReadOnlyList<RoundReport> Rounds, string? Ke
     public string Summary()
     {
         var text = new StringBuilder();
-        text.AppendLine(CultureInfo.InvariantCulture, $"{Rounds.Count} rounds, {Rounds.Sum(static r => r.Time.TotalMinutes):F1} minutes of faults, {Rounds.Sum(static r => r.Known)} requests answered, "
-            + $"{Rounds.Sum(static r => r.Unknown)} of unknown fate ({Rounds.Sum(static r => r.UnknownThatHappened)} had happened), {Rounds.Sum(static r => r.Events)} watch events, {Rounds.Sum(static r => r.Leases)} leases");
+        text.AppendLine(
+            CultureInfo.InvariantCulture,
+            $"{Rounds.Count} rounds, {Rounds.Sum(static r => r.Time.TotalMinutes):F1} minutes of faults, {Rounds.Sum(static r => r.Known)} requests answered, "
+                + $"{Rounds.Sum(static r => r.Unknown)} of unknown fate ({Rounds.Sum(static r => r.UnknownThatHappened)} had happened), "
+                + $"{Rounds.Sum(static r => r.Events)} watch events, {Rounds.Sum(static r => r.Leases)} leases");
         text.AppendLine("faults: " + string.Join(", ", Rounds.SelectMany(static r => r.Faults).GroupBy(static f => f.Key, StringComparer.Ordinal)
             .OrderBy(static g => g.Key, StringComparer.Ordinal).Select(static g => $"{g.Key} {g.Sum(static f => f.Value)}")));
         text.AppendLine(CultureInfo.InvariantCulture, $"violations: {Violations.Count}{(KeptIn is null ? "" : $"; logs and history in {KeptIn}")}");

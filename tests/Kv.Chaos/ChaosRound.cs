@@ -61,7 +61,9 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         var compactor = new Compactor(context, watchers[..4], Seed("compactor"));
         var isOurs = options.Kind == ServerKind.KvActors;
         var plan = new FaultPlan(Seed("faults"), cluster.Fillable is not null, canGoBack: isOurs, canRenew: isOurs && options.PeerTls);
-        IDisturbance nemesis = options.UpdateTo is { } build ? new RollingUpdate(cluster, options.Kind.Start(options.Build)[^1], build, Event) : new Nemesis(cluster, plan, Seed("nemesis"), Event);
+        IDisturbance nemesis = options.UpdateTo is { } build
+            ? new RollingUpdate(cluster, options.Kind.Start(options.Build)[^1], build, Event)
+            : new Nemesis(cluster, plan, Seed("nemesis"), Event);
         var watches = watchers.Select(w => w.RunAsync(watching.Token)).ToArray();
         Task[] clients =
         [
@@ -69,7 +71,9 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
             .. holders.Select(static h => h.RunAsync()),
             compactor.RunAsync(),
         ];
-        var breaking = options.Faults ? nemesis.RunAsync(faults.Token) : Task.Delay(Timeout.Infinite, faults.Token).ContinueWith(static _ => { }, TaskScheduler.Default);
+        var breaking = options.Faults
+            ? nemesis.RunAsync(faults.Token)
+            : Task.Delay(Timeout.Infinite, faults.Token).ContinueWith(static _ => { }, TaskScheduler.Default);
         await ProgressAsync(faults, Task.WhenAny([.. clients, .. watches, breaking]));
         await breaking;
         await Task.WhenAll(clients);
@@ -141,7 +145,10 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
 
                 if (clock.Elapsed > s_convergence)
                 {
-                    _found.Add(new Violation("no service", $"{member.Name} serves no read {s_convergence.TotalSeconds}s after all was well: {read.Note}\n{cluster.LogTails(15)}"));
+                    _found.Add(
+                        new Violation(
+                            "no service",
+                            $"{member.Name} serves no read {s_convergence.TotalSeconds}s after all was well: {read.Note}\n{cluster.LogTails(15)}"));
                     return false;
                 }
 
@@ -191,7 +198,11 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         });
         if (!equal)
         {
-            _found.Add(new Violation("member state", $"members did not become equal within {s_convergence.TotalSeconds}s: {string.Join(", ", members.Select(static m => $"{m.Member} at {m.Revision}"))}"));
+            _found.Add(
+                new Violation(
+                    "member state",
+                    $"members did not become equal within {s_convergence.TotalSeconds}s: "
+                        + $"{string.Join(", ", members.Select(static m => $"{m.Member} at {m.Revision}"))}"));
         }
 
         return (members, leasesEnded, caughtUp);

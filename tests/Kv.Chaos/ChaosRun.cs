@@ -10,8 +10,11 @@ internal static class ChaosRun
     public static async Task<ChaosReport> RunAsync(ChaosOptions options, CancellationToken cancellation = default)
     {
         // A low count of entries between snapshots, so that a member that was away needs one.
-        await using var cluster = await ChaosCluster.StartAsync(options.Kind, proxies: true, options.FillDisk, options.PeerTls, options.Build, "--snapshot-count=1000");
-        options.Log($"seed {options.Seed}, {options.Kind}{(options.PeerTls ? ", TLS between members" : "")}, {options.Time.TotalSeconds:F0}s of faults{(cluster.Fillable is null ? ", no disk to fill" : "")}");
+        await using var cluster = await ChaosCluster.StartAsync(
+            options.Kind, proxies: true, options.FillDisk, options.PeerTls, options.Build, "--snapshot-count=1000");
+        options.Log(
+            $"seed {options.Seed}, {options.Kind}{(options.PeerTls ? ", TLS between members" : "")}, "
+                + $"{options.Time.TotalSeconds:F0}s of faults{(cluster.Fillable is null ? ", no disk to fill" : "")}");
         var (rounds, initial, left, kept) = (new List<RoundReport>(), KvState.Empty, options.Time, (string?)null);
         IReadOnlyList<Operation> late = [];
         while (left > TimeSpan.Zero && !cancellation.IsCancellationRequested)

@@ -43,8 +43,11 @@ internal static class Failover
     {
         var sorted = times.Select(static t => t.TotalMilliseconds).Order().ToArray();
         double At(double part) => sorted[Math.Clamp((int)Math.Ceiling(part * sorted.Length) - 1, 0, sorted.Length - 1)];
-        return string.Create(CultureInfo.InvariantCulture, $"{kind}: {sorted.Length} kills of the leader, election timeout {ChaosCluster.ElectionTimeout.TotalMilliseconds} ms; writes again after, ms: "
-            + $"p50 {At(0.5):F0}, p90 {At(0.9):F0}, p99 {At(0.99):F0}, max {sorted[^1]:F0}; p99 is {At(0.99) / ChaosCluster.ElectionTimeout.TotalMilliseconds:F2} election timeouts");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{kind}: {sorted.Length} kills of the leader, election timeout {ChaosCluster.ElectionTimeout.TotalMilliseconds} ms; writes again after, ms: "
+                + $"p50 {At(0.5):F0}, p90 {At(0.9):F0}, p99 {At(0.99):F0}, max {sorted[^1]:F0}; "
+                + $"p99 is {At(0.99) / ChaosCluster.ElectionTimeout.TotalMilliseconds:F2} election timeouts");
     }
 
     /// <summary>Sends a write to each surviving member every few milliseconds, without waiting for answers.</summary>
@@ -91,7 +94,9 @@ internal static class Failover
         {
             try
             {
-                await client.Kv.PutAsync(KvWire.ToMessage(new KvRequest.Put("failover", "after")), new CallOptions(deadline: DateTime.UtcNow + s_patience, cancellationToken: _stop.Token));
+                await client.Kv.PutAsync(
+                    KvWire.ToMessage(new KvRequest.Put("failover", "after")),
+                    new CallOptions(deadline: DateTime.UtcNow + s_patience, cancellationToken: _stop.Token));
                 _first.TrySetResult(clock.Elapsed);
             }
             catch (RpcException)

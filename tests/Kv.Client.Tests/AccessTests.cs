@@ -48,12 +48,17 @@ public sealed class AccessTests
         await using var forbidden = alice.WatchAsync("others").GetAsyncEnumerator();
         Assert.Equal(denied.Message, (await Assert.ThrowsAsync<KvAccessDeniedException>(async () => await forbidden.MoveNextAsync())).Message);
         var once = await Assert.ThrowsAsync<KvAccessDeniedException>(() => alice.Transaction().Then(KvOperation.Put("own/1", "2")).CommitOnceAsync());
-        Assert.Contains("read and write the keys with prefix \"kv-client/\" (markers of CommitOnceAsync: KvClientOptions.MarkerPrefix), write \"own/1\". ", once.Message, StringComparison.Ordinal);
-        Assert.Contains("\"alice\" needs the role root", (await Assert.ThrowsAsync<KvAccessDeniedException>(() => alice.Auth.ListUsersAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "read and write the keys with prefix \"kv-client/\" (markers of CommitOnceAsync: KvClientOptions.MarkerPrefix), write \"own/1\". ",
+            once.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"alice\" needs the role root", (await Assert.ThrowsAsync<KvAccessDeniedException>(() => alice.Auth.ListUsersAsync())).Message,
+            StringComparison.Ordinal);
         await using var nobody = new KvClient(server.Url);
         await Assert.ThrowsAsync<KvAccessDeniedException>(() => nobody.GetAsync("own/1"));
         await using var stranger = Connect(server, "alice", "wrong");
-        Assert.Contains("authentication failed", (await Assert.ThrowsAsync<KvAccessDeniedException>(() => stranger.GetAsync("own/1"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "authentication failed", (await Assert.ThrowsAsync<KvAccessDeniedException>(() => stranger.GetAsync("own/1"))).Message, StringComparison.Ordinal);
         await AdministerAsync(server);
     }
 
@@ -63,7 +68,9 @@ public sealed class AccessTests
         await using var root = Connect(server, "root", "root");
         Assert.True((await root.Auth.GetStatusAsync()).IsEnabled);
         Assert.Equal(["alice", "root"], await root.Auth.ListUsersAsync());
-        Assert.Equal([new KvPermission { Keys = KvRange.Prefix("own/"), Access = KvAccess.ReadWrite }], await root.Auth.GetPermissionsAsync(Assert.Single(await root.Auth.ListRolesAsync())));
+        Assert.Equal(
+            [new KvPermission { Keys = KvRange.Prefix("own/"), Access = KvAccess.ReadWrite }],
+            await root.Auth.GetPermissionsAsync(Assert.Single(await root.Auth.ListRolesAsync())));
         await root.Auth.AddUserWithoutPasswordAsync("bob");
         await root.Auth.ChangePasswordAsync("alice", "another");
         await using (var alice = Connect(server, "alice", "another"))
@@ -107,7 +114,8 @@ public sealed class AccessTests
         using var root = new Certificates();
         using var known = new Certificates(root);
         var (cert, key) = known.Make("server", "127.0.0.1");
-        await using var server = await KvServer.StartAsync($"--cert-file={known.WithAuthority(cert)}", $"--key-file={key}", $"--trusted-ca-file={root.AuthorityFile}", "--client-cert-auth");
+        await using var server = await KvServer.StartAsync(
+            $"--cert-file={known.WithAuthority(cert)}", $"--key-file={key}", $"--trusted-ca-file={root.AuthorityFile}", "--client-cert-auth");
         var (mine, myKey) = known.Make("client");
         var chain = known.WithAuthority(mine);
         var store = Path.Combine(known.Folder, "client.pfx");
@@ -118,7 +126,11 @@ public sealed class AccessTests
         [
             new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = chain, KeyFile = myKey },
             new() { CertificateAuthorityFile = known.AuthorityFile, CertificateFile = store, CertificatePassword = "secret" },
-            new() { CertificateAuthorityFile = root.AuthorityFile, ConfigureTls = tls => tls.ClientCertificateContext = SslStreamCertificateContext.Create(own, [authority], offline: true) },
+            new()
+            {
+                CertificateAuthorityFile = root.AuthorityFile,
+                ConfigureTls = tls => tls.ClientCertificateContext = SslStreamCertificateContext.Create(own, [authority], offline: true),
+            },
         ])
         {
             (options.Endpoints, options.Timeout) = ([server.Endpoint], TimeSpan.FromSeconds(10));
@@ -126,7 +138,8 @@ public sealed class AccessTests
             await kv.PutAsync("tls", "works");
         }
 
-        await using var plain = new KvClient(new KvClientOptions { Endpoints = [server.Url.Replace("https:", "http:", StringComparison.Ordinal)], Timeout = TimeSpan.FromSeconds(10) });
+        await using var plain = new KvClient(
+            new KvClientOptions { Endpoints = [server.Url.Replace("https:", "http:", StringComparison.Ordinal)], Timeout = TimeSpan.FromSeconds(10) });
         var unsent = await Assert.ThrowsAsync<KvUnavailableException>(() => plain.PutAsync("tls", "plain"));
         Assert.Contains($"speaks TLS: write https://{server.Endpoint}", unsent.Message, StringComparison.Ordinal);
         Assert.False(unsent.MayBeApplied);
@@ -136,7 +149,8 @@ public sealed class AccessTests
         [
             (new() { CertificateAuthorityFile = others.AuthorityFile }, "x509: certificate signed by unknown authority"),
             (new() { CertificateAuthorityFile = root.AuthorityFile }, "Does it require a client certificate, and does it trust the one in CertificateFile?"),
-            (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = myKey }, "Does it require a client certificate, and does it trust the one in CertificateFile?"),
+            (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = myKey },
+                "Does it require a client certificate, and does it trust the one in CertificateFile?"),
             (new() { CertificateAuthorityFile = root.AuthorityFile, CertificateFile = mine, KeyFile = key }, "the private key does not match"),
         ])
         {
@@ -146,7 +160,8 @@ public sealed class AccessTests
         }
     }
 
-    private static KvClient Connect(Server server, string user, string password) => new(new KvClientOptions { Endpoints = [server.Url], User = user, Password = password });
+    private static KvClient Connect(Server server, string user, string password) =>
+        new(new KvClientOptions { Endpoints = [server.Url], User = user, Password = password });
 
     private static async Task ExpectAsync(IAsyncEnumerator<KvEvent> watch, KvEventKind kind)
     {

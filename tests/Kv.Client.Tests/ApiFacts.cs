@@ -26,7 +26,8 @@ internal static class ApiFacts
         var isVirtual = member.Modifiers.FirstOrDefault(static one => one.IsKind(SyntaxKind.VirtualKeyword));
         return isVirtual.IsKind(SyntaxKind.None)
             ? Of(owner, member)
-            : Of(owner, member.WithModifiers(member.Modifiers.Remove(isVirtual))).SelectMany(static fact => new[] { fact, $"{fact} virtual" });       // callers are unaffected
+            // Callers are unaffected.
+            : Of(owner, member.WithModifiers(member.Modifiers.Remove(isVirtual))).SelectMany(static fact => new[] { fact, $"{fact} virtual" });
     }
 
     private static IEnumerable<string> Of(string owner, MemberDeclarationSyntax member) => member switch

@@ -110,20 +110,25 @@ public sealed class ExampleCodeTests
     [InlineData("Kv.Actors", "Kv.Actors.Extensions", ForExtensions)]
     public void Examples_compile_and_show_every_public_member(string assembly, string space, string surroundings)
     {
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(static path => MetadataReference.CreateFromFile(path)).ToList();
+        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            .Select(static path => MetadataReference.CreateFromFile(path)).ToList();
         var known = CSharpSyntaxTree.ParseText(Common + surroundings, _language, cancellationToken: TestContext.Current.CancellationToken);
         var empty = CSharpCompilation.Create("Empty", references: references);
         var api = empty.SourceModule.ReferencedAssemblySymbols.Single(one => one.Name == assembly);
-        var toShow = TypesOf(api.GlobalNamespace).Where(type => type.ContainingNamespace.ToDisplayString().StartsWith(space, StringComparison.Ordinal)).SelectMany(ToShow).ToHashSet(StringComparer.Ordinal);
+        var toShow = TypesOf(api.GlobalNamespace).Where(type => type.ContainingNamespace.ToDisplayString().StartsWith(space, StringComparison.Ordinal))
+            .SelectMany(ToShow).ToHashSet(StringComparer.Ordinal);
         Assert.NotEmpty(toShow);
         var errors = new List<string>();
         foreach (var example in XDocument.Load(Path.Combine(AppContext.BaseDirectory, $"{assembly}.xml")).Descendants("example"))
         {
             var code = CSharpSyntaxTree.ParseText(example.Value, _language, cancellationToken: TestContext.Current.CancellationToken);
             var program = CSharpCompilation.Create(
-                "Example", [known, code], references, new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
-            errors.AddRange(program.GetDiagnostics(TestContext.Current.CancellationToken).Where(static found => found.Severity == DiagnosticSeverity.Error && found.Id != MissingMain)
-                .Select(found => $"{example.Parent!.Attribute("name")!.Value}: {found}"));
+                "Example", [known, code], references,
+                new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
+            errors.AddRange(
+                program.GetDiagnostics(TestContext.Current.CancellationToken)
+                    .Where(static found => found.Severity == DiagnosticSeverity.Error && found.Id != MissingMain)
+                    .Select(found => $"{example.Parent!.Attribute("name")!.Value}: {found}"));
             toShow.Remove(example.Parent!.Attribute("name")!.Value["T:".Length..]);
             var model = program.GetSemanticModel(code);
             toShow.ExceptWith(code.GetRoot(TestContext.Current.CancellationToken).DescendantNodes()
@@ -131,21 +136,29 @@ public sealed class ExampleCodeTests
         }
 
         Assert.True(errors.Count == 0, string.Join('\n', errors));
-        Assert.True(toShow.Count == 0, $"No example shows these; write one, or add them to one, in a comment of {assembly}:\n{string.Join('\n', toShow.Order(StringComparer.Ordinal))}");
+        Assert.True(
+            toShow.Count == 0,
+            $"No example shows these; write one, or add them to one, in a comment of {assembly}:\n{string.Join('\n', toShow.Order(StringComparer.Ordinal))}");
     }
 
     private static IEnumerable<INamedTypeSymbol> TypesOf(INamespaceOrTypeSymbol parent) => parent.GetMembers().OfType<INamespaceOrTypeSymbol>()
-        .SelectMany(static child => child is INamedTypeSymbol type ? type.DeclaredAccessibility == Accessibility.Public ? TypesOf(type).Prepend(type) : [] : TypesOf(child));
+        .SelectMany(static child =>
+            child is INamedTypeSymbol type ? type.DeclaredAccessibility == Accessibility.Public ? TypesOf(type).Prepend(type) : [] : TypesOf(child));
 
     /// <summary>
     /// Returns the type (unless it has only static members) and its members, except those that every type has or that implement an interface.
     /// </summary>
     private static IEnumerable<string> ToShow(INamedTypeSymbol type)
     {
-        var asked = type.AllInterfaces.SelectMany(static one => one.GetMembers()).Select(type.FindImplementationForInterfaceMember).OfType<ISymbol>().ToHashSet(SymbolEqualityComparer.Default);
+        var asked = type.AllInterfaces.SelectMany(static one => one.GetMembers()).Select(type.FindImplementationForInterfaceMember)
+            .OfType<ISymbol>().ToHashSet(SymbolEqualityComparer.Default);
         return type.GetMembers()
-            .Where(member => type.TypeKind is not (TypeKind.Enum or TypeKind.Interface) && member.DeclaredAccessibility == Accessibility.Public && !member.IsOverride && !asked.Contains(member))
-            .Where(static member => member is IPropertySymbol { IsIndexer: false } or IFieldSymbol or IMethodSymbol { MethodKind: MethodKind.Ordinary, Name: not ("Deconstruct" or "<Clone>$") })
+            .Where(member =>
+                type.TypeKind is not (TypeKind.Enum or TypeKind.Interface) && member.DeclaredAccessibility == Accessibility.Public
+                    && !member.IsOverride && !asked.Contains(member))
+            .Where(static member =>
+                member is IPropertySymbol { IsIndexer: false } or IFieldSymbol
+                    or IMethodSymbol { MethodKind: MethodKind.Ordinary, Name: not ("Deconstruct" or "<Clone>$") })
             .Select(NameOf).Concat(type.IsStatic ? [] : [NameOf(type)]);
     }
 

@@ -12,7 +12,9 @@ public sealed class KvClientTests(SharedServers servers)
         var first = await kv.PutAsync("keys/greeting", "hello");
         var second = await kv.PutAsync("keys/greeting", "good day");
         var entry = await kv.GetAsync("keys/greeting");
-        Assert.Equal(("keys/greeting", "good day", first, second, 2L), (entry!.Key.ToString(), entry.Value.ToString(), entry.CreateRevision, entry.ModRevision, entry.Version));
+        Assert.Equal(
+            ("keys/greeting", "good day", first, second, 2L),
+            (entry!.Key.ToString(), entry.Value.ToString(), entry.CreateRevision, entry.ModRevision, entry.Version));
         Assert.Equal("hello", (await kv.GetAsync("keys/greeting", new KvReadOptions { Revision = first }))!.Value.ToString());
         Assert.Equal(1, await kv.DeleteAsync("keys/greeting"));
         Assert.Equal(0, await kv.DeleteAsync("keys/greeting"));
@@ -36,7 +38,8 @@ public sealed class KvClientTests(SharedServers servers)
     public void A_string_with_an_unpaired_surrogate_is_not_a_valid_key()
     {
         var cut = Assert.Throws<ArgumentException>(static () => (KvBytes)"smile \ud83d");
-        Assert.StartsWith("The text has an unpaired surrogate (U+D83D) at index 6: was it cut in the middle of an emoji?", cut.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "The text has an unpaired surrogate (U+D83D) at index 6: was it cut in the middle of an emoji?", cut.Message, StringComparison.Ordinal);
         Assert.Throws<ArgumentException>(static () => (KvRange)"\ude00");
     }
 
@@ -73,7 +76,10 @@ public sealed class KvClientTests(SharedServers servers)
         }
 
         Assert.Equal(["a", "b", "c"], (await kv.ListAsync(range)).Select(static entry => entry.Value.ToString()));
-        Assert.Equal(["a", "c", "b"], (await kv.ListAsync(range, new KvReadOptions { OrderBy = KvOrder.CreateRevision, Descending = true })).Select(static entry => entry.Value.ToString()));
+        Assert.Equal(
+            ["a", "c", "b"],
+            (await kv.ListAsync(range, new KvReadOptions { OrderBy = KvOrder.CreateRevision, Descending = true }))
+                .Select(static entry => entry.Value.ToString()));
         var part = await kv.ListAsync(range, new KvReadOptions { Limit = 2, KeysOnly = true, AllowStale = true });
         Assert.Equal((2, 3L, true, 0), (part.Count, part.TotalCount, part.HasMore, part[0].Value.Length));
         Assert.Equal(3, await kv.CountAsync(range));
@@ -117,7 +123,9 @@ public sealed class KvClientTests(SharedServers servers)
         Assert.Equal((false, "first"), (second.Succeeded, second[0].Entries[0].Value.ToString()));
 
         var all = await kv.Transaction()
-            .If(KvCondition.Exists("txn/leader"), KvCondition.Value("txn/leader", "first"), KvCondition.Version("txn/leader").EqualTo(1), KvCondition.LeaseId("txn/leader").LessThan(1))
+            .If(
+                KvCondition.Exists("txn/leader"), KvCondition.Value("txn/leader", "first"),
+                KvCondition.Version("txn/leader").EqualTo(1), KvCondition.LeaseId("txn/leader").LessThan(1))
             .Then(KvOperation.Put("txn/leader", "third", returnPrevious: true), KvOperation.Nested(kv.Transaction().Then(KvOperation.Delete("txn/other"))))
             .CommitAsync();
         Assert.Equal((true, "first", 0L), (all.Succeeded, all[0].Entries[0].Value.ToString(), all[1].Nested![0].Deleted));
@@ -142,7 +150,8 @@ public sealed class KvClientTests(SharedServers servers)
     {
         await using var kv = await servers.ConnectAsync(kind);
         var empty = await Assert.ThrowsAsync<KvException>(() => kv.PutAsync("", "v"));
-        Assert.Equal(("etcdserver: key is not provided", "etcdserver: key is not provided. A key must have at least one byte."), (empty.ServerMessage, empty.Message));
+        Assert.Equal(
+            ("etcdserver: key is not provided", "etcdserver: key is not provided. A key must have at least one byte."), (empty.ServerMessage, empty.Message));
         foreach (var bytes in new[] { 1_600_000, 4_000_000 })    // above the limit of a request, and above that of a message
         {
             var large = await Assert.ThrowsAsync<KvException>(() => kv.PutAsync("k", new byte[bytes]));

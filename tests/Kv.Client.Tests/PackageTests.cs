@@ -50,13 +50,15 @@ public sealed class PackageTests(SharedServers servers)
         var parent = Directory.CreateTempSubdirectory("kv-stranger-");
         var folder = parent.CreateSubdirectory("project");
         var version = $"0.1.{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}";          // NuGet caches packages by version
-        var packages = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
+        var packages = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+            ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
         var cache = Path.Combine(packages, "kv.client", version);
         try
         {
             var root = KvServer.Repository();
             var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "operating", "install.md"));
-            var pair = page.Split("```bash\n").Skip(1).Select(static block => block.Split("\n```")[0]).Single(block => block.Contains(way, StringComparison.Ordinal));
+            var pair = page.Split("```bash\n").Skip(1).Select(static block => block.Split("\n```")[0])
+                .Single(block => block.Contains(way, StringComparison.Ordinal));
             if (way == "dotnet add package")
             {
                 await PackAsync("Kv.Client", folder.CreateSubdirectory("nuget"), $"-p:PackageVersion={version}");
@@ -76,7 +78,9 @@ public sealed class PackageTests(SharedServers servers)
             var run = await Command.RunAsync(
                 "bash",
                 [
-                    "-e", "-c", $"for v in ${{!MSBuild*}} ${{!MSBUILD*}}; do unset $v; done; cd '{folder.FullName}'\n{pair.Replace("clone URL", $"clone -q '{root}'", StringComparison.Ordinal)}\n"
+                    "-e", "-c",
+                    $"for v in ${{!MSBuild*}} ${{!MSBUILD*}}; do unset $v; done; "
+                    + $"cd '{folder.FullName}'\n{pair.Replace("clone URL", $"clone -q '{root}'", StringComparison.Ordinal)}\n"
                         + $"dotnet run -- {await servers.UrlAsync(ServerKind.KvActors)}",
                 ],
                 variables: new Dictionary<string, string>
@@ -105,7 +109,12 @@ public sealed class PackageTests(SharedServers servers)
     private static async Task PackAsync(string name, DirectoryInfo folder, string more)
     {
         var configuration = Directory.GetParent(AppContext.BaseDirectory.TrimEnd('/'))!.Name;
-        (await Command.RunAsync("dotnet", ["pack", ProjectOf(name), "--no-build", "-nodeReuse:false", "-c", configuration, "-o", folder.FullName, .. more.Length > 0 ? [more] : Array.Empty<string>()])).Succeeded();
+        (await Command.RunAsync(
+            "dotnet",
+            [
+                "pack", ProjectOf(name), "--no-build", "-nodeReuse:false", "-c", configuration, "-o",
+                folder.FullName, .. more.Length > 0 ? [more] : Array.Empty<string>(),
+            ])).Succeeded();
     }
 
     private static string ProjectOf(string name) =>

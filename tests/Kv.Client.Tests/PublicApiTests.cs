@@ -69,7 +69,8 @@ public sealed class PublicApiTests
 
     [Theory]
     [InlineData("public class A { public void M() { } }", "public class A { public void M() { } public void N() { } }", "", "A: public void N()")]
-    [InlineData("public class A { public void M() { } }", "public class A { public void M(int more = 0) { } }", "A: public void M()", "A: public void M(int more = 0)")]
+    [InlineData(
+        "public class A { public void M() { } }", "public class A { public void M(int more = 0) { } }", "A: public void M()", "A: public void M(int more = 0)")]
     [InlineData("public class A { public void M() { } }", "public class A { [System.Obsolete(\"Use N\")] public void M() { } }", "", "")]
     [InlineData("public class A { public int P { get; set; } }", "public class A { public int P { get; } }", "A: public int P set", "")]
     [InlineData("public class A { public int P { get; } }", "public class A { public int P { get; protected set; } }", "", "A: public int P protected set")]
@@ -78,14 +79,19 @@ public sealed class PublicApiTests
     [InlineData("public class A { public void M() { } }", "public class A { public virtual void M() { } }", "", "A: public void M() virtual")]
     [InlineData("public enum E { X = 0, Y = 1 }", "public enum E { W = 0, X = 1, Y = 2 }", "E: X = 0|E: Y = 1", "E: W = 0|E: X = 1|E: Y = 2")]
     [InlineData("public class A { public const string V = \"1\"; }", "public class A { public const string V = \"2\"; }", "", "")]
-    [InlineData("public class A { public class B { public B() { } } }", "public class A { }", "class A.B|A.B is not abstract|A.B is not sealed|A.B: public B()", "")]
+    [InlineData(
+        "public class A { public class B { public B() { } } }", "public class A { }", "class A.B|A.B is not abstract|A.B is not sealed|A.B: public B()", "")]
     public void Removals_are_distinguished_from_additions(string before, string after, string gone, string added)
     {
         var (old, current) = (ApiFacts.Of(before), ApiFacts.Of(after));
-        Assert.Equal(gone, string.Join('|', old.Except(current).OrderBy(static fact => fact.Split(' ')[0] != "class").ThenBy(static fact => fact, StringComparer.Ordinal)));
+        Assert.Equal(
+            gone, string.Join(
+                '|', old.Except(current).OrderBy(static fact => fact.Split(' ')[0] != "class").ThenBy(static fact => fact, StringComparer.Ordinal)));
         Assert.Equal(added, string.Join('|', current.Except(old).Order(StringComparer.Ordinal)));
     }
 
     private static string Repository =>
-        Path.GetFullPath(Path.Combine(typeof(PublicApiTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static one => one.Key == "Clients").Value!, ".."));
+        Path.GetFullPath(
+            Path.Combine(
+                typeof(PublicApiTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static one => one.Key == "Clients").Value!, ".."));
 }

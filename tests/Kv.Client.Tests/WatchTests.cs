@@ -9,7 +9,8 @@ public sealed class WatchTests(SharedServers servers)
     {
         await using var kv = await servers.ConnectAsync(kind);
         await kv.PutAsync("watch/a", "1");
-        await using var watch = kv.WatchAsync(KvRange.Prefix("watch/"), new KvWatchOptions { IncludeExisting = true, IncludePrevious = true }).GetAsyncEnumerator();
+        await using var watch = kv.WatchAsync(KvRange.Prefix("watch/"), new KvWatchOptions { IncludeExisting = true, IncludePrevious = true })
+            .GetAsyncEnumerator();
         Assert.Equal((KvEventKind.Reset, ""), await NextAsync(watch));
         Assert.Equal((KvEventKind.Put, "watch/a = 1"), await NextAsync(watch));
         await kv.PutAsync("watch/a", "2");

@@ -23,5 +23,6 @@ public class ChangeCounterTests : KvExtensionTest
                 await members.DelayAsync(TimeSpan.FromMilliseconds(members.Next(1000)));
             }
         },
-        static state => state.Range(KeyRange.Prefix("stock/")).All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"));
+        static state => state.Range(KeyRange.Prefix("stock/"))
+            .All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"));
 }

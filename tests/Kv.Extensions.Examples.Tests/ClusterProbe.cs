@@ -16,8 +16,11 @@ public sealed class ClusterProbe : UntypedActor
     {
         var system = Context.System;
         ClusterSharding.Get(system).Start(Sharded, static _ => Props.Create<Answerer>(), ClusterShardingSettings.Create(system).WithRole(Role), new ById());
-        Context.ActorOf(ClusterSingletonManager.Props(Props.Create<Answerer>(), PoisonPill.Instance, ClusterSingletonManagerSettings.Create(system).WithRole(Role)), "singleton");
-        DistributedPubSub.Get(system).Mediator.Tell(new Akka.Cluster.Tools.PublishSubscribe.Subscribe(Topic, Context.ActorOf(Props.Create<Answerer>(), "subscriber")));
+        Context.ActorOf(
+            ClusterSingletonManager.Props(Props.Create<Answerer>(), PoisonPill.Instance, ClusterSingletonManagerSettings.Create(system).WithRole(Role)),
+            "singleton");
+        DistributedPubSub.Get(system).Mediator.Tell(
+            new Akka.Cluster.Tools.PublishSubscribe.Subscribe(Topic, Context.ActorOf(Props.Create<Answerer>(), "subscriber")));
         DistributedData.Get(system);
     }
 

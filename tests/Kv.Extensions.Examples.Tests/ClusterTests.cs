@@ -36,21 +36,25 @@ public sealed class ClusterTests(ITestOutputHelper output)
         try
         {
             var builder = Host.CreateApplicationBuilder();
-            builder.Services.AddAkka("kv", akka => akka.WithClustering(new ClusterOptions { Roles = ["visitor"] }).WithKvCluster([.. servers.Select(static server => server.Url)]));
+            builder.Services.AddAkka(
+                "kv", akka => akka.WithClustering(new ClusterOptions { Roles = ["visitor"] }).WithKvCluster([.. servers.Select(static server => server.Url)]));
             using var host = builder.Build();
             await host.StartAsync();
             var system = host.Services.GetRequiredService<ActorSystem>();
             var cluster = AkkaCluster.Get(system);
             await UntilAsync(() => cluster.State.Members.Count(static member => member.Status == MemberStatus.Up) == 4);
 
-            var singleton = system.ActorOf(ClusterSingletonProxy.Props($"/user/extensions/{nameof(ClusterProbe)}/singleton", ClusterSingletonProxySettings.Create(system).WithRole(ClusterProbe.Role)));
+            var singleton = system.ActorOf(
+                ClusterSingletonProxy.Props(
+                    $"/user/extensions/{nameof(ClusterProbe)}/singleton", ClusterSingletonProxySettings.Create(system).WithRole(ClusterProbe.Role)));
             var shards = await ClusterSharding.Get(system).StartProxyAsync(ClusterProbe.Sharded, ClusterProbe.Role, new ClusterProbe.ById());
             var ids = Enumerable.Range(0, 60).Select(static i => $"entity {i}").ToList();
             var before = await AskAllAsync(shards, ids);
             Assert.Equal(3, before.Distinct().Count());
             Assert.Equal(3, await SubscribersAsync(system, 3));
             var written = await DistributedData.Get(system).Replicator.Ask<IUpdateResponse>(
-                Dsl.Update(new GSetKey<string>("seen"), GSet<string>.Empty, new WriteAll(TimeSpan.FromSeconds(10)), static set => set.Add("this")), PatientTestKit.Patience);
+                Dsl.Update(new GSetKey<string>("seen"), GSet<string>.Empty, new WriteAll(TimeSpan.FromSeconds(10)), static set => set.Add("this")),
+                PatientTestKit.Patience);
             Assert.True(written.IsSuccessful, written.ToString());
 
             // The singleton runs on the oldest member, which also has the shard coordinator.
@@ -60,8 +64,13 @@ public sealed class ClusterTests(ITestOutputHelper output)
                 http.DefaultRequestHeaders.Add("kv-page", "1");
                 var shown = JsonNode.Parse(await http.GetStringAsync($"{servers[0].Url}/ui/api/overview"))!["akka"]!;
                 Assert.Equal(4, shown["nodes"]!.AsArray().Count(static node => (string)node!["state"]! == "up"));
-                Assert.Equal($"extensions/{nameof(ClusterProbe)}/singleton on {oldest}", string.Join(", ", shown["singletons"]!.AsArray().Select(static one => $"{one!["name"]} on {one["node"]}")));
-                Assert.Equal((ClusterProbe.Sharded, 60), (string.Join(' ', shown["shards"]!.AsArray().Select(static one => (string)one!["type"]!).Distinct()), shown["shards"]!.AsArray().Sum(static one => (int)one!["entities"]!)));
+                Assert.Equal(
+                    $"extensions/{nameof(ClusterProbe)}/singleton on {oldest}",
+                    string.Join(", ", shown["singletons"]!.AsArray().Select(static one => $"{one!["name"]} on {one["node"]}")));
+                Assert.Equal(
+                    (ClusterProbe.Sharded, 60),
+                    (string.Join(' ', shown["shards"]!.AsArray().Select(static one => (string)one!["type"]!).Distinct()),
+                        shown["shards"]!.AsArray().Sum(static one => (int)one!["entities"]!)));
             }
 
             var killed = servers.Single(server => oldest.EndsWith($":{server.PeerPort}", StringComparison.Ordinal));
@@ -93,7 +102,8 @@ public sealed class ClusterTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<IReadOnlyList<string>> AskAllAsync(IActorRef shards, IReadOnlyList<string> ids) => await Task.WhenAll(ids.Select(id => AskAsync(shards, id)));
+    private static async Task<IReadOnlyList<string>> AskAllAsync(IActorRef shards, IReadOnlyList<string> ids) =>
+        await Task.WhenAll(ids.Select(id => AskAsync(shards, id)));
 
     /// <summary>Retries until a node other than the killed node answers.</summary>
     private static async Task<string> AskAsync(IActorRef actor, string question, string? gone = null)

@@ -37,7 +37,8 @@ public class FailureOutputTests : KvExtensionTest
     {
         var kv = await StartNodeAsync();
         Sys.EventStream.Subscribe(TestActor, typeof(Akka.Event.Error));
-        await Sys.ActorOf(Props.Create(() => new Thrower(kv))).Ask<ActorIdentity>(new Identify(0), TestContext.Current.CancellationToken);   // it has subscribed
+        // It has subscribed.
+        await Sys.ActorOf(Props.Create(() => new Thrower(kv))).Ask<ActorIdentity>(new Identify(0), TestContext.Current.CancellationToken);
         await kv.CommitAsync(new KvTxn().Put("data/a", "1"));
         await ExpectMsgAsync<Akka.Event.Error>();
         await UntilAsync(static () => TestContext.Current.TestOutputHelper!.Output.Contains("the handler fails", StringComparison.Ordinal));

@@ -30,7 +30,8 @@ public sealed partial class GuideTests : IDisposable
         try
         {
             var last = "";
-            foreach (var line in File.ReadLines(Path.Combine(root, "docs", "guides", "extensions.md")).SkipWhile(static line => line != "## In fifteen minutes").TakeWhile(static line => line != "## The extension API"))
+            foreach (var line in File.ReadLines(Path.Combine(root, "docs", "guides", "extensions.md"))
+                .SkipWhile(static line => line != "## In fifteen minutes").TakeWhile(static line => line != "## The extension API"))
             {
                 if (line == "```")
                 {
@@ -56,16 +57,20 @@ public sealed partial class GuideTests : IDisposable
                 else if (line.StartsWith("    ", StringComparison.Ordinal))
                 {
                     var command = line.Trim().Replace("KvActors/", $"{root}/", StringComparison.Ordinal);
-                    command = command.StartsWith("dotnet pack", StringComparison.Ordinal) ? command.Replace("-c Release", $"-c {build} --no-build -p:PackageVersion={_version}", StringComparison.Ordinal) : command;
+                    command = command.StartsWith("dotnet pack", StringComparison.Ordinal)
+                        ? command.Replace("-c Release", $"-c {build} --no-build -p:PackageVersion={_version}", StringComparison.Ordinal)
+                        : command;
                     project = NewProject.Match(command) is { Success: true } created ? created.Groups["name"].Value : project;
                     last = (await RunAsync(command, server)).Succeeded();
                     // The extension reacts to the change asynchronously.
-                    for (var patience = DateTime.UtcNow.AddMinutes(1); command.StartsWith("etcdctl get", StringComparison.Ordinal) && last.Length == 0 && DateTime.UtcNow < patience;)
+                    for (var patience = DateTime.UtcNow.AddMinutes(1);
+                        command.StartsWith("etcdctl get", StringComparison.Ordinal) && last.Length == 0 && DateTime.UtcNow < patience;)
                     {
                         last = (await RunAsync(command, server)).Succeeded();
                     }
 
-                    Assert.True(!command.StartsWith("etcdctl get", StringComparison.Ordinal) || last.Contains("config/color = red", StringComparison.Ordinal), last);
+                    Assert.True(
+                        !command.StartsWith("etcdctl get", StringComparison.Ordinal) || last.Contains("config/color = red", StringComparison.Ordinal), last);
                 }
             }
 
@@ -83,7 +88,8 @@ public sealed partial class GuideTests : IDisposable
     public void Dispose()
     {
         _folder.Delete(recursive: true);
-        var cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
+        var cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+            ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
         foreach (var copy in Directory.GetDirectories(cache, "kv.*").Select(package => Path.Combine(package, _version)).Where(Directory.Exists))
         {
             Directory.Delete(copy, recursive: true);
@@ -93,7 +99,13 @@ public sealed partial class GuideTests : IDisposable
     /// <summary>Runs a command in the folder, without the variables that MSBuild passes to its child processes.</summary>
     private Task<CommandResult> RunAsync(string command, KvServer? server) => Command.RunAsync(
         "bash", ["-c", $"for v in ${{!MSBuild*}} ${{!MSBUILD*}}; do unset $v; done; cd '{_folder.FullName}'; {command}"],
-        variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3", ["ETCDCTL_ENDPOINTS"] = server?.Endpoint ?? "", ["DOTNET_NOLOGO"] = "1", ["MSBUILDDISABLENODEREUSE"] = "1" },
+        variables: new Dictionary<string, string>
+        {
+            ["ETCDCTL_API"] = "3",
+            ["ETCDCTL_ENDPOINTS"] = server?.Endpoint ?? "",
+            ["DOTNET_NOLOGO"] = "1",
+            ["MSBUILDDISABLENODEREUSE"] = "1",
+        },
         limit: TimeSpan.FromMinutes(5));
 
     /// <summary>Finds the repository, and the configuration these tests were built in.</summary>

@@ -25,7 +25,8 @@ public sealed class HarmTests
         await server.LogHasAsync("extension Endless has blocked its thread for 1");
         await PutAsync();
         var metrics = await client.GetStringAsync("/metrics");
-        var writes = metrics.Split('\n').Single(static line => line.StartsWith("kvactors_extension_writes_total{extension=\"Echo\"}", StringComparison.Ordinal));
+        var writes = metrics.Split('\n')
+            .Single(static line => line.StartsWith("kvactors_extension_writes_total{extension=\"Echo\"}", StringComparison.Ordinal));
         Assert.True(long.Parse(writes.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture) > 100, writes);
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
         Assert.Contains("extension Endless does not stop and is abandoned", server.Log, StringComparison.Ordinal);
@@ -46,7 +47,8 @@ public sealed class HarmTests
             kv.extensions = ["{typeof(Restless).FullName}, {typeof(Restless).Assembly.GetName().Name}"]
             kv.extension-dir = "{AppContext.BaseDirectory}"
             """);
-        var processor = File.ReadLines("/proc/self/status").Single(static line => line.StartsWith("Cpus_allowed_list:", StringComparison.Ordinal)).Split('\t', '-', ',')[1];
+        var processor = File.ReadLines("/proc/self/status").Single(static line => line.StartsWith("Cpus_allowed_list:", StringComparison.Ordinal))
+            .Split('\t', '-', ',')[1];
         await using var server = await KvServer.StartUnderAsync(["taskset", "--cpu-list", processor], "--akka-cluster", "--hocon", hocon);
         using var client = new HttpClient { BaseAddress = new Uri(server.Url) };
         var named = server.LogHasAsync("computes continuously and is throttled");

@@ -58,7 +58,8 @@ public sealed class HostingTests : IDisposable
             await host.StartAsync();
             Assert.Equal("OK\n", await EtcdctlAsync("put", "config/color", $"red {run}"));
             var kv = KvNode.Of(host.Services.GetRequiredService<ActorSystem>()).Context;
-            var audited = await kv.Changes(KeyRange.Prefix("audit/"), from: 1).Skip(run - 1).RunWith(Sink.First<KvUpdate>(), kv.Materializer).WaitAsync(PatientTestKit.Patience);
+            var audited = await kv.Changes(KeyRange.Prefix("audit/"), from: 1).Skip(run - 1)
+                .RunWith(Sink.First<KvUpdate>(), kv.Materializer).WaitAsync(PatientTestKit.Patience);
             Assert.Equal($"config/color = red {run} (was {(run == 1 ? "" : "red 1")})", ((KvChanges)audited).Items[0].Value.ToString());
             Assert.StartsWith("audit/", await EtcdctlAsync("get", "audit/", "--prefix", "--keys-only"), StringComparison.Ordinal);
             var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
@@ -75,7 +76,8 @@ public sealed class HostingTests : IDisposable
         using var client = new HttpClient { BaseAddress = new Uri(Url) };
         Assert.Equal("{\"health\":\"true\",\"reason\":\"\"}", await client.GetStringAsync("/health"));
         using var watch = await client.SendAsync(
-            new HttpRequestMessage(HttpMethod.Post, "/v3/watch") { Content = new StringContent("{\"create_request\":{\"key\":\"YQ==\"}}") }, HttpCompletionOption.ResponseHeadersRead);
+            new HttpRequestMessage(HttpMethod.Post, "/v3/watch") { Content = new StringContent("{\"create_request\":{\"key\":\"YQ==\"}}") },
+            HttpCompletionOption.ResponseHeadersRead);
         watch.EnsureSuccessStatusCode();
         await host.StopAsync().WaitAsync(PatientTestKit.Patience);
         using var socket = new TcpClient();
@@ -89,7 +91,8 @@ public sealed class HostingTests : IDisposable
         {
             other.Start();
             using var refused = Build();
-            Assert.Matches($"^[^\n]*{_port}[^\n]*$", (await Assert.ThrowsAnyAsync<IOException>(() => refused.StartAsync())).ToString());          // hosts print the whole message
+            // Hosts print the whole message.
+            Assert.Matches($"^[^\n]*{_port}[^\n]*$", (await Assert.ThrowsAnyAsync<IOException>(() => refused.StartAsync())).ToString());
         }
 
         using var host = Build();
@@ -105,7 +108,9 @@ public sealed class HostingTests : IDisposable
         using var second = Build();
         second.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
         var starting = Assert.Single(second.Services.GetServices<IHostedService>(), static service => service.GetType().Name == "AkkaHostedService");
-        Assert.Contains("another process is using this directory", (await Assert.ThrowsAnyAsync<IOException>(() => starting.StartAsync(CancellationToken.None))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "another process is using this directory", (await Assert.ThrowsAnyAsync<IOException>(() => starting.StartAsync(CancellationToken.None))).Message,
+            StringComparison.Ordinal);
         await first.StopAsync();
     }
 
@@ -117,7 +122,8 @@ public sealed class HostingTests : IDisposable
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddAkka("kv", akka => akka.WithKvCluster(new KvClusterOptions { Address = Url }));
         using var refused = builder.Build();
-        Assert.Matches("^listen [^\n]*: bind: address already in use [^\n]*$", (await Assert.ThrowsAnyAsync<IOException>(() => refused.StartAsync())).ToString());
+        Assert.Matches(
+            "^listen [^\n]*: bind: address already in use [^\n]*$", (await Assert.ThrowsAnyAsync<IOException>(() => refused.StartAsync())).ToString());
     }
 
     [Theory]
@@ -125,8 +131,10 @@ public sealed class HostingTests : IDisposable
     [InlineData("kv.cluster.discovery-srv = example.org", "initial-members")]
     [InlineData("kv.nonsense = 1", "kv.nonsense")]
     public void A_setting_that_cannot_be_used_is_named(string hocon, string named) =>
-        Assert.Contains(named, Assert.Throws<InvalidDataException>(() => Build(hocon: hocon).Services.GetService<ActorSystem>()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            named, Assert.Throws<InvalidDataException>(() => Build(hocon: hocon).Services.GetService<ActorSystem>()).Message, StringComparison.Ordinal);
 
     private async Task<string> EtcdctlAsync(params string[] arguments) =>
-        (await Command.RunAsync("etcdctl", ["--endpoints", Url, .. arguments], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
+        (await Command.RunAsync(
+            "etcdctl", ["--endpoints", Url, .. arguments], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
 }

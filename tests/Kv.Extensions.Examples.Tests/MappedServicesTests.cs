@@ -63,7 +63,8 @@ public sealed class MappedServicesTests : IDisposable
         if (Command.Exists("etcdctl"))
         {
             Assert.Equal("color\nred\n", (await Command.RunAsync(
-                "etcdctl", ["--endpoints", $"127.0.0.1:{_grpc}", "get", "color"], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded());
+                "etcdctl", ["--endpoints", $"127.0.0.1:{_grpc}", "get", "color"],
+                variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded());
         }
 
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_pages}") };
@@ -80,7 +81,8 @@ public sealed class MappedServicesTests : IDisposable
         }
 
         using var watch = await http.SendAsync(
-            new HttpRequestMessage(HttpMethod.Post, "/v3/watch") { Content = new StringContent("""{"create_request":{"key":"YQ=="}}""") }, HttpCompletionOption.ResponseHeadersRead);
+            new HttpRequestMessage(HttpMethod.Post, "/v3/watch") { Content = new StringContent("""{"create_request":{"key":"YQ=="}}""") },
+            HttpCompletionOption.ResponseHeadersRead);
         watch.EnsureSuccessStatusCode();
         await app.StopAsync(TestContext.Current.CancellationToken).WaitAsync(PatientTestKit.Patience);
     }

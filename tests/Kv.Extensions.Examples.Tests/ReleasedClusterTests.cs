@@ -40,7 +40,8 @@ public sealed class ReleasedClusterTests
             if (lines[0] == "members")
             {
                 var members = await kv.Cluster.ListMembersAsync(patience.Token);
-                Assert.Equal(lines[1..].Select(static line => line.Split(',')[0]), members.Select(static member => $"{member.Id:x}").Order(StringComparer.Ordinal));
+                Assert.Equal(
+                    lines[1..].Select(static line => line.Split(',')[0]), members.Select(static member => $"{member.Id:x}").Order(StringComparer.Ordinal));
                 continue;
             }
 
@@ -56,7 +57,11 @@ public sealed class ReleasedClusterTests
     private static async Task<KvServer> UnpackAsync(string folder, string name, string address, params string[] flags)
     {
         var server = KvServer.Prepare(name);
-        server.UseFlags([$"--listen-peer-urls=http://{address}:23380", $"--initial-advertise-peer-urls=http://{address}:23380", "--manage-members", "--hocon", Settings(server), .. flags]);
+        server.UseFlags(
+            [
+                $"--listen-peer-urls=http://{address}:23380", $"--initial-advertise-peer-urls=http://{address}:23380",
+                "--manage-members", "--hocon", Settings(server), .. flags,
+            ]);
         await File.WriteAllTextAsync(Settings(server), "");
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(folder, "repaired.tar.gz"), "-C", server.Scratch, name])).Succeeded();
         Directory.Move(Path.Combine(server.Scratch, name), server.DataDir);

@@ -26,7 +26,12 @@ public sealed class ReleasedEventsTests
         {
             foreach (var (name, address) in new[] { ("x", "127.86.4.1"), ("y", "127.86.4.2"), ("z", "127.86.4.3") })
             {
-                var server = KvServer.Prepare(name, [$"--listen-peer-urls=http://{address}:23380", $"--initial-advertise-peer-urls=http://{address}:23380", "--hocon", hocon, .. more.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
+                var server = KvServer.Prepare(
+                    name,
+                    [
+                        $"--listen-peer-urls=http://{address}:23380", $"--initial-advertise-peer-urls=http://{address}:23380",
+                        "--hocon", hocon, .. more.Split(' ', StringSplitOptions.RemoveEmptyEntries),
+                    ]);
                 servers.Add(server);
                 (await Command.RunAsync("tar", ["-xzf", archive, "-C", server.Scratch, name])).Succeeded();
                 Directory.Move(Path.Combine(server.Scratch, name), server.DataDir);

@@ -28,7 +28,8 @@ public class ShardedChangeCounterTests : KvExtensionTest
                 await members.DelayAsync(TimeSpan.FromMilliseconds(members.Next(1000)));
             }
         },
-        static state => state.Range(KeyRange.Prefix("stock/")).All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"));
+        static state => state.Range(KeyRange.Prefix("stock/"))
+            .All(key => state.Get($"count/{key.Key.ToString()["stock/".Length..]}")?.Value.ToString() == $"{key.Version}"));
 
     [Fact]
     public async Task Three_processes_share_the_counting_and_two_take_over_from_one_that_dies()
@@ -80,7 +81,9 @@ public class ShardedChangeCounterTests : KvExtensionTest
     {
         using var http = new HttpClient();
         var metrics = await http.GetStringAsync($"{server.Url}/metrics");
-        var line = metrics.Split('\n').Single(static line => line.StartsWith($"kvactors_extension_writes_total{{extension=\"{nameof(ShardedChangeCounter)}\"}}", StringComparison.Ordinal));
+        var line = metrics.Split('\n')
+            .Single(static line =>
+                line.StartsWith($"kvactors_extension_writes_total{{extension=\"{nameof(ShardedChangeCounter)}\"}}", StringComparison.Ordinal));
         return long.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }
 

@@ -45,7 +45,9 @@ public sealed partial class ShopExampleTests
             await UntilAsync(() => AnswersAsync(2), static answers => answers);
             lock (log)
             {
-                Assert.Contains(log, static line => line.Contains("this node's actors in the Akka cluster are stopped: its process was paused for", StringComparison.Ordinal));
+                Assert.Contains(
+                    log, static line =>
+                        line.Contains("this node's actors in the Akka cluster are stopped: its process was paused for", StringComparison.Ordinal));
             }
 
             var before = await ReadAsync();
@@ -77,7 +79,9 @@ public sealed partial class ShopExampleTests
         async Task<(int Process, int Carts)> SecondAsync()
         {
             var row = SecondMember.Match(await http.GetStringAsync(page));
-            return (int.TryParse(row.Groups["process"].ValueSpan, CultureInfo.InvariantCulture, out var process) ? process : 0, int.Parse(row.Groups["carts"].ValueSpan, CultureInfo.InvariantCulture));
+            return (
+                int.TryParse(row.Groups["process"].ValueSpan, CultureInfo.InvariantCulture, out var process) ? process : 0,
+                int.Parse(row.Groups["carts"].ValueSpan, CultureInfo.InvariantCulture));
         }
 
         async Task<T> UntilAsync<T>(Func<Task<T>> read, Predicate<T> isSo)
@@ -108,8 +112,11 @@ public sealed partial class ShopExampleTests
     {
         get
         {
-            var (framework, configuration) = (new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')), Directory.GetParent(AppContext.BaseDirectory.TrimEnd('/'))!);
-            return Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../../..", "clients/Kv.Shop.Example/bin", configuration.Name, framework.Name, "Kv.Shop.Example.dll"));
+            var (framework, configuration) =
+                (new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')), Directory.GetParent(AppContext.BaseDirectory.TrimEnd('/'))!);
+            return Path.GetFullPath(
+                Path.Combine(
+                    AppContext.BaseDirectory, "../../../../..", "clients/Kv.Shop.Example/bin", configuration.Name, framework.Name, "Kv.Shop.Example.dll"));
         }
     }
 

@@ -138,7 +138,8 @@ public sealed partial class AuthTests : IDisposable
         var data = Path.Combine(_scratch, "again");
         var peer = $"http://127.0.0.1:{FreePorts.Next()}";
         await RestoreAsync(mine, data, "m2", peer);
-        await using var again = await EtcdServer.StartAsync("--name=m2", "--data-dir", data, $"--initial-advertise-peer-urls={peer}", $"--listen-peer-urls={peer}", $"--initial-cluster=m2={peer}");
+        await using var again = await EtcdServer.StartAsync(
+            "--name=m2", "--data-dir", data, $"--initial-advertise-peer-urls={peer}", $"--listen-peer-urls={peer}", $"--initial-cluster=m2={peer}");
         await HasUsersAsync(again.Endpoint);
         Assert.Equal("", await Ctl(again.Endpoint, "--user=alice:alice", "get", "later"));
     }
@@ -151,7 +152,12 @@ public sealed partial class AuthTests : IDisposable
         var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "Docs", "security.md"));
         var section = page[page.IndexOf("\n## Users\n", StringComparison.Ordinal)..];
         var commands = section.Split("```bash\n")[1].Split("```")[0];
-        var variables = new Dictionary<string, string>(_api3) { ["ETCDCTL_ENDPOINTS"] = server.Endpoint, ["ETCDCTL_DIAL_TIMEOUT"] = "20s", ["ETCDCTL_COMMAND_TIMEOUT"] = "30s" };
+        var variables = new Dictionary<string, string>(_api3)
+        {
+            ["ETCDCTL_ENDPOINTS"] = server.Endpoint,
+            ["ETCDCTL_DIAL_TIMEOUT"] = "20s",
+            ["ETCDCTL_COMMAND_TIMEOUT"] = "30s",
+        };
         var printed = (await Command.RunAsync("bash", ["-e", "-c", commands], variables: variables)).Succeeded();
         Assert.Contains("Authentication Enabled", printed, StringComparison.Ordinal);
         Assert.EndsWith("app/greeting\nhello\n", printed, StringComparison.Ordinal);

@@ -55,7 +55,8 @@ public sealed class BumpedRestoreTests : IDisposable
                 foreach (var member in members)
                 {
                     Assert.Equal("a\nv\nb\nv\n", await Ctl(member, "get", "", "--from-key"));
-                    Assert.Contains("required revision has been compacted", (await TryCtl(member, "get", "a", "--rev", "10004")).Error, StringComparison.Ordinal);
+                    Assert.Contains(
+                        "required revision has been compacted", (await TryCtl(member, "get", "a", "--rev", "10004")).Error, StringComparison.Ordinal);
                     Assert.Equal("a\nv\n", await Ctl(member, "get", "a", "--rev", "10005"));
                     Assert.Contains("required revision has been compacted", (await TryCtl(member, "watch", "a", "--rev", "3")).Error, StringComparison.Ordinal);
                 }
@@ -113,5 +114,6 @@ public sealed class BumpedRestoreTests : IDisposable
     private static async Task<string> Ctl(KvServer server, params string[] arguments) => (await TryCtl(server, arguments)).Succeeded();
 
     private static Task<CommandResult> TryCtl(KvServer server, params string[] arguments) => Command.RunAsync(
-        "etcdctl", ["--endpoints", server.Endpoint, "--dial-timeout", "20s", "--command-timeout", "30s", .. arguments], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
+        "etcdctl", ["--endpoints", server.Endpoint, "--dial-timeout", "20s", "--command-timeout", "30s", .. arguments],
+        variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
 }

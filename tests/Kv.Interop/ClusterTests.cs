@@ -58,11 +58,15 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.Contains(leader, status.Select(static member => member.Id));
         Assert.All(status, static member => Assert.True(member.RaftIndex >= member.Applied && member.Applied > 0));
         var health = await RunAt(All, "endpoint", "health", "--cluster");
-        Assert.Equal(3, (health.Output + health.Error).Split('\n').Count(static line => line.Contains("is healthy: successfully committed proposal", StringComparison.Ordinal)));
+        Assert.Equal(
+            3, (health.Output + health.Error).Split('\n')
+                .Count(static line => line.Contains("is healthy: successfully committed proposal", StringComparison.Ordinal)));
         var hashes = JsonSerializer.Deserialize<JsonElement[]>(await CtlAt(0, "endpoint", "hashkv", "--cluster", "-w", "json"))!;
         Assert.Equal(3, hashes.Length);
         Assert.Single(hashes.Select(static hash => hash.GetProperty("HashKV").GetProperty("hash").GetUInt32()).Distinct());
-        Assert.Equal(3, (await CtlAt(1, "member", "list")).Split('\n', StringSplitOptions.RemoveEmptyEntries).Count(static line => line.Contains(", started, ", StringComparison.Ordinal)));
+        Assert.Equal(
+            3, (await CtlAt(1, "member", "list")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Count(static line => line.Contains(", started, ", StringComparison.Ordinal)));
     }
 
     [InteropFact("etcdctl")]
@@ -193,7 +197,8 @@ public sealed class ClusterTests : IAsyncLifetime
         var members = new[] { "x", "y", "z" }.Select(static name => (Server: KvServer.Prepare(name), Gone: $"http://127.0.0.1:{FreePorts.Next()}")).ToList();
         _servers.AddRange(members.Select(static member => member.Server));
         var initial = string.Join(',', members.Select(static member => $"{member.Server.Name}={member.Gone},{member.Server.Name}={member.Server.PeerUrl}"));
-        members.ForEach(member => member.Server.UseFlags($"--initial-cluster={initial}", $"--initial-advertise-peer-urls={member.Gone},{member.Server.PeerUrl}"));
+        members.ForEach(member =>
+            member.Server.UseFlags($"--initial-cluster={initial}", $"--initial-advertise-peer-urls={member.Gone},{member.Server.PeerUrl}"));
         await Task.WhenAll(members.Select(static member => member.Server.LaunchAsync()));
         var endpoint = members[0].Server.Endpoint;
         Assert.Equal("OK\n", (await RunAt(endpoint, "put", "k", "v")).Succeeded());
@@ -233,13 +238,15 @@ public sealed class ClusterTests : IAsyncLifetime
         var put = await RunAt(learner.Endpoint, "put", "k", "w");
         Assert.Contains("etcdserver: rpc not supported for learner", put.Error, StringComparison.Ordinal);
         Assert.Contains("etcdserver: rpc not supported for learner", (await RunAt(learner.Endpoint, "get", "k")).Error, StringComparison.Ordinal);
-        Assert.Equal("k\nv\n", await UntilAsync(async () => (await RunAt(learner.Endpoint, "get", "k", "--consistency=s")).Output, static read => read.Length > 0));
+        Assert.Equal(
+            "k\nv\n", await UntilAsync(async () => (await RunAt(learner.Endpoint, "get", "k", "--consistency=s")).Output, static read => read.Length > 0));
         Assert.True((await StatusAsync(learner.Endpoint)).Single().IsLearner);
 
         var promoted = await UntilAsync(() => RunAt(_servers[2].Endpoint, "member", "promote", id), static result => result.ExitCode == 0);
         Assert.Matches($"^Member +{id} promoted in cluster +[0-9a-f]+\n", promoted.Output);
         Assert.Equal("OK\n", await UntilAsync(async () => (await RunAt(learner.Endpoint, "put", "k", "w")).Output, static output => output.Length > 0));
-        Assert.Contains("etcdserver: can only promote a learner member", (await RunAt(learner.Endpoint, "member", "promote", id)).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "etcdserver: can only promote a learner member", (await RunAt(learner.Endpoint, "member", "promote", id)).Error, StringComparison.Ordinal);
 
         var removed = await UntilAsync(() => RunAt(_servers[0].Endpoint, "member", "remove", id), static result => result.ExitCode == 0);
         Assert.Matches($"^Member +{id} removed from cluster +[0-9a-f]+\n", removed.Output);

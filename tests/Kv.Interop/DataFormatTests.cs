@@ -32,7 +32,9 @@ public sealed class DataFormatTests
                 foreach (var member in three)
                 {
                     Assert.Equal(Expected(format, "three"), await DescribeAsync(member, ""));
-                    Assert.Contains("\"value\":\"green\"", (await Command.RunAsync("curl", ["-fsS", $"{member.Url}/v2/keys/tree/leaf"])).Succeeded(), StringComparison.Ordinal);
+                    Assert.Contains(
+                        "\"value\":\"green\"", (await Command.RunAsync("curl", ["-fsS", $"{member.Url}/v2/keys/tree/leaf"])).Succeeded(),
+                        StringComparison.Ordinal);
                 }
 
                 Assert.Equal("OK\n", await CtlAsync(three[2], "", "put", "more", "can be written"));
@@ -71,7 +73,9 @@ public sealed class DataFormatTests
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "unreleased.tar.gz"), "-C", server.Scratch])).Succeeded();
         var before = Digest(server.DataDir);
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync);
-        Assert.Contains("in a format that no release reads. Nothing in it was changed. To keep its keys, start that build on it once more, save a snapshot", refused.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "in a format that no release reads. Nothing in it was changed. To keep its keys, start that build on it once more, save a snapshot",
+            refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("--force-new-cluster", refused.Message, StringComparison.Ordinal);
         Assert.Equal(before, Digest(server.DataDir));
 
@@ -80,8 +84,10 @@ public sealed class DataFormatTests
         Assert.Contains($"(delete {left} first", (await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync)).Message, StringComparison.Ordinal);
     }
 
-    private static string Digest(string folder) => string.Join('\n', Directory.GetFileSystemEntries(folder, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
-        .Select(static path => $"{path} {File.GetLastWriteTimeUtc(path):O} {(File.Exists(path) ? Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))) : "")}"));
+    private static string Digest(string folder) =>
+        string.Join('\n', Directory.GetFileSystemEntries(folder, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+            .Select(static path =>
+                $"{path} {File.GetLastWriteTimeUtc(path):O} {(File.Exists(path) ? Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))) : "")}"));
 
     private static string Expected(string format, string cluster) => File.ReadAllText(Path.Combine(format, $"{cluster}.txt"));
 
@@ -107,5 +113,6 @@ public sealed class DataFormatTests
     private static async Task<string> CtlAsync(KvServer server, string user, params string[] arguments) =>
         (await Command.RunAsync("etcdctl", ["--endpoints", server.Endpoint, .. arguments], variables: As(user))).Succeeded();
 
-    private static Dictionary<string, string> As(string user) => user.Length > 0 ? new() { ["ETCDCTL_API"] = "3", ["ETCDCTL_USER"] = user } : new() { ["ETCDCTL_API"] = "3" };
+    private static Dictionary<string, string> As(string user) =>
+        user.Length > 0 ? new() { ["ETCDCTL_API"] = "3", ["ETCDCTL_USER"] = user } : new() { ["ETCDCTL_API"] = "3" };
 }

@@ -22,12 +22,17 @@ public sealed class DiscoveryTests : IDisposable
         using var etcd = BackgroundProcess.Start(
             "etcd",
             [
-                "--data-dir", Path.Combine(_scratch, "etcd"), $"--listen-client-urls=http://127.0.0.1:{client}", $"--advertise-client-urls=http://127.0.0.1:{client}", "--enable-v2",
-                $"--listen-peer-urls=http://127.0.0.1:{peer}", $"--initial-advertise-peer-urls=http://127.0.0.1:{peer}", $"--initial-cluster=default=http://127.0.0.1:{peer}",
+                "--data-dir", Path.Combine(_scratch, "etcd"), $"--listen-client-urls=http://127.0.0.1:{client}",
+                $"--advertise-client-urls=http://127.0.0.1:{client}", "--enable-v2",
+                $"--listen-peer-urls=http://127.0.0.1:{peer}", $"--initial-advertise-peer-urls=http://127.0.0.1:{peer}",
+                $"--initial-cluster=default=http://127.0.0.1:{peer}",
             ],
             static _ => { });
         var directory = $"http://127.0.0.1:{client}/v2/keys/found/by-v2";
-        var put = new[] { "--endpoints", $"127.0.0.1:{client}", "--dial-timeout=30s", "--command-timeout=30s", "put", "/_etcd/registry/by-v3/_config/size", "3" };
+        var put = new[]
+        {
+            "--endpoints", $"127.0.0.1:{client}", "--dial-timeout=30s", "--command-timeout=30s", "put", "/_etcd/registry/by-v3/_config/size", "3",
+        };
         (await Command.RunAsync("etcdctl", put, variables: _api3)).Succeeded();
         (await http.PutAsync($"{directory}/_config/size", new FormUrlEncodedContent([KeyValuePair.Create("value", "3")]))).EnsureSuccessStatusCode();
 
@@ -47,7 +52,8 @@ public sealed class DiscoveryTests : IDisposable
             Assert.Equal(["m0", "m1", "m2"], list!["members"]!.AsArray().Select(static member => (string?)member!["name"]).Order(StringComparer.Ordinal));
 
             await using var late = KvServer.Prepare("late", flags);
-            Assert.Contains("discovery: cluster is full", (await Assert.ThrowsAsync<InvalidOperationException>(late.LaunchAsync)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "discovery: cluster is full", (await Assert.ThrowsAsync<InvalidOperationException>(late.LaunchAsync)).Message, StringComparison.Ordinal);
         }
         finally
         {

@@ -23,7 +23,8 @@ public sealed class DotnetEtcdTests : IDisposable
     public async Task It_works_over_tls_as_administrator_and_as_a_user()
     {
         var (cert, key) = _known.Make("server", "127.0.0.1");
-        await using var server = await KvServer.StartAsync($"--cert-file={cert}", $"--key-file={key}", $"--trusted-ca-file={_known.AuthorityFile}", "--client-cert-auth", "--bcrypt-cost=4");
+        await using var server = await KvServer.StartAsync(
+            $"--cert-file={cert}", $"--key-file={key}", $"--trusted-ca-file={_known.AuthorityFile}", "--client-cert-auth", "--bcrypt-cost=4");
         using (var nobody = Connect(server))
         {
             await nobody.PutAsync("secret", "s");
@@ -37,7 +38,12 @@ public sealed class DotnetEtcdTests : IDisposable
         await root.RoleGrantPermissionAsync(new AuthRoleGrantPermissionRequest
         {
             Name = "own",
-            Perm = new Permission { Key = ByteString.CopyFromUtf8("own/"), RangeEnd = ByteString.CopyFromUtf8("own0"), PermType = Permission.Types.Type.Readwrite },
+            Perm = new Permission
+            {
+                Key = ByteString.CopyFromUtf8("own/"),
+                RangeEnd = ByteString.CopyFromUtf8("own0"),
+                PermType = Permission.Types.Type.Readwrite,
+            },
         });
         await root.UserAddAsync(new AuthUserAddRequest { Name = "alice", Password = "alice" });
         await root.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "alice", Role = "own" });

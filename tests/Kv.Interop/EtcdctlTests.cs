@@ -172,7 +172,10 @@ public sealed class EtcdctlTests : IAsyncLifetime
     public async Task Endpoints_may_be_urls_in_every_command()
     {
         string[] at = ["--endpoints", $"http://{_server.Endpoint}"];
-        foreach (var command in (string[][])[["put", "k", "v"], ["get", "k"], ["endpoint", "status"], ["endpoint", "hashkv"], ["endpoint", "health"], ["defrag"], ["alarm", "list"]])
+        foreach (var command in (string[][])
+        [
+            ["put", "k", "v"], ["get", "k"], ["endpoint", "status"], ["endpoint", "hashkv"], ["endpoint", "health"], ["defrag"], ["alarm", "list"],
+        ])
         {
             (await Command.RunAsync("etcdctl", [.. at, .. command], variables: Api3)).Succeeded();
         }
@@ -183,7 +186,8 @@ public sealed class EtcdctlTests : IAsyncLifetime
     {
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
         using var etcd = Command.Start("etcd",
-            ["--data-dir", Path.Combine(_server.Scratch, "etcd"), "--listen-client-urls", $"http://127.0.0.1:{client}", "--advertise-client-urls", $"http://127.0.0.1:{client}",
+            ["--data-dir", Path.Combine(
+                _server.Scratch, "etcd"), "--listen-client-urls", $"http://127.0.0.1:{client}", "--advertise-client-urls", $"http://127.0.0.1:{client}",
              "--listen-peer-urls", $"http://127.0.0.1:{peer}", "--initial-advertise-peer-urls", $"http://127.0.0.1:{peer}",
              "--initial-cluster", $"default=http://127.0.0.1:{peer}", "--log-level", "error"]);
         try

@@ -28,11 +28,18 @@ public sealed partial class InstallTests : IDisposable
         foreach (var version in (string[])[Version, Next])
         {
             var made = (await Command.RunAsync(
-                Path.Combine(Packaging, "deb"), [program, version, Architecture, _folder], variables: new Dictionary<string, string> { ["KV_COMPRESSION"] = "none", ["DEBFULLNAME"] = "KvActors", ["DEBEMAIL"] = "packages@kvactors.example" })).Succeeded().Trim();
+                Path.Combine(Packaging, "deb"), [program, version, Architecture, _folder],
+                variables: new Dictionary<string, string>
+                {
+                    ["KV_COMPRESSION"] = "none",
+                    ["DEBFULLNAME"] = "KvActors",
+                    ["DEBEMAIL"] = "packages@kvactors.example",
+                })).Succeeded().Trim();
             files.Add(Path.GetFileName(made), made);
         }
 
-        var manual = Manual.Commands("operating/install.md", "Debian and Ubuntu").Select(static block => block.Replace("amd64", Architecture, StringComparison.Ordinal)).ToList();
+        var manual = Manual.Commands("operating/install.md", "Debian and Ubuntu")
+            .Select(static block => block.Replace("amd64", Architecture, StringComparison.Ordinal)).ToList();
         var run = await ThrowawayMachine.RunAsync($$"""
             sudo() { "$@"; }
             apt() { apt-get -qq -y "$@" >&2; }
@@ -72,10 +79,16 @@ public sealed partial class InstallTests : IDisposable
     {
         var made = (await Command.RunAsync(
             Path.Combine(Packaging, "deb"), [await ProgramAsync(), Version, Architecture, _folder],
-            variables: new Dictionary<string, string> { ["KV_COMPRESSION"] = "gzip", ["DEBFULLNAME"] = "KvActors", ["DEBEMAIL"] = "packages@kvactors.example" })).Succeeded().Trim();
+            variables: new Dictionary<string, string>
+            {
+                ["KV_COMPRESSION"] = "gzip",
+                ["DEBFULLNAME"] = "KvActors",
+                ["DEBEMAIL"] = "packages@kvactors.example",
+            })).Succeeded().Trim();
         var lintian = await Command.RunAsync("lintian", ["--fail-on", "error,warning", "--allow-root", made]);
         Assert.True(lintian.ExitCode == 0, lintian.Output + lintian.Error);
-        var security = (await Command.RunAsync("systemd-analyze", ["security", "--offline=true", "--no-pager", Path.Combine(Packaging, "debian", "kvactors.service")])).Succeeded();
+        var security = (await Command.RunAsync(
+            "systemd-analyze", ["security", "--offline=true", "--no-pager", Path.Combine(Packaging, "debian", "kvactors.service")])).Succeeded();
         Assert.InRange(double.Parse(Exposure.Match(security).Value, CultureInfo.InvariantCulture), 0, 2.0);
     }
 
@@ -89,7 +102,11 @@ public sealed partial class InstallTests : IDisposable
 
         var archive = (await Command.RunAsync(
             Path.Combine(Packaging, "image"), [await ProgramAsync(), Version, Architecture, _folder],
-            variables: new Dictionary<string, string> { ["KV_COMPRESSION"] = "none", ["KV_PACKAGES"] = Path.Combine(KvServer.Repository(), "artifacts", "debian") },
+            variables: new Dictionary<string, string>
+            {
+                ["KV_COMPRESSION"] = "none",
+                ["KV_PACKAGES"] = Path.Combine(KvServer.Repository(), "artifacts", "debian"),
+            },
             limit: TimeSpan.FromMinutes(3))).Succeeded().Trim();
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
@@ -121,7 +138,9 @@ public sealed partial class InstallTests : IDisposable
             kill $!
             ls data
             """], limit: TimeSpan.FromMinutes(1));
-        Assert.True(run.ExitCode == 0, $"{run.Output}\n{run.Error}\n{(File.Exists(Path.Combine(_folder, "log")) ? File.ReadAllText(Path.Combine(_folder, "log")) : "")}");
+        Assert.True(
+            run.ExitCode == 0,
+            $"{run.Output}\n{run.Error}\n{(File.Exists(Path.Combine(_folder, "log")) ? File.ReadAllText(Path.Combine(_folder, "log")) : "")}");
         Assert.Equal("mount a volume there\nrun chown -R 65532 /data\nis healthy:\n 3.6.8\nOK\n65532\nmember\n", run.Output);
     }
 
@@ -145,14 +164,16 @@ public sealed partial class InstallTests : IDisposable
             static page => Assert.DoesNotMatch(@"\]\((\.\./)+(Kv\.|clients/|tests/|build/)", File.ReadAllText(page)));
     }
 
-    private static string Architecture => System.Runtime.InteropServices.RuntimeInformation.ProcessArchitecture == System.Runtime.InteropServices.Architecture.Arm64 ? "arm64" : "amd64";
+    private static string Architecture =>
+        System.Runtime.InteropServices.RuntimeInformation.ProcessArchitecture == System.Runtime.InteropServices.Architecture.Arm64 ? "arm64" : "amd64";
 
     /// <summary>Uses the build output instead of a published program, and adds the licence notices.</summary>
     private async Task<string> ProgramAsync()
     {
         var program = Path.Combine(_folder, "program");
         (await Command.RunAsync("cp", ["-r", Path.GetDirectoryName(KvServer.Assembly())!, program])).Succeeded();
-        await File.WriteAllTextAsync(Path.Combine(program, "THIRD-PARTY-NOTICES.txt"), (await Command.RunAsync(Path.Combine(Packaging, "notices"), [])).Succeeded());
+        await File.WriteAllTextAsync(
+            Path.Combine(program, "THIRD-PARTY-NOTICES.txt"), (await Command.RunAsync(Path.Combine(Packaging, "notices"), [])).Succeeded());
         return program;
     }
 

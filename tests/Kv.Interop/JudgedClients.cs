@@ -33,7 +33,8 @@ internal sealed class JudgedClients : IAsyncDisposable
     public static async Task<JudgedClients> StartAsync(KubeNodes nodes)
     {
         using var http = new HttpClient();
-        var all = KvWire.From(await AskAsync<RangeResponse>(http, nodes.Ready("default").Values.First(), "range", KvWire.ToMessage(new KvRequest.Range("\0", "\0"))));
+        var all = KvWire.From(
+            await AskAsync<RangeResponse>(http, nodes.Ready("default").Values.First(), "range", KvWire.ToMessage(new KvRequest.Range("\0", "\0"))));
         return new JudgedClients(nodes, KvState.At(all.Revision, all.Kvs));
     }
 
@@ -71,7 +72,8 @@ internal sealed class JudgedClients : IAsyncDisposable
                 {
                     0 => new KvRequest.Put(key, $"{name}-{i}"),
                     1 => new KvRequest.Range(key),
-                    _ => new KvRequest.Txn([new KvCompare(key, CompareOf.Mod, seen.GetValueOrDefault(key))], [new KvRequest.Put(key, $"{name}-{i}")], [new KvRequest.Range(key)]),
+                    _ => new KvRequest.Txn(
+                        [new KvCompare(key, CompareOf.Mod, seen.GetValueOrDefault(key))], [new KvRequest.Put(key, $"{name}-{i}")], [new KvRequest.Range(key)]),
                 };
                 answered = await DoAsync(name, request, ready[random.Next(ready.Count)], seen);
             }

@@ -39,16 +39,24 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             await run("kubectl rollout restart statefulset/kvactors && kubectl rollout status statefulset/kvactors");
             var node = (await run("kubectl get pod kvactors-0 -o jsonpath={.spec.nodeName}")).Trim();
             await run($"kubectl drain {node} --ignore-daemonsets");
-            Assert.Contains("TooManyRequests", await run($"kubectl drain $(kubectl get pod kvactors-1 -o jsonpath={{.spec.nodeName}}) --timeout=1s 2>&1 || echo TooManyRequests"), StringComparison.Ordinal);
+            Assert.Contains(
+                "TooManyRequests",
+                await run($"kubectl drain $(kubectl get pod kvactors-1 -o jsonpath={{.spec.nodeName}}) --timeout=1s 2>&1 || echo TooManyRequests"),
+                StringComparison.Ordinal);
             await run("kubectl rollout status statefulset/kvactors");
             var (written, slowest) = await load.EndAsync();
             output.WriteLine($"{written} writes, the slowest:\n{string.Join('\n', slowest)}");
             var longest = slowest[0].Took;
-            Assert.Equal(written, int.Parse(await run("kubectl exec kvactors-2 -- etcdctl get load/ --prefix --keys-only | grep -c load/"), System.Globalization.CultureInfo.InvariantCulture));
+            Assert.Equal(
+                written,
+                int.Parse(
+                    await run("kubectl exec kvactors-2 -- etcdctl get load/ --prefix --keys-only | grep -c load/"),
+                    System.Globalization.CultureInfo.InvariantCulture));
             Assert.InRange(longest, TimeSpan.Zero, TimeSpan.FromSeconds(5));          // about a second on a dedicated machine
         }
 
-        Assert.True(nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
+        Assert.True(
+            nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
         await run(secure[1]);
         Assert.Contains("app", await run("kubectl exec kvactors-1 -- etcdctl user get alice"), StringComparison.Ordinal);
     });
@@ -57,7 +65,9 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", IsSlow = true)]
     public Task The_member_count_follows_the_replicas_and_survives_a_deleted_volume() => RunAsync(async (nodes, run) =>
     {
-        await run("sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml && kubectl apply -f kvactors.yaml && kubectl rollout status statefulset/kvactors && kubectl exec kvactors-0 -- etcdctl put greeting hello");
+        await run(
+            "sed -i 's/replicas: 3/replicas: 1/' kvactors.yaml && kubectl apply -f kvactors.yaml && kubectl rollout status "
+                + "statefulset/kvactors && kubectl exec kvactors-0 -- etcdctl put greeting hello");
         await using (var clients = await JudgedClients.StartAsync(nodes))
         {
             var scale = Manual.Commands("operating/kubernetes.md", "Scale")[0];
@@ -68,19 +78,30 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             }
 
             var before = await run("kubectl exec kvactors-0 -- etcdctl member list | grep kvactors-1");
-            await TimedAsync("volume replaced", VolumeCommand.Match(File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "kubernetes.md"))).Value
-                + $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c '^{before.Split(',')[0]},')\" = 0 ]; do sleep 0.2; done" + Until(5));
-            await TimedAsync("scaled to 1", "kubectl scale statefulset/kvactors --replicas=1\nkubectl wait --for=delete --timeout=60s pod/kvactors-1 pod/kvactors-2 pod/kvactors-3 pod/kvactors-4" + Until(1));
+            await TimedAsync(
+                "volume replaced", VolumeCommand.Match(File.ReadAllText(Path.Combine(KvServer.Repository(), "docs", "operating", "kubernetes.md"))).Value
+                    + $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c '^{before.Split(',')[0]},')\" = 0 ]; do sleep 0.2; done"
+                    + Until(5));
+            await TimedAsync(
+                "scaled to 1",
+                "kubectl scale statefulset/kvactors --replicas=1\nkubectl wait --for=delete --timeout=60s pod/kvactors-1 pod/kvactors-2 "
+                + "pod/kvactors-3 pod/kvactors-4" + Until(1));
             await TimedAsync("scaled to 2, on the old volume", "kubectl scale statefulset/kvactors --replicas=2" + Until(2));
-            await TimedAsync("all gone and back", "kubectl scale statefulset/kvactors --replicas=0\nkubectl wait --for=delete --timeout=60s pod/kvactors-0 pod/kvactors-1\nkubectl scale statefulset/kvactors --replicas=2\nkubectl rollout status statefulset/kvactors" + Until(2));
+            await TimedAsync(
+                "all gone and back",
+                "kubectl scale statefulset/kvactors --replicas=0\nkubectl wait --for=delete --timeout=60s pod/kvactors-0 "
+                + "pod/kvactors-1\nkubectl scale statefulset/kvactors --replicas=2\nkubectl rollout status statefulset/kvactors" + Until(2));
             output.WriteLine($"{await clients.JudgeAsync()} requests answered");
         }
 
         Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
-        Assert.True(nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
+        Assert.True(
+            nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
 
         // Waits until the given number of members have started and are voters.
-        static string Until(int voters) => $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c 'started.*false$')/$(kubectl exec kvactors-0 -- etcdctl member list | wc -l)\" = {voters}/{voters} ]; do sleep 0.2; done";
+        static string Until(int voters) =>
+            $"\nuntil [ \"$(kubectl exec kvactors-0 -- etcdctl member list | grep -c 'started.*false$')/$(kubectl exec kvactors-0 -- "
+            + $"etcdctl member list | wc -l)\" = {voters}/{voters} ]; do sleep 0.2; done";
 
         async Task TimedAsync(string what, string commands)
         {
@@ -111,7 +132,8 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
         var program = KvServer.Assembly();
         await using var nodes = await KubeNodes.StartAsync(
-            kube, 4, new Dictionary<string, string[]> { ["kvactors"] = [KvServer.Host == "dotnet" ? Path.Combine(dotnet, "dotnet") : KvServer.Host, program] }, dotnet, Path.GetDirectoryName(program)!);
+            kube, 4, new Dictionary<string, string[]> { ["kvactors"] = [KvServer.Host == "dotnet" ? Path.Combine(dotnet, "dotnet") : KvServer.Host, program] },
+            dotnet, Path.GetDirectoryName(program)!);
         foreach (var file in Directory.EnumerateFiles(Path.Combine(KvServer.Repository(), "build", "kubernetes")))
         {
             File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
@@ -145,15 +167,22 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
                 ConnectCallback = async (context, cancel) =>
                 {
                     var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-                    var address = _nodes.Ready("default").GetValueOrDefault(context.DnsEndPoint.Host.Split('.')[0]) ?? throw new HttpRequestException("it has no address");
+                    var address = _nodes.Ready("default").GetValueOrDefault(context.DnsEndPoint.Host.Split('.')[0])
+                        ?? throw new HttpRequestException("it has no address");
                     await socket.ConnectAsync(address, context.DnsEndPoint.Port, cancel);
                     return new NetworkStream(socket, ownsSocket: true);
                 },
                 SslOptions = new SslClientAuthenticationOptions
                 {
-                    CertificateChainPolicy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { authority }, RevocationMode = X509RevocationMode.NoCheck },
+                    CertificateChainPolicy = new X509ChainPolicy
+                    {
+                        TrustMode = X509ChainTrustMode.CustomRootTrust,
+                        CustomTrustStore = { authority },
+                        RevocationMode = X509RevocationMode.NoCheck,
+                    },
                     ClientCertificateContext = SslStreamCertificateContext.Create(
-                        X509Certificate2.CreateFromPemFile(Path.Combine(certificates, "alice.crt"), Path.Combine(certificates, "alice.key")), null, offline: true),
+                        X509Certificate2.CreateFromPemFile(Path.Combine(certificates, "alice.crt"), Path.Combine(certificates, "alice.key")),
+                        null, offline: true),
                 },
             });
             _writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));

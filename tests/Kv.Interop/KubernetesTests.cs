@@ -7,11 +7,14 @@ using Xunit;
 
 namespace Kv.Interop;
 
-/// <summary>A Kubernetes control plane keeps its objects in this service, over TLS with client certificates and with the flags that kubeadm gives etcd.</summary>
+/// <summary>
+/// A Kubernetes control plane keeps its objects in this service, over TLS with client certificates and with the flags that kubeadm gives etcd.
+/// </summary>
 [Heavy]
 public sealed partial class KubernetesTests : IDisposable
 {
-    private const string Work = "/api/v1/namespaces/work", Maps = $"{Work}/configmaps", Many = $"{Maps}?labelSelector=many", Deployments = "/apis/apps/v1/namespaces/work/deployments";
+    private const string Work = "/api/v1/namespaces/work", Maps = $"{Work}/configmaps", Many = $"{Maps}?labelSelector=many",
+        Deployments = "/apis/apps/v1/namespaces/work/deployments";
     private const string MergePatch = "application/merge-patch+json", ApplyPatch = "application/apply-patch+yaml";
     private const int ManyMaps = 600, AtOnce = 16;
     private readonly Certificates _certificates = new();
@@ -150,7 +153,8 @@ public sealed partial class KubernetesTests : IDisposable
     private static async Task ApplyAsTwoManagersAsync(KubeApiServer kube)
     {
         var path = $"{Maps}/applied?fieldManager=";
-        JsonNode Map(string text) => JsonNode.Parse($$"""{ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "applied" }, "data": { "text": "{{text}}" } }""")!;
+        JsonNode Map(string text) =>
+            JsonNode.Parse($$"""{ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": "applied" }, "data": { "text": "{{text}}" } }""")!;
         Assert.Equal(201, (await kube.SendAsync(HttpMethod.Patch, path + "first", Map("1"), ApplyPatch)).Status);
         Assert.Equal(409, (await kube.SendAsync(HttpMethod.Patch, path + "second", Map("2"), ApplyPatch)).Status);
         Assert.Equal(200, (await kube.SendAsync(HttpMethod.Patch, path + "second&force=true", Map("2"), ApplyPatch)).Status);
@@ -193,7 +197,8 @@ public sealed partial class KubernetesTests : IDisposable
 
     private static async Task CreateAsync(KubeApiServer kube, string path, string name, JsonNode? spec = null)
     {
-        var (status, answer) = await kube.SendAsync(HttpMethod.Post, path, new JsonObject { ["metadata"] = new JsonObject { ["name"] = name }, ["spec"] = spec });
+        var (status, answer) = await kube.SendAsync(
+            HttpMethod.Post, path, new JsonObject { ["metadata"] = new JsonObject { ["name"] = name }, ["spec"] = spec });
         Assert.True(status == 201, $"{status} {answer}");
     }
 
@@ -233,7 +238,11 @@ public sealed partial class KubernetesTests : IDisposable
     private string[] ClientFlags(params KvServer[] store)
     {
         var (cert, key) = _certificates.Make("kube-apiserver-etcd-client");
-        return [$"--etcd-servers={string.Join(',', store.Select(static member => member.Url))}", $"--etcd-cafile={_certificates.AuthorityFile}", $"--etcd-certfile={cert}", $"--etcd-keyfile={key}"];
+        return
+        [
+            $"--etcd-servers={string.Join(',', store.Select(static member => member.Url))}",
+            $"--etcd-cafile={_certificates.AuthorityFile}", $"--etcd-certfile={cert}", $"--etcd-keyfile={key}",
+        ];
     }
 
     /// <summary>Warnings and errors of the API server's log.</summary>
@@ -244,7 +253,8 @@ public sealed partial class KubernetesTests : IDisposable
     /// Messages that it also logs with an empty etcd 3.5.30: about versions it does not serve, connections it closed, and objects it is about to
     /// create.
     /// </summary>
-    [GeneratedRegex("""Skipping API|operation was canceled|handshake failed: context canceled|use of closed network connection|Resetting endpoints for master service|namespaces \\"(kube-system|default)\\" not found""")]
+    [GeneratedRegex(
+        """Skipping API|operation was canceled|handshake failed: context canceled|use of closed network connection|Resetting endpoints for master service|namespaces \\"(kube-system|default)\\" not found""")]
     private static partial Regex CausedByEtcdToo { get; }
 
     /// <summary>An open watch.</summary>
@@ -267,7 +277,8 @@ public sealed partial class KubernetesTests : IDisposable
             var names = new List<string>();
             while (names.Count < count)
             {
-                var told = JsonNode.Parse(await _events.ReadLineAsync() ?? throw new InvalidOperationException($"the watch has ended after {string.Join(", ", names)}"))!;
+                var told = JsonNode.Parse(
+                    await _events.ReadLineAsync() ?? throw new InvalidOperationException($"the watch has ended after {string.Join(", ", names)}"))!;
                 if ((string?)told["type"] == "ADDED")
                 {
                     names.Add((string)told["object"]!["metadata"]!["name"]!);

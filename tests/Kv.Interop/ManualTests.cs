@@ -23,7 +23,10 @@ public sealed partial class ManualTests
         Assert.Contains("database space exceeded", put.Error, StringComparison.Ordinal);
         await server.LogHasAsync("\"msg\":\"alarm raised\",\"alarm\":\"NOSPACE\",\"from\":\"");
         var printed = await RunAsync(
-            [Section("Back up").First(static block => block.Contains("snapshot save", StringComparison.Ordinal)), RestoreCommand.Match(Page("recovery.md")).Value, Section("The store is full").First(), "etcdctl put large small"]);
+            [
+                Section("Back up").First(static block => block.Contains("snapshot save", StringComparison.Ordinal)),
+                RestoreCommand.Match(Page("recovery.md")).Value, Section("The store is full").First(), "etcdctl put large small",
+            ]);
         Assert.EndsWith("OK\n", printed, StringComparison.Ordinal);
         Assert.True(Directory.Exists(Path.Combine(server.Scratch, "new", "member", "snap")), printed);
         await server.LogHasAsync("\"msg\":\"alarm disarmed\"");

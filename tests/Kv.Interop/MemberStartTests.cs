@@ -85,7 +85,8 @@ public sealed class MemberStartTests : IAsyncLifetime
                 }
                 else
                 {
-                    Assert.Contains("etcdctl member remove ", (await Assert.ThrowsAsync<InvalidOperationException>(lost.LaunchAsync)).Message, StringComparison.Ordinal);
+                    Assert.Contains(
+                        "etcdctl member remove ", (await Assert.ThrowsAsync<InvalidOperationException>(lost.LaunchAsync)).Message, StringComparison.Ordinal);
                 }
             }
             finally

@@ -18,7 +18,8 @@ public sealed partial class MetricsAlertTests : IDisposable
     private readonly Certificates _certificates = new();
     private readonly HttpClient _http;
 
-    public MetricsAlertTests() => _http = new HttpClient(new SocketsHttpHandler { SslOptions = _certificates.ForClient(own: null) }) { Timeout = TimeSpan.FromSeconds(20) };
+    public MetricsAlertTests() =>
+        _http = new HttpClient(new SocketsHttpHandler { SslOptions = _certificates.ForClient(own: null) }) { Timeout = TimeSpan.FromSeconds(20) };
 
     public void Dispose()
     {
@@ -43,10 +44,14 @@ public sealed partial class MetricsAlertTests : IDisposable
                 await prometheus.FindsAsync(series);
             }
 
-            var queries = JsonNode.Parse(await File.ReadAllTextAsync(In("dashboard.json")))!["panels"]!.AsArray().SelectMany(static panel => panel!["targets"]!.AsArray())
-                .Select(static target => ((string)target!["expr"]!).Replace("$job", ".*", StringComparison.Ordinal).Replace("$__rate_interval", "10s", StringComparison.Ordinal)).ToList();
+            var queries = JsonNode.Parse(await File.ReadAllTextAsync(In("dashboard.json")))!["panels"]!.AsArray()
+                .SelectMany(static panel => panel!["targets"]!.AsArray())
+                .Select(static target =>
+                    ((string)target!["expr"]!).Replace("$job", ".*", StringComparison.Ordinal)
+                        .Replace("$__rate_interval", "10s", StringComparison.Ordinal)).ToList();
             Assert.True(queries.Count > 25);
-            foreach (var query in queries.Where(static query => !query.Contains("certificate", StringComparison.Ordinal) && !query.Contains("> 1", StringComparison.Ordinal)))
+            foreach (var query in queries.Where(static query =>
+                !query.Contains("certificate", StringComparison.Ordinal) && !query.Contains("> 1", StringComparison.Ordinal)))
             {
                 await prometheus.FindsAsync(query);
             }
@@ -88,7 +93,8 @@ public sealed partial class MetricsAlertTests : IDisposable
             await PutAsync(server.Url, bytes: 60_000, key: "akka/events/cart/0000000000000001");
             var traffic = WriteAsync(server.Url, over.Token, bytes: 30_000);           // soon more than the quota allows
             using var clients = new Clients(server.Port, count: 800);
-            await prometheus.FiredAsync("KvCertificateEnds", "KvFilesNearlyUsedUp", "KvAuditLost", "KvBackupOld", "KvNearlyFull", "KvEventsNearlyFull", "KvAlarm");
+            await prometheus.FiredAsync(
+                "KvCertificateEnds", "KvFilesNearlyUsedUp", "KvAuditLost", "KvBackupOld", "KvNearlyFull", "KvEventsNearlyFull", "KvAlarm");
             await over.CancelAsync();
             await traffic;
             if (disk is null)
@@ -140,7 +146,8 @@ public sealed partial class MetricsAlertTests : IDisposable
             Assert.Equal(1, await differing.EndAsync());
             Assert.Contains("its next start sets the data aside", differing.Log, StringComparison.Ordinal);
             Assert.Matches(
-                "found data inconsistency: raising the CORRUPT alarm for member [0-9a-f]+: the first keys that differ are from .{1,3}app/4.{1,3} to before .{1,3}app/5", string.Join('\n', members.Select(static member => member.Log)));
+                "found data inconsistency: raising the CORRUPT alarm for member [0-9a-f]+: the first keys that differ are from "
+                    + ".{1,3}app/4.{1,3} to before .{1,3}app/5", string.Join('\n', members.Select(static member => member.Log)));
             await differing.LaunchAsync();
             await prometheus.FiredAsync("KvMembersDiffer", "KvMemberReplaced");
 
@@ -211,7 +218,9 @@ public sealed partial class MetricsAlertTests : IDisposable
 
     private async Task PutAsync(string url, int bytes = 1, string key = "k")
     {
-        using var answer = await _http.PostAsJsonAsync($"{url}/v3/kv/put", new JsonObject { ["key"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(key)), ["value"] = Convert.ToBase64String(new byte[bytes]) });
+        using var answer = await _http.PostAsJsonAsync(
+            $"{url}/v3/kv/put",
+            new JsonObject { ["key"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(key)), ["value"] = Convert.ToBase64String(new byte[bytes]) });
     }
 
     private async Task WriteAsync(string url, CancellationToken over, int bytes = 1)

@@ -12,13 +12,18 @@ public sealed class NghttpTests
     {
         await using var server = await KvServer.StartAsync("--log-level=info");
         var version = new Uri($"{server.Url}/version");
-        foreach (var options in (string[][])[[], ["--header-table-size=0"], ["--header-table-size=0", "--header-table-size=4096"], ["--window-bits=4"], ["--padding=200"], ["--no-dep"], ["--continuation"]])
+        foreach (var options in (string[][])
+        [
+            [], ["--header-table-size=0"], ["--header-table-size=0", "--header-table-size=4096"],
+            ["--window-bits=4"], ["--padding=200"], ["--no-dep"], ["--continuation"],
+        ])
         {
             var printed = (await Command.RunAsync("nghttp", [.. options, "--multiply=5", version.ToString()])).Succeeded();
             Assert.Equal(5, printed.Split("etcdserver").Length - 1);
         }
 
-        var loaded = (await Command.RunAsync("h2load", ["--requests=2000", "--clients=10", "--max-concurrent-streams=20", "--header-table-size=0", version.ToString()])).Succeeded();
+        var loaded = (await Command.RunAsync(
+            "h2load", ["--requests=2000", "--clients=10", "--max-concurrent-streams=20", "--header-table-size=0", version.ToString()])).Succeeded();
         Assert.Contains("2000 succeeded, 0 failed, 0 errored", loaded, StringComparison.Ordinal);
     }
 }

@@ -18,7 +18,9 @@ public sealed class PackageTests : IDisposable
     public async Task The_server_installs_as_a_tool_and_the_client_into_a_project()
     {
         var repository = KvServer.Repository();
-        var (tool, client, clone) = Manual.Commands("operating/install.md", ".NET") is [var first, var second, var third] ? (first, second.Split('\n'), third) : throw new InvalidOperationException("the section has other commands");
+        var (tool, client, clone) = Manual.Commands("operating/install.md", ".NET") is [var first, var second, var third]
+            ? (first, second.Split('\n'), third)
+            : throw new InvalidOperationException("the section has other commands");
         var (port, peer) = (FreePorts.Next(), FreePorts.Next());
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
         var settings = Directory.CreateDirectory(Path.Combine(_folder, "home", ".nuget", "NuGet")).FullName;
@@ -84,5 +86,7 @@ public sealed class PackageTests : IDisposable
 
     /// <summary>Returns the package folder of this build, which has the client's dependencies.</summary>
     private static async Task<string> PackagesAsync(string repository) =>
-        JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(repository, "clients", "Kv.Client", "obj", "project.assets.json")))!["packageFolders"]!.AsObject().First().Key;
+        JsonNode.Parse(
+            await File.ReadAllTextAsync(
+                Path.Combine(repository, "clients", "Kv.Client", "obj", "project.assets.json")))!["packageFolders"]!.AsObject().First().Key;
 }

@@ -58,7 +58,11 @@ public sealed class PatroniTests : IAsyncLifetime
     /// <summary>Waits until Patroni reports a role for a server: master, replica, or sync for a synchronous replica.</summary>
     private async Task UntilAsync(Postgres server, string part)
     {
-        using var asking = Command.Start("curl", ["-fsS", "--retry", "10000", "--retry-delay", "1", "--retry-max-time", "240", "--retry-all-errors", "-o", "/dev/null", $"{server.Api}/{part}"]);
+        using var asking = Command.Start(
+            "curl",
+            [
+                "-fsS", "--retry", "10000", "--retry-delay", "1", "--retry-max-time", "240", "--retry-all-errors", "-o", "/dev/null", $"{server.Api}/{part}",
+            ]);
         var told = await asking.StandardError.ReadToEndAsync();
         await asking.WaitForExitAsync();
         Assert.True(asking.ExitCode == 0, $"not {part}: {told}\n{string.Join('\n', _servers.Select(static one => one.Log))}\n{_store.Log}");

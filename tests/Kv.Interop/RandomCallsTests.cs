@@ -36,7 +36,8 @@ public sealed partial class RandomCallsTests
             }
 
             var hashes = await AskAsync("Maintenance/HashKV", new HashKVRequest());
-            Assert.True(Hash.Match(hashes[0]).Value == Hash.Match(hashes[1]).Value, $"seed {seed}: the histories differ\n  etcd: {hashes[0]}\n  ours: {hashes[1]}");
+            Assert.True(
+                Hash.Match(hashes[0]).Value == Hash.Match(hashes[1]).Value, $"seed {seed}: the histories differ\n  etcd: {hashes[0]}\n  ours: {hashes[1]}");
         }
 
         Task<string[]> AskAsync(string method, IMessage request) =>

@@ -36,7 +36,11 @@ public sealed class RecoverCommandTests
     public async Task Recovering_a_member_without_data_reports_that_it_has_none()
     {
         await using var member = KvServer.Prepare("a");
-        string[] flags = ["--manage-members", "--cluster-size=3", $"--initial-cluster=b=http://127.0.0.1:{FreePorts.Next()},a={member.PeerUrl}", "--initial-cluster-state=existing"];
+        string[] flags =
+        [
+            "--manage-members", "--cluster-size=3", $"--initial-cluster=b=http://127.0.0.1:{FreePorts.Next()},a={member.PeerUrl}",
+            "--initial-cluster-state=existing",
+        ];
         member.UseFlags(flags);
         await Assert.ThrowsAsync<InvalidOperationException>(member.LaunchAsync);
         var refused = await RecoverAsync("no", [$"--data-dir={member.DataDir}", "--name=a", $"--initial-advertise-peer-urls={member.PeerUrl}", .. flags]);
@@ -83,7 +87,8 @@ public sealed class RecoverCommandTests
             var launches = members.Take(2).Select(member =>
             {
                 Directory.Delete(member.DataDir, recursive: true);
-                member.UseFlags($"--restore-from={backup}", $"--initial-cluster={string.Join(',', members.Select(static each => $"{each.Name}={each.PeerUrl}"))}");
+                member.UseFlags(
+                    $"--restore-from={backup}", $"--initial-cluster={string.Join(',', members.Select(static each => $"{each.Name}={each.PeerUrl}"))}");
                 return member.LaunchAsync();
             }).ToList();
 
@@ -113,14 +118,18 @@ public sealed class RecoverCommandTests
         await CtlAsync("--endpoints", member.Endpoint, "put", "later", "yes");
         await member.KillAsync();
 
-        string[] flags = [$"--data-dir={member.DataDir}", $"--restore-from={backup}", $"--initial-advertise-peer-urls={member.PeerUrl}", $"--initial-cluster=default={member.PeerUrl}"];
+        string[] flags =
+        [
+            $"--data-dir={member.DataDir}", $"--restore-from={backup}", $"--initial-advertise-peer-urls={member.PeerUrl}",
+            $"--initial-cluster=default={member.PeerUrl}",
+        ];
         var done = (await RecoverAsync("", [.. flags, "--yes"])).Succeeded();
         Assert.Contains("All changes after revision 2 are lost.", done, StringComparison.Ordinal);
         Assert.Contains("holds revision 3, 2 keys: it is set aside", done, StringComparison.Ordinal);
         await member.LaunchAsync();
         Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", member.Endpoint, "get", "", "--prefix"));
         Assert.Contains($"default ({member.PeerUrl}, id ", done, StringComparison.Ordinal);
-        var resumed = await TryCtlAsync("--endpoints", member.Endpoint, "watch", "", "--prefix", "--rev=4");            // a watcher that has seen the lost write
+        var resumed = await TryCtlAsync("--endpoints", member.Endpoint, "watch", "", "--prefix", "--rev=4");   // a watcher that has seen the lost write
         Assert.Contains("required revision has been compacted", resumed.Error, StringComparison.Ordinal);
 
         await member.KillAsync();
@@ -146,7 +155,8 @@ public sealed class RecoverCommandTests
         await CtlAsync("--endpoints", removed.Endpoint, "put", "before", "the damage");
         await CtlAsync("--endpoints", removed.Endpoint, "put", "damaged", "this value");
         await CtlAsync("--endpoints", removed.Endpoint, "put", "after", "the damage");
-        var id = (await CtlAsync("--endpoints", stays.Endpoint, "member", "list")).Split('\n').Single(line => line.Contains(removed.PeerUrl, StringComparison.Ordinal)).Split(',')[0];
+        var id = (await CtlAsync("--endpoints", stays.Endpoint, "member", "list")).Split('\n')
+            .Single(line => line.Contains(removed.PeerUrl, StringComparison.Ordinal)).Split(',')[0];
         await CtlAsync("--endpoints", stays.Endpoint, "member", "remove", id);
         Assert.Equal(0, await removed.EndAsync());
         Assert.EndsWith("revision 4, 3 keys\n", await SaveAsync("whole.db"), StringComparison.Ordinal);
@@ -158,7 +168,8 @@ public sealed class RecoverCommandTests
         Assert.EndsWith("revision 2, 1 keys\n", await SaveAsync("part.db"), StringComparison.Ordinal);
 
         async Task<string> SaveAsync(string file) =>
-            (await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), $"--data-dir={removed.DataDir}", $"--save-snapshot={Path.Combine(removed.Scratch, file)}"])).Succeeded();
+            (await Command.RunAsync(
+                KvServer.Host, [KvServer.Assembly(), $"--data-dir={removed.DataDir}", $"--save-snapshot={Path.Combine(removed.Scratch, file)}"])).Succeeded();
     }
 
     /// <summary>Kubernetes' manual runs the restore without flags, and OpenShift passes a token that the server never sees.</summary>
@@ -194,7 +205,8 @@ public sealed class RecoverCommandTests
     }
 
     private static Task<CommandResult> RecoverAsync(string answer, params string[] flags) =>
-        Command.RunAsync("bash", ["-c", "answer=$1; shift; echo \"$answer\" | \"$@\"", "bash", answer, KvServer.Host, KvServer.Assembly(), "recover", .. flags]);
+        Command.RunAsync(
+            "bash", ["-c", "answer=$1; shift; echo \"$answer\" | \"$@\"", "bash", answer, KvServer.Host, KvServer.Assembly(), "recover", .. flags]);
 
     private static async Task<string> CtlAsync(params string[] arguments) => (await TryCtlAsync(arguments)).Succeeded();
 

@@ -35,7 +35,8 @@ public sealed class RunningTakeoverTests : IDisposable
     {
         var ours = KvServer.Prepare("default", $"--take-over-from={Etcd}");
         var launched = ours.LaunchAsync();
-        await UntilAsync(() => Task.FromResult(ours.Log.Contains("taking over: interrupted, trying again", StringComparison.Ordinal)), "nothing tells that nobody answers");
+        await UntilAsync(
+            () => Task.FromResult(ours.Log.Contains("taking over: interrupted, trying again", StringComparison.Ordinal)), "nothing tells that nobody answers");
         var etcd = StartEtcd();
         await PutUntilAsync([Etcd], "first", "1");
         await PutUntilAsync([Etcd], "largest", _largest);       // arrives as a record of the snapshot
@@ -47,14 +48,17 @@ public sealed class RunningTakeoverTests : IDisposable
         await using (ours)
         {
             await launched;
-            Assert.Contains("takes no writes before the switch", (string)(await PostAsync(ours.Url, "kv/put", Json(("key", Base64("a")))))["message"]!, StringComparison.Ordinal);
+            Assert.Contains(
+                "takes no writes before the switch", (string)(await PostAsync(ours.Url, "kv/put", Json(("key", Base64("a")))))["message"]!,
+                StringComparison.Ordinal);
 
             await etcd.KillAsync();                            // the link breaks
             etcd.Dispose();
             etcd = StartEtcd();
             await PutUntilAsync([Etcd], "largest", _largest);   // arrives as a watch event
             await UntilAsync(
-                async () => (string?)(await PostAsync(ours.Url, "kv/range", $$"""{"key":"{{Base64("largest")}}","keys_only":true}"""))["kvs"]?[0]?["version"] is not (null or "1"),
+                async () => (string?)(await PostAsync(ours.Url, "kv/range", $$"""{"key":"{{Base64("largest")}}","keys_only":true}"""))["kvs"]?[0]?["version"]
+                    is not (null or "1"),
                 "the second value is not followed");
 
             await ours.KillAsync();                            // the next writes are compacted while the follower is down
@@ -67,7 +71,8 @@ public sealed class RunningTakeoverTests : IDisposable
 
             JsonNode switched = new JsonObject();
             await UntilAsync(
-                async () => (string?)(switched = await PostAsync(ours.Url, "takeover/switch", "{}"))["message"] is not { } message || !message.Contains("still being copied", StringComparison.Ordinal),
+                async () => (string?)(switched = await PostAsync(ours.Url, "takeover/switch", "{}"))["message"] is not { } message
+                    || !message.Contains("still being copied", StringComparison.Ordinal),
                 "the copy does not end");
             Assert.True(switched["message"] is null, $"{switched}\n{ours.Log}");
             var last = long.Parse((string)switched["header"]!["revision"]!, CultureInfo.InvariantCulture);
@@ -122,7 +127,8 @@ public sealed class RunningTakeoverTests : IDisposable
         await ours.KillAsync();
         ours.UseFlags($"--take-over-from={Etcd}");
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(ours.LaunchAsync);
-        Assert.Contains("--take-over-from is for a new cluster, but this cluster has data of its own, at revision 2", refused.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "--take-over-from is for a new cluster, but this cluster has data of its own, at revision 2", refused.Message, StringComparison.Ordinal);
         ours.UseFlags();
         await ours.LaunchAsync();
         Assert.Equal("1", await GetAsync(ours.Url, "own"));
@@ -137,7 +143,8 @@ public sealed class RunningTakeoverTests : IDisposable
         string[] secure = ["--endpoints", $"https://127.0.0.1:{_client}", "--cacert", certificates.AuthorityFile, "--insecure-transport=false"];
         await UntilAsync(async () => (await CtlAsync([.. secure, "put", "app/a", "1"])).ExitCode == 0, "etcd does not start");
         foreach (var command in (string[][])[
-            ["user", "add", "root:secret"], ["user", "grant-role", "root", "root"], ["role", "add", "app"], ["role", "grant-permission", "app", "--prefix=true", "readwrite", "app/"],
+            ["user", "add", "root:secret"], ["user", "grant-role", "root", "root"], ["role", "add", "app"],
+            ["role", "grant-permission", "app", "--prefix=true", "readwrite", "app/"],
             ["user", "add", "alice:hers"], ["user", "grant-role", "alice", "app"], ["auth", "enable"]])
         {
             (await CtlAsync([.. secure, .. command])).Succeeded();
@@ -147,21 +154,26 @@ public sealed class RunningTakeoverTests : IDisposable
         await File.WriteAllTextAsync(password, "secret\n");
         foreach (var (wrong, reason) in ((string[], string)[])[
             ([], "the remote certificate is invalid"), ([$"--take-over-cacert={certificates.AuthorityFile}"], "user name is empty"),
-            ([$"--take-over-cacert={certificates.AuthorityFile}", "--take-over-user=alice", $"--take-over-password-file={password}"], "authentication failed, invalid user ID or password")])
+            ([$"--take-over-cacert={certificates.AuthorityFile}", "--take-over-user=alice", $"--take-over-password-file={password}"],
+                "authentication failed, invalid user ID or password")])
         {
             await using var stranger = KvServer.Prepare("default", [$"--take-over-from=https://127.0.0.1:{_client}", .. wrong]);
             Assert.Contains(reason, (await Assert.ThrowsAsync<InvalidOperationException>(stranger.LaunchAsync)).Message, StringComparison.OrdinalIgnoreCase);
         }
 
         var members = await KvServer.StartClusterAsync(
-            3, $"--take-over-from=https://127.0.0.1:{_client}", $"--take-over-cacert={certificates.AuthorityFile}", "--take-over-user=root", $"--take-over-password-file={password}");
+            3, $"--take-over-from=https://127.0.0.1:{_client}", $"--take-over-cacert={certificates.AuthorityFile}",
+            "--take-over-user=root", $"--take-over-password-file={password}");
         try
         {
             await Task.WhenAll(members.Select(FollowedAsync));
-            if ((await CtlAsync([.. secure, "--user", "root:secret", "endpoint", "status", "-w", "json"])).Succeeded().Contains("\"version\":\"3.4", StringComparison.Ordinal))
+            if ((await CtlAsync([.. secure, "--user", "root:secret", "endpoint", "status", "-w", "json"]))
+                .Succeeded().Contains("\"version\":\"3.4", StringComparison.Ordinal))
             {
                 // This etcd does not report when a user loses a permission.
-                Assert.Contains("permission denied", (await CtlAsync(["--endpoints", members[0].Endpoint, "--user", "alice:hers", "get", "app/a"])).Error, StringComparison.Ordinal);
+                Assert.Contains(
+                    "permission denied", (await CtlAsync(["--endpoints", members[0].Endpoint, "--user", "alice:hers", "get", "app/a"])).Error,
+                    StringComparison.Ordinal);
                 Assert.Equal("app/a\n1\n", (await CtlAsync(["--endpoints", members[0].Endpoint, "--user", "root:secret", "get", "app/a"])).Succeeded());
             }
 
@@ -197,7 +209,8 @@ public sealed class RunningTakeoverTests : IDisposable
         await using var theirs = await KvServer.StartAsync();
         foreach (var command in (string[][])[
             ["put", "app/a", "old"], ["user", "add", "root:secret"], ["user", "grant-role", "root", "root"], ["role", "add", "app"],
-            ["role", "grant-permission", "app", "--prefix=true", "read", "app/"], ["user", "add", "alice:hers"], ["user", "grant-role", "alice", "app"], ["auth", "enable"]])
+            ["role", "grant-permission", "app", "--prefix=true", "read", "app/"], ["user", "add", "alice:hers"],
+            ["user", "grant-role", "alice", "app"], ["auth", "enable"]])
         {
             (await CtlAsync(["--endpoints", theirs.Endpoint, .. command])).Succeeded();
         }
@@ -225,8 +238,10 @@ public sealed class RunningTakeoverTests : IDisposable
     private BackgroundProcess StartEtcd(string scheme = "http", params string[] flags) => BackgroundProcess.Start(
         "etcd",
         [
-            "--data-dir", Path.Combine(_scratch, "etcd"), $"--listen-client-urls={scheme}://127.0.0.1:{_client}", $"--advertise-client-urls={scheme}://127.0.0.1:{_client}",
-            $"--listen-peer-urls=http://127.0.0.1:{_peer}", $"--initial-advertise-peer-urls=http://127.0.0.1:{_peer}", $"--initial-cluster=default=http://127.0.0.1:{_peer}",
+            "--data-dir", Path.Combine(_scratch, "etcd"), $"--listen-client-urls={scheme}://127.0.0.1:{_client}",
+            $"--advertise-client-urls={scheme}://127.0.0.1:{_client}",
+            $"--listen-peer-urls=http://127.0.0.1:{_peer}", $"--initial-advertise-peer-urls=http://127.0.0.1:{_peer}",
+            $"--initial-cluster=default=http://127.0.0.1:{_peer}",
             "--log-level=error", .. flags,
         ],
         static _ => { });
@@ -248,7 +263,8 @@ public sealed class RunningTakeoverTests : IDisposable
     {
         var attempt = 0;
         return UntilAsync(
-            async () => (await PostAsync(endpoints[attempt++ % endpoints.Length], "kv/put", Json(("key", Base64(key)), ("value", Base64(value)))))["header"] is not null,
+            async () => (await PostAsync(
+                endpoints[attempt++ % endpoints.Length], "kv/put", Json(("key", Base64(key)), ("value", Base64(value)))))["header"] is not null,
             $"{key} cannot be written");
     }
 
@@ -260,7 +276,8 @@ public sealed class RunningTakeoverTests : IDisposable
             async () =>
             {
                 status = await PostAsync(server.Url, "takeover/status", "{}");
-                return (string?)status["phase"] == "following" || (string?)status["message"] is { } message && message.Contains("user name is empty", StringComparison.Ordinal);
+                return (string?)status["phase"] == "following"
+                    || (string?)status["message"] is { } message && message.Contains("user name is empty", StringComparison.Ordinal);
             },
             $"it does not follow: {status}\n{server.Log}");
     }
@@ -268,7 +285,8 @@ public sealed class RunningTakeoverTests : IDisposable
     /// <summary>The hash of all keys and their history up to a revision.</summary>
     private static async Task<string> HashAsync(string endpoint, long revision)
     {
-        var answer = (await CtlAsync(["--endpoints", endpoint, "endpoint", "hashkv", $"--rev={revision.ToString(CultureInfo.InvariantCulture)}", "-w", "json"])).Succeeded();
+        var answer = (await CtlAsync(
+            ["--endpoints", endpoint, "endpoint", "hashkv", $"--rev={revision.ToString(CultureInfo.InvariantCulture)}", "-w", "json"])).Succeeded();
         return JsonNode.Parse(answer)![0]!["HashKV"]!["hash"]!.ToString();
     }
 
@@ -288,7 +306,8 @@ public sealed class RunningTakeoverTests : IDisposable
         var events = new List<string>();
         while (true)
         {
-            var line = await lines.ReadLineAsync().WaitAsync(_patience) ?? throw new InvalidOperationException($"the watch at {url} ended after {events.Count} events");
+            var line = await lines.ReadLineAsync().WaitAsync(_patience)
+                ?? throw new InvalidOperationException($"the watch at {url} ended after {events.Count} events");
             foreach (var change in JsonNode.Parse(line)!["result"]!["events"]?.AsArray() ?? [])
             {
                 var revision = long.Parse((string)change!["kv"]!["mod_revision"]!, CultureInfo.InvariantCulture);
@@ -310,7 +329,10 @@ public sealed class RunningTakeoverTests : IDisposable
     {
         try
         {
-            using var request = new HttpRequestMessage(HttpMethod.Post, $"{url}/v3/{path}") { Content = new StringContent(body, Encoding.UTF8, "application/json") };
+            using var request = new HttpRequestMessage(HttpMethod.Post, $"{url}/v3/{path}")
+            {
+                Content = new StringContent(body, Encoding.UTF8, "application/json"),
+            };
             if (token is not null)
             {
                 request.Headers.TryAddWithoutValidation("Authorization", token);

@@ -66,7 +66,8 @@ public sealed class TakeoverTests : IDisposable
         var mistaken = await Command.RunAsync(
             "etcd",
             ["--data-dir", server.DataDir, "--listen-client-urls", $"http://{Endpoint}", "--advertise-client-urls", $"http://{Endpoint}",
-             "--listen-peer-urls", $"http://127.0.0.1:{_peer}", "--initial-advertise-peer-urls", $"http://127.0.0.1:{_peer}", "--initial-cluster", $"default=http://127.0.0.1:{_peer}"]);
+             "--listen-peer-urls", $"http://127.0.0.1:{_peer}", "--initial-advertise-peer-urls",
+             $"http://127.0.0.1:{_peer}", "--initial-cluster", $"default=http://127.0.0.1:{_peer}"]);
         Assert.NotEqual(0, mistaken.ExitCode);
         await server.LaunchAsync();
         Assert.Equal("k\nv\n", (await Command.RunAsync("etcdctl", ["--endpoints", server.Endpoint, "get", "k"], variables: Api3)).Succeeded());
@@ -126,7 +127,9 @@ public sealed class TakeoverTests : IDisposable
         using var theirs = JsonDocument.Parse(keys);
         using var ours = JsonDocument.Parse(await Ctl("get", "", "--from-key", "-w", "json"));
         Assert.Equal(theirs.RootElement.GetProperty("kvs").ToString(), ours.RootElement.GetProperty("kvs").ToString());
-        Assert.Equal(theirs.RootElement.GetProperty("header").GetProperty("revision").GetInt64(), ours.RootElement.GetProperty("header").GetProperty("revision").GetInt64());
+        Assert.Equal(
+            theirs.RootElement.GetProperty("header").GetProperty("revision").GetInt64(),
+            ours.RootElement.GetProperty("header").GetProperty("revision").GetInt64());
         var left = await Ctl("lease", "timetolive", lease, "--keys");
         Assert.Contains("granted with TTL(3600s)", left, StringComparison.Ordinal);
         Assert.Contains("leased", left, StringComparison.Ordinal);
@@ -171,9 +174,13 @@ public sealed class TakeoverTests : IDisposable
 
     /// <summary>Returns the relative path and SHA-256 of each of etcd's files, whose names end in <paramref name="suffix"/>.</summary>
     private static string Digest(string folder, string suffix = "") => string.Join('\n', Directory.GetFiles(folder, "*", SearchOption.AllDirectories)
-        .Where(file => file.EndsWith($".wal{suffix}", StringComparison.Ordinal) || file.EndsWith($".snap{suffix}", StringComparison.Ordinal) || Path.GetFileName(file) == $"db{suffix}")
+        .Where(file =>
+            file.EndsWith($".wal{suffix}", StringComparison.Ordinal) || file.EndsWith($".snap{suffix}", StringComparison.Ordinal)
+                || Path.GetFileName(file) == $"db{suffix}")
         .Order(StringComparer.Ordinal)
-        .Select(file => $"{Path.GetRelativePath(folder, file)[..^suffix.Length]} {Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(file)))}"));
+        .Select(file =>
+            $"{Path.GetRelativePath(folder, file)[..^suffix.Length]} "
+            + $"{Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(file)))}"));
 
     /// <summary>The gateway on a given data directory.</summary>
     private sealed class Ours : IDisposable

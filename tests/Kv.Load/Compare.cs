@@ -48,11 +48,13 @@ internal static class Compare
 
     /// <summary>Whether an exception means that the server failed a workload. Any other exception is a bug in this program and ends it.</summary>
     public static bool IsFailure(Exception failure) =>
-        failure is IOException or InvalidDataException or InvalidOperationException or TimeoutException or System.Net.Sockets.SocketException or HttpRequestException;
+        failure is IOException or InvalidDataException or InvalidOperationException or TimeoutException
+            or System.Net.Sockets.SocketException or HttpRequestException;
 
     /// <summary>The row of a workload that failed.</summary>
     public static string FailedRow(Workload workload, Exception failure) =>
-        $"| {workload.Name} | **failed** | {failure.Message.ReplaceLineEndings(" ")}{(failure.InnerException is { } inner ? $" {inner.Message.ReplaceLineEndings(" ")}" : "")} | | | | | |";
+        $"| {workload.Name} | **failed** | "
+        + $"{failure.Message.ReplaceLineEndings(" ")}{(failure.InnerException is { } inner ? $" {inner.Message.ReplaceLineEndings(" ")}" : "")} | | | | | |";
 
     private static string Title(ServerKind ours, ServerKind theirs, Plan plan)
     {
@@ -60,7 +62,9 @@ internal static class Compare
         var warm = plan.Cold
             ? "**cold: a process that has just started for every run, no warm-up**"
             : FormattableString.Invariant($"after {plan.WarmUp.TotalSeconds:0.#} s of warm-up");
-        var members = plan.Members == 1 ? "" : FormattableString.Invariant($"clusters of {plan.Members} members on one machine, CPU of all together, memory of the largest; ");
+        var members = plan.Members == 1
+            ? ""
+            : FormattableString.Invariant($"clusters of {plan.Members} members on one machine, CPU of all together, memory of the largest; ");
         return $"{members}{ours.Security.Title}{rounds}, {warm}; median (min..max); ratio: {ours.Name} to {theirs.Name}";
     }
 

@@ -10,22 +10,60 @@ using Kv.Load.Servers;
 using Kv.Load.Workloads;
 
 KeyExchange.AskAsGoDoes();
-Workload[] all = [.. KvWorkloads.All, .. ConnectWorkloads.All, .. WatchWorkloads.All, .. LeaseWorkloads.All, .. KubeWorkloads.All, .. ProcessWorkloads.All, .. ClusterWorkloads.All];
+Workload[] all =
+[
+    .. KvWorkloads.All, .. ConnectWorkloads.All, .. WatchWorkloads.All, .. LeaseWorkloads.All,
+    .. KubeWorkloads.All, .. ProcessWorkloads.All, .. ClusterWorkloads.All,
+];
 var list = "Workloads:\n" + string.Join('\n', all.Select(static workload => $"  {workload.Name,-16} {workload.About}"));
 
 var rounds = new Option<int>("--rounds") { Description = "Counted runs of each workload on each server.", DefaultValueFactory = static _ => 3 };
 var seconds = new Option<double>("--seconds") { Description = "Length of one run.", DefaultValueFactory = static _ => 10 };
-var warmUp = new Option<double>("--warm-up") { Description = "Seconds each workload runs on each server before it counts; 0 measures cold, every run on a process that has just started.", DefaultValueFactory = static _ => 10 };
-var names = new Option<string[]>("--workloads", "--workload") { Description = "Only these; all when left out. 'workloads' lists them.", AllowMultipleArgumentsPerToken = true };
-var gateway = new Option<string>("--gateway") { Description = "Kv.Gateway.dll or native program to measure, or 'etcd' to see how far etcd differs from itself.", DefaultValueFactory = static _ => GatewayAssembly() };
-var baseline = new Option<string>("--baseline") { Description = "What to compare with: 'etcd', or another build's Kv.Gateway.dll or native program.", DefaultValueFactory = static _ => "etcd" };
-var flags = new Option<string[]>("--flag") { Description = "A flag for the measured server alone, as in --flag=--backup-interval=1s; may be repeated. With the same build as the baseline, the table shows what the flag costs." };
-var dataRoot = new Option<string>("--data-root") { Description = "Folder for the servers' data; must be on the disk to measure, not in memory.", DefaultValueFactory = static _ => Path.GetTempPath() };
-var members = new Option<int>("--members") { Description = "Processes of each server; 3 starts clusters of three on loopback, and runs what means something there.", DefaultValueFactory = static _ => 1 };
-var security = new Option<SecurityKinds>("--security") { Description = "How both are secured, with commas: tls; certificates, which clients show over TLS; users, whose tokens come with each call." };
+var warmUp = new Option<double>("--warm-up")
+{
+    Description = "Seconds each workload runs on each server before it counts; 0 measures cold, every run on a process that has just started.",
+    DefaultValueFactory = static _ => 10,
+};
+var names = new Option<string[]>("--workloads", "--workload")
+{
+    Description = "Only these; all when left out. 'workloads' lists them.",
+    AllowMultipleArgumentsPerToken = true,
+};
+var gateway = new Option<string>("--gateway")
+{
+    Description = "Kv.Gateway.dll or native program to measure, or 'etcd' to see how far etcd differs from itself.",
+    DefaultValueFactory = static _ => GatewayAssembly(),
+};
+var baseline = new Option<string>("--baseline")
+{
+    Description = "What to compare with: 'etcd', or another build's Kv.Gateway.dll or native program.",
+    DefaultValueFactory = static _ => "etcd",
+};
+var flags = new Option<string[]>("--flag")
+{
+    Description = "A flag for the measured server alone, as in --flag=--backup-interval=1s; may be repeated. With the same build as the baseline, "
+        + "the table shows what the flag costs.",
+};
+var dataRoot = new Option<string>("--data-root")
+{
+    Description = "Folder for the servers' data; must be on the disk to measure, not in memory.",
+    DefaultValueFactory = static _ => Path.GetTempPath(),
+};
+var members = new Option<int>("--members")
+{
+    Description = "Processes of each server; 3 starts clusters of three on loopback, and runs what means something there.",
+    DefaultValueFactory = static _ => 1,
+};
+var security = new Option<SecurityKinds>("--security")
+{
+    Description = "How both are secured, with commas: tls; certificates, which clients show over TLS; users, whose tokens come with each call.",
+};
 var endpoint = new Option<string>("--endpoint") { Description = "host:port of a server that runs already, in plain text.", Required = true };
 var processId = new Option<int?>("--pid") { Description = "That server's process, when it is on this machine: gives its CPU time and memory." };
-var folder = new Option<string?>("--data-dir") { Description = "That server's data folder, when it is on this machine: gives bytes written and flushes of its disk." };
+var folder = new Option<string?>("--data-dir")
+{
+    Description = "That server's data folder, when it is on this machine: gives bytes written and flushes of its disk.",
+};
 seconds.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<double>() <= 0, "must be above 0"));
 warmUp.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<double>() < 0, "must not be below 0"));
 rounds.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
@@ -58,7 +96,8 @@ compare.SetAction(async (parsed, _) =>
 
     if (chosen.FirstOrDefault(workload => !workload.Suits(plan.Members)) is { } other)
     {
-        await Console.Error.WriteLineAsync(plan.Members == 1 ? $"{other.Name} needs a cluster: say --members 3." : $"{other.Name} is for a server alone: leave --members out.");
+        await Console.Error.WriteLineAsync(
+            plan.Members == 1 ? $"{other.Name} needs a cluster: say --members 3." : $"{other.Name} is for a server alone: leave --members out.");
         return 2;
     }
 
@@ -102,21 +141,26 @@ run.SetAction(async (parsed, _) =>
         return 2;
     }
 
-    return await RunAgainst.RunAsync(new RunningServer(address, parsed.GetValue(processId), parsed.GetValue(folder) is { } path ? Path.GetFullPath(path) : null), chosen, PlanOf(parsed)) == 0 ? 0 : 1;
+    return await RunAgainst.RunAsync(
+        new RunningServer(address, parsed.GetValue(processId), parsed.GetValue(folder) is { } path ? Path.GetFullPath(path) : null),
+        chosen, PlanOf(parsed)) == 0 ? 0 : 1;
 });
 
-var clients = new Command("clients", "Measures what a put, a get and a watch event cost the .NET client of this repository in CPU time, beside dotnet-etcd, on one server.")
+var clients = new Command(
+    "clients", "Measures what a put, a get and a watch event cost the .NET client of this repository in CPU time, beside dotnet-etcd, on one server.")
 {
     rounds, seconds, gateway, dataRoot,
 };
 clients.SetAction((parsed, _) =>
 {
     var kind = ServerKind.Of(parsed.GetValue(gateway) == "etcd" ? "etcd" : "kvactors", parsed.GetValue(gateway)!, ServerSecurity.None);
-    return new ClientComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds))).RunAsync(kind, Path.GetFullPath(parsed.GetValue(dataRoot)!));
+    return new ClientComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)))
+        .RunAsync(kind, Path.GetFullPath(parsed.GetValue(dataRoot)!));
 });
 
 var entities = new Option<int>("--entities") { Description = "Persistent actors.", DefaultValueFactory = static _ => 1000 };
-var events = new Command("events", "Measures how many events persistent actors store a second in a cluster of three, beside Akka.Persistence.Sql on PostgreSQL.")
+var events = new Command(
+    "events", "Measures how many events persistent actors store a second in a cluster of three, beside Akka.Persistence.Sql on PostgreSQL.")
 {
     rounds, seconds, gateway, dataRoot, entities,
 };
@@ -124,15 +168,29 @@ events.SetAction((parsed, _) => new EventComparison(parsed.GetValue(rounds), Tim
     .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
 var waiting = new Option<int>("--waiting") { Description = "Blocking queries that wait for one key.", DefaultValueFactory = static _ => 10_000 };
-var consul = new Command("consul", "Measures Consul's API beside Consul: writes, and the time that a change takes to all who wait for it.") { rounds, seconds, dataRoot, waiting };
-consul.SetAction((parsed, _) => new ConsulComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), Writers: 64, parsed.GetValue(waiting)).RunAsync(Path.GetFullPath(parsed.GetValue(dataRoot)!)));
+var consul = new Command(
+    "consul", "Measures Consul's API beside Consul: writes, and the time that a change takes to all who wait for it.") { rounds, seconds, dataRoot, waiting };
+consul.SetAction((parsed, _) =>
+    new ConsulComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), Writers: 64, parsed.GetValue(waiting))
+        .RunAsync(Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
 var side = new Argument<string>("what") { Description = "What goes on beside the puts." }.AcceptOnlyFromAmong([.. SideWork.All.Keys]);
 var writers = new Option<int>("--clients") { Description = "Puts at a time.", DefaultValueFactory = static _ => 1000 };
 writers.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
-var beside = new Command("beside", "Measures puts with and without other work of the same server, in turn.") { side, rounds, seconds, gateway, dataRoot, members, writers };
-beside.SetAction((parsed, _) => new SideWorkComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(members), parsed.GetValue(writers))
-    .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!), parsed.GetValue(side)!));
+var beside = new Command("beside", "Measures puts with and without other work of the same server, in turn.")
+{
+    side,
+    rounds,
+    seconds,
+    gateway,
+    dataRoot,
+    members,
+    writers,
+};
+beside.SetAction((parsed, _) =>
+    new SideWorkComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(members), parsed.GetValue(writers))
+        .RunAsync(
+            ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!), parsed.GetValue(side)!));
 
 var count = new Option<int>("--events") { Description = "Number of events.", DefaultValueFactory = static _ => 1_000_000 };
 var footprint = new Command("event-footprint", "Measures the memory and the files of a member that holds many events.") { gateway, dataRoot, count };
@@ -141,7 +199,8 @@ footprint.SetAction((parsed, _) => new EventFootprint(parsed.GetValue(count))
 
 var keys = new Option<int>("--keys") { Description = "Number of keys.", DefaultValueFactory = static _ => 1_000_000 };
 var valueBytes = new Option<int>("--value-bytes") { Description = "Size of each value.", DefaultValueFactory = static _ => 1024 };
-var fill = new Command("fill", "Puts keys into a server that runs already, to look at it by hand afterwards.") { endpoint, processId, folder, keys, valueBytes };
+var fill =
+    new Command("fill", "Puts keys into a server that runs already, to look at it by hand afterwards.") { endpoint, processId, folder, keys, valueBytes };
 fill.SetAction(async (parsed, _) =>
 {
     if (await ResolveAsync(parsed.GetValue(endpoint)!) is not { } address)
@@ -158,7 +217,18 @@ fill.SetAction(async (parsed, _) =>
 var workloads = new Command("workloads", "Lists the workloads.");
 workloads.SetAction(_ => Console.WriteLine(list));
 
-return await new RootCommand($"Load generator for anything that speaks the etcd v3 API.\n\n{list}") { compare, run, beside, clients, consul, events, footprint, fill, workloads }.Parse(args).InvokeAsync();
+return await new RootCommand($"Load generator for anything that speaks the etcd v3 API.\n\n{list}")
+{
+    compare,
+    run,
+    beside,
+    clients,
+    consul,
+    events,
+    footprint,
+    fill,
+    workloads,
+}.Parse(args).InvokeAsync();
 
 List<Workload> Chosen(ParseResult parsed)
 {

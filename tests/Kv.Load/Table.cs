@@ -12,7 +12,8 @@ internal static class Table
 
     /// <summary>Formats the row of one server.</summary>
     public static string Row(Workload workload, string server, IReadOnlyList<Result> runs) =>
-        $"| {workload.Name} | {server} | {Spread(runs, static r => r.OpsPerSecond, "0")} | {Spread(runs, static r => r.P50, "0")} | {Spread(runs, static r => r.P99, "0")} | "
+        $"| {workload.Name} | {server} | {Spread(runs, static r => r.OpsPerSecond, "0")} | {Spread(runs, static r => r.P50, "0")} | "
+        + $"{Spread(runs, static r => r.P99, "0")} | "
         + $"{Spread(runs, static r => r.CpuMicroseconds, "0.0")} | {Spread(runs, static r => r.BytesPerOp, "0")} | {Figures(runs, Describe)} |";
 
     /// <summary>Formats the row with the ratios of the medians of <paramref name="ours"/> to those of <paramref name="theirs"/>.</summary>

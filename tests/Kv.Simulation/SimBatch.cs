@@ -10,7 +10,6 @@ internal static class SimBatch
     private static readonly TimeSpan _between = TimeSpan.FromSeconds(10);
 
     /// <summary>Runs seeds, and writes progress and a summary.</summary>
-    /// <param name="first">The first.</param>
     /// <param name="count">How many.</param>
     /// <param name="plan">The settings that all seeds share.</param>
     /// <param name="threads">How many run at once.</param>
@@ -55,7 +54,9 @@ internal static class SimBatch
 
                 progress = watch.Elapsed;
                 output.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture, $"{watch.Elapsed.TotalSeconds,6:F0} s  {reports.Count + failures.Count} of {count} seeds, {failures.Count} failed, {Hours(reports):F2} h simulated"));
+                    CultureInfo.InvariantCulture,
+                    $"{watch.Elapsed.TotalSeconds,6:F0} s  {reports.Count + failures.Count} of {count} seeds, {failures.Count} failed, "
+                        + $"{Hours(reports):F2} h simulated"));
             }
         });
         if ((ulong)(reports.Count + failures.Count) < count)
@@ -87,7 +88,8 @@ internal static class SimBatch
             hash of all      {all.Value:x16}
             faults           {reports.Sum(static r => r.Faults.Values.Sum())}
             """));
-        foreach (var fault in reports.SelectMany(static r => r.Faults).GroupBy(static f => f.Key, static f => f.Value).OrderBy(static f => f.Key, StringComparer.Ordinal))
+        foreach (var fault in reports.SelectMany(static r => r.Faults).GroupBy(static f => f.Key, static f => f.Value)
+            .OrderBy(static f => f.Key, StringComparer.Ordinal))
         {
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {fault.Sum(),8}  {fault.Key}"));
         }

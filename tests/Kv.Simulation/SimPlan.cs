@@ -93,7 +93,10 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     public static SimPlan Users { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Users };
 
     /// <summary>Three members whose disks lose data.</summary>
-    public static SimPlan Accidents { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Accidents };
+    public static SimPlan Accidents { get; } = Cluster with
+    {
+        Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Accidents,
+    };
 
     /// <summary>Three self-managing members whose disks lose data.</summary>
     public static SimPlan Managed { get; } = Accidents with { Faults = Accidents.Faults | FaultKinds.Managed };
@@ -102,7 +105,10 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     public static SimPlan Differing { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Memory };
 
     /// <summary>One to five members, whose number changes while volumes are deleted.</summary>
-    public static SimPlan Sizes { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Managed | FaultKinds.Sizes };
+    public static SimPlan Sizes { get; } = Cluster with
+    {
+        Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Stops | FaultKinds.Managed | FaultKinds.Sizes,
+    };
 
     /// <summary>Members whose number changes while volumes are deleted, data diverges, and copies of them run elsewhere.</summary>
     public static SimPlan AllAtOnce { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Sizes | FaultKinds.Memory | FaultKinds.Copies };

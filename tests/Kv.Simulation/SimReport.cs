@@ -11,4 +11,5 @@ namespace Kv.Simulation;
 /// <param name="Snapshots">Snapshots that a client took, each checked.</param>
 /// <param name="Faults">Faults by kind.</param>
 internal sealed record SimReport(
-    ulong Seed, ulong Hash, long Events, TimeSpan Simulated, int Answers, int Operations, long Messages, int Snapshots, IReadOnlyDictionary<string, int> Faults);
+    ulong Seed, ulong Hash, long Events, TimeSpan Simulated, int Answers, int Operations,
+    long Messages, int Snapshots, IReadOnlyDictionary<string, int> Faults);

@@ -218,7 +218,9 @@ internal sealed class SimRun
 
         var result = new RunHistory
         {
-            Operations = whole ? _history.Operations() : [.. SurvivingHistory.Of(_history.Operations(), _lost, IsLeftBehind), .. leases.Select(static lease => lease.Expiry())],
+            Operations = whole
+                ? _history.Operations()
+                : [.. SurvivingHistory.Of(_history.Operations(), _lost, IsLeftBehind), .. leases.Select(static lease => lease.Expiry())],
             Watches = whole ? [.. _watchers.Select(static watcher => watcher.Log)] : [_checker.Changes.AsWatch(_history.Mark())],
             Leases = whole ? leases : [],
             Members = [.. _world.Machines.Where(m => m.Process?.Node is not null && _world.IsMember(m)).Select(State)],
@@ -238,7 +240,8 @@ internal sealed class SimRun
         {
             var root = machine.Process!.Node!.PublishedState.Current;
             return new MemberState(
-                $"n{machine.Number}", root.Kv.CurrentRevision, [.. StateOf.Keys(root.Kv).Select(KvMessages.Of)], leader.Kv.CurrentRevision, 0, StateOf.Root(root));
+                $"n{machine.Number}", root.Kv.CurrentRevision, [.. StateOf.Keys(root.Kv).Select(KvMessages.Of)],
+                leader.Kv.CurrentRevision, 0, StateOf.Root(root));
         }
     }
 
@@ -284,15 +287,19 @@ internal sealed class SimRun
     }
 
     private bool AllServe() => _world.Machines.All(machine => machine.IsAway
-        || (_world.Members.Count == 0 ? machine.IsServing || !machine.IsUsed : _world.MemberOn(machine) is null || (machine.IsServing && _world.IsMember(machine))));
+        || (_world.Members.Count == 0
+            ? machine.IsServing || !machine.IsUsed
+            : _world.MemberOn(machine) is null || (machine.IsServing && _world.IsMember(machine))));
 
-    private IEnumerable<Actors.Node.KvNode> Running() => _world.Machines.Where(_world.IsMember).Select(static machine => machine.Process?.Node).OfType<Actors.Node.KvNode>();
+    private IEnumerable<Actors.Node.KvNode> Running() =>
+        _world.Machines.Where(_world.IsMember).Select(static machine => machine.Process?.Node).OfType<Actors.Node.KvNode>();
 
     private bool Same(Func<StoreRoot, ulong> of) => Running().Select(node => of(node.PublishedState.Current)).Distinct().Count() == 1;
 
     private string Where()
     {
-        var exits = string.Concat(_world.Machines.Where(static m => m.LastExit is not null).Select(static m => $"\n  n{m.Number} last exited by itself: {m.LastExit}"));
+        var exits = string.Concat(
+            _world.Machines.Where(static m => m.LastExit is not null).Select(static m => $"\n  n{m.Number} last exited by itself: {m.LastExit}"));
         exits += string.Concat(_faults.Accidents.Select(static accident => $"\n  {accident}"));
         return $"seed {_world.Setup.Seed} at {_world.Timeline.Now / 1e7:F6} s of {_world.Setup}{exits}\n"
             + $"  see it again: dotnet run -c Release --project tests/Kv.Simulation -- replay {_world.Setup.Seed}{_world.Setup.Plan.Arguments}";

@@ -13,7 +13,8 @@ namespace Kv.Simulation;
 public class SimulationTests(ITestOutputHelper output)
 {
     // CI has little time, and its machine may be busy. Explicitly requested seeds are always run.
-    private static TimeSpan AtMost(int seconds) => Environment.GetEnvironmentVariable("KV_SIM_SEEDS") is null ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue;
+    private static TimeSpan AtMost(int seconds) =>
+        Environment.GetEnvironmentVariable("KV_SIM_SEEDS") is null ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue;
 
     private static ulong Seeds => FromEnvironment("KV_SIM_SEEDS", 300);
 
@@ -122,7 +123,9 @@ public class SimulationTests(ITestOutputHelper output)
             kinds.UnionWith(SimRun.Run(seed, SimPlan.Cluster with { Faults = FaultKinds.Members | FaultKinds.Stops }).Faults.Keys);
         }
 
-        Assert.Superset(new SortedSet<string>(["leader transfer", "learner added", "learner promoted", "member removed", "orderly stop", "voter added"], StringComparer.Ordinal), kinds);
+        Assert.Superset(
+            new SortedSet<string>(
+                ["leader transfer", "learner added", "learner promoted", "member removed", "orderly stop", "voter added"], StringComparer.Ordinal), kinds);
     }
 
     /// <summary>Runs one in a hundred seeds twice. Anything that the seed does not determine would change the hash of all events.</summary>
@@ -167,5 +170,7 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     private static ulong FromEnvironment(string name, ulong otherwise) =>
-        ulong.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value > 0 ? value : otherwise;
+        ulong.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value > 0
+            ? value
+            : otherwise;
 }

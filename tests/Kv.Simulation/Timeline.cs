@@ -16,7 +16,10 @@ internal sealed class Timeline
     /// <summary>Actions that wait.</summary>
     public int Waiting => _queue.Count;
 
-    /// <summary>The stack of the first call that scheduled something from another thread, null while there was none. Such calls are refused, since no seed determines when they come.</summary>
+    /// <summary>
+    /// The stack of the first call that scheduled something from another thread, null while there was none. Such calls are refused,
+    /// since no seed determines when they come.
+    /// </summary>
     public string? Stray { get; private set; }
 
     /// <summary>Runs an action later. It can be cancelled until then.</summary>

@@ -29,6 +29,8 @@ public static class Answers
         ArgumentNullException.ThrowIfNull(answer);
         ArgumentNullException.ThrowIfNull(parser);
         var bytes = new byte[answer.Size()];
-        return answer.WriteTo(bytes) == bytes.Length ? parser.ParseFrom(bytes) : throw new InvalidOperationException($"an answer does not have its {bytes.Length} bytes");
+        return answer.WriteTo(bytes) == bytes.Length
+            ? parser.ParseFrom(bytes)
+            : throw new InvalidOperationException($"an answer does not have its {bytes.Length} bytes");
     }
 }

@@ -60,7 +60,8 @@ public sealed class Certificates : IDisposable
     {
         var request = new CertificateRequest(_authority.SubjectName, _secret, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
-        return request.Create(issuer._authority.SubjectName, X509SignatureGenerator.CreateForECDsa(issuer._secret), _authority.NotBefore, end, RandomNumberGenerator.GetBytes(8));
+        return request.Create(
+            issuer._authority.SubjectName, X509SignatureGenerator.CreateForECDsa(issuer._secret), _authority.NotBefore, end, RandomNumberGenerator.GetBytes(8));
     }
 
     /// <summary>Appends this CA's certificate to a member's or client's certificate to form a chain.</summary>
@@ -82,7 +83,9 @@ public sealed class Certificates : IDisposable
             CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(AuthorityFile) },
             RevocationMode = X509RevocationMode.NoCheck,
         },
-        ClientCertificateContext = own is var (cert, key) ? SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(cert, key), null, offline: true) : null,
+        ClientCertificateContext = own is var (cert, key)
+            ? SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(cert, key), null, offline: true)
+            : null,
     };
 
     private (string Cert, string Key) Make(string commonName, DateTimeOffset end, X509Extension[] uses, string[] names) =>
@@ -112,7 +115,8 @@ public sealed class Certificates : IDisposable
 
         Array.ForEach(uses, request.CertificateExtensions.Add);
         // Sign by name and key, because .NET refuses to sign with a CA certificate that forbids it.
-        using var made = request.Create(_authority.SubjectName, X509SignatureGenerator.CreateForECDsa(_secret), _authority.NotBefore, end, RandomNumberGenerator.GetBytes(8));
+        using var made = request.Create(
+            _authority.SubjectName, X509SignatureGenerator.CreateForECDsa(_secret), _authority.NotBefore, end, RandomNumberGenerator.GetBytes(8));
         var (cert, key) = (Path.Combine(Folder, $"{file}.pem"), Path.Combine(Folder, $"{file}-key.pem"));
         File.WriteAllText(cert, made.ExportCertificatePem());
         File.WriteAllText(key, secret.ExportPkcs8PrivateKeyPem());

@@ -63,7 +63,8 @@ public sealed class NaiveStore
     /// <summary>Runs a transaction that passes the static checks.</summary>
     public Outcome<TxnResponse> Txn(TxnRequest request)
     {
-        if (new[] { CheckTxn(request, [], ofPuts: true), CheckTxn(request, [], ofPuts: false) }.FirstOrDefault(static e => e != KvError.None) is var error && error != KvError.None)
+        if (new[] { CheckTxn(request, [], ofPuts: true), CheckTxn(request, [], ofPuts: false) }.FirstOrDefault(static e => e != KvError.None) is var error
+            && error != KvError.None)
         {
             return error;
         }
@@ -211,7 +212,8 @@ public sealed class NaiveStore
             {
                 case RequestOp.RequestOneofCase.RequestPut when ofPuts:
                     var put = op.RequestPut;
-                    error = (put.IgnoreValue || put.IgnoreLease) && (deleted.Exists(delete => Selects(delete.Key, delete.RangeEnd, Text(put.Key))) || !_states[^1].ContainsKey(Text(put.Key)))
+                    error = (put.IgnoreValue || put.IgnoreLease)
+                        && (deleted.Exists(delete => Selects(delete.Key, delete.RangeEnd, Text(put.Key))) || !_states[^1].ContainsKey(Text(put.Key)))
                         ? KvError.KeyNotFound
                         : CheckPut(put, _states[^1]);
                     break;

@@ -141,7 +141,8 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     {
         lock (_lock)
         {
-            return [.. _directories.SelectMany(static d => d.Value.Names.Keys.Select(name => d.Key == "/" ? "/" + name : $"{d.Key}/{name}")).Order(StringComparer.Ordinal)];
+            return [.. _directories.SelectMany(static d => d.Value.Names.Keys.Select(name => d.Key == "/" ? "/" + name : $"{d.Key}/{name}"))
+                .Order(StringComparer.Ordinal)];
         }
     }
 
@@ -189,7 +190,9 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
             _copied.AddRange(directories);
             return new SimDiskCopy(
                 [.. directories.Select(found => found[at.Length..])],
-                [.. directories.SelectMany(found => _directories[found].Names.Select(file => new SimDiskCopy.File(found[at.Length..], file.Key, [.. file.Value.Content], file.Value.Born, file.Value.Dated)))]);
+                [.. directories.SelectMany(found =>
+                    _directories[found].Names.Select(file =>
+                        new SimDiskCopy.File(found[at.Length..], file.Key, [.. file.Value.Content], file.Value.Born, file.Value.Dated)))]);
         }
     }
 

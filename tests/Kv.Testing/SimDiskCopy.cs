@@ -10,7 +10,6 @@ public sealed record SimDiskCopy(IReadOnlyList<string> Directories, IReadOnlyLis
 
     /// <summary>One file.</summary>
     /// <param name="Directory">Relative to the directory copied: "" or beginning with '/'.</param>
-    /// <param name="Name">Its name.</param>
     /// <param name="Content">Its bytes.</param>
     /// <param name="Born">Creation time.</param>
     /// <param name="Dated">Modification time.</param>

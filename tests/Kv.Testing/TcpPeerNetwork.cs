@@ -36,7 +36,11 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
         {
             await socket.ConnectAsync(IPAddress.Loopback, new Uri(url).Port, cancel);
             var stream = new NetworkStream(socket, ownsSocket: true);
-            await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(FormattableString.Invariant($"{(int)head.Kind} {head.Cluster.Value} {head.From.Value} {head.To.Value} {head.Incarnation} {head.Lineage} {head.LineageBasis}\n")), cancel);
+            await stream.WriteAsync(
+                System.Text.Encoding.ASCII.GetBytes(
+                    FormattableString.Invariant(
+                        $"{(int)head.Kind} {head.Cluster.Value} {head.From.Value} {head.To.Value} {head.Incarnation} {head.Lineage} {head.LineageBasis}\n")),
+                cancel);
             return await LineAsync(stream, cancel) is { Length: > 0 } wrong ? throw new IOException(wrong) : stream;
         }
         catch (SocketException refused)
@@ -83,7 +87,8 @@ public sealed class TcpPeerNetwork(IReadOnlyList<string> urls) : IPeerNetwork
         await using var stream = new NetworkStream(socket, ownsSocket: true);
         try
         {
-            var numbers = (await LineAsync(stream, _stop.Token)).Split(' ').Select(static number => ulong.Parse(number, CultureInfo.InvariantCulture)).ToArray();
+            var numbers = (await LineAsync(stream, _stop.Token)).Split(' ')
+                .Select(static number => ulong.Parse(number, CultureInfo.InvariantCulture)).ToArray();
             var head = new PeerStreamHead((PeerStreamKind)numbers[0], new ClusterId(numbers[1]), new NodeId(numbers[2]), new NodeId(numbers[3]))
             {
                 Incarnation = numbers[4],

@@ -13,7 +13,6 @@ internal sealed record V2Event(string Action, V2Node Node, V2Node? Before = null
     public V2Event At(long revision) => this with { Node = Node.At(revision) };
 
     /// <summary>Whether a client that waits for a path is notified.</summary>
-    /// <param name="path">The path.</param>
     /// <param name="isRecursive">Whether it also waits for all nodes below the path that are not hidden.</param>
     public bool Concerns(string path, bool isRecursive)
     {

@@ -18,7 +18,6 @@ internal sealed record V2Node(string Path, string? Value, long Created = 0, long
     public List<V2Node> Nodes { get; init; } = [];
 
     /// <summary>Whether a path has a name with a leading underscore below a directory. Listings and recursive waits skip such paths.</summary>
-    /// <param name="path">The path.</param>
     /// <param name="below">The directory, with a trailing slash.</param>
     public static bool IsHidden(string path, string below) => path.IndexOf("/_", below.Length - 1, StringComparison.Ordinal) >= 0;
 

@@ -17,7 +17,6 @@ internal enum V2Operation
 }
 
 /// <summary>A validated request to the v2 key tree.</summary>
-/// <param name="Operation">The operation.</param>
 /// <param name="Path">The node's path, with a leading slash and no trailing one.</param>
 internal sealed record V2Request(V2Operation Operation, string Path)
 {

@@ -4,9 +4,7 @@ using Akka.Cluster;
 namespace Kv.Actors.Node;
 
 /// <summary>A node of the Akka cluster.</summary>
-/// <param name="Address">Its address.</param>
 /// <param name="State">Its Akka member status in lower case, or <c>unreachable</c>.</param>
-/// <param name="Roles">Its roles.</param>
 public sealed record AkkaNode(string Address, string State, IReadOnlyList<string> Roles);
 
 /// <summary>The shards of one type that a node runs.</summary>
@@ -42,7 +40,8 @@ public sealed record AkkaClusterReport(string Address, IReadOnlyList<AkkaNode> N
         return new AkkaClusterReport(
             cluster.SelfAddress.ToString(),
             [.. state.Members.Select(member => new AkkaNode(
-                member.Address.ToString(), state.Unreachable.Contains(member) ? "unreachable" : member.Status.ToString().ToLowerInvariant(), [.. member.Roles.Order(StringComparer.Ordinal)]))],
+                member.Address.ToString(), state.Unreachable.Contains(member) ? "unreachable" : member.Status.ToString().ToLowerInvariant(),
+                [.. member.Roles.Order(StringComparer.Ordinal)]))],
             singletons,
             FindShards(actors.SystemGuardian));
 
@@ -57,7 +56,8 @@ public sealed record AkkaClusterReport(string Address, IReadOnlyList<AkkaNode> N
 
                 if (child is ActorRefWithCell { Underlying.Props.Type.Name: Manager })
                 {
-                    singletons.AddRange(ChildrenOf(child).Where(static actor => !actor.Path.Name.StartsWith('$')).Select(_ => string.Join('/', child.Path.Elements.Skip(1))));
+                    singletons.AddRange(
+                        ChildrenOf(child).Where(static actor => !actor.Path.Name.StartsWith('$')).Select(_ => string.Join('/', child.Path.Elements.Skip(1))));
                 }
                 else if (depth > 1)
                 {
@@ -69,11 +69,14 @@ public sealed record AkkaClusterReport(string Address, IReadOnlyList<AkkaNode> N
 
     private static AkkaShards[] FindShards(IActorRef guardian)
     {
-        var regions = ChildrenOf(guardian).Where(static child => child.Path.Name == "sharding").SelectMany(ChildrenOf).ToDictionary(static child => child.Path.Name);
+        var regions = ChildrenOf(guardian).Where(static child => child.Path.Name == "sharding")
+            .SelectMany(ChildrenOf).ToDictionary(static child => child.Path.Name);
         return [.. regions.Where(region => regions.ContainsKey(region.Key + Coordinator)).Select(static region =>
         {
             var shards = ChildrenOf(region.Value).Where(static child => child.Path.Name != Store).ToList();
-            return new AkkaShards(Uri.UnescapeDataString(region.Key), shards.Count, shards.Sum(static shard => ChildrenOf(shard).Count(static child => child.Path.Name != Store)));
+            return new AkkaShards(
+                Uri.UnescapeDataString(region.Key), shards.Count,
+                shards.Sum(static shard => ChildrenOf(shard).Count(static child => child.Path.Name != Store)));
         }).OrderBy(static shards => shards.Type, StringComparer.Ordinal)];
     }
 

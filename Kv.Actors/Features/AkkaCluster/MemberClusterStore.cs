@@ -77,7 +77,10 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
     private static ClusterView ViewOf(MvccRoot root)
     {
         var entries = new KvState(root).Range(_keys);
-        return ClusterView.Of(root.CurrentRevision, entries.Select(static entry => (entry.Key.ToString(), ClusterNode.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision))));
+        return ClusterView.Of(
+            root.CurrentRevision,
+            entries.Select(static entry =>
+                (entry.Key.ToString(), ClusterNode.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision))));
     }
 
     private static T Unwrap<T>(Outcome<T> outcome)

@@ -21,6 +21,7 @@ internal static class MemberPacer
         }
 
         var queue = new BusyActorQueue<PacedTurns>(Math.Max(1, Environment.ProcessorCount - 1), rest);
-        return new ActorPacer(queue, () => metrics.ServedRequests.Value, usage, setup.Shared.Clock, metrics.HeldTurns, Logging.GetLogger(system, nameof(ActorPacer)));
+        return new ActorPacer(
+            queue, () => metrics.ServedRequests.Value, usage, setup.Shared.Clock, metrics.HeldTurns, Logging.GetLogger(system, nameof(ActorPacer)));
     }
 }

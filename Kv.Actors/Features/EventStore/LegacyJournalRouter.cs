@@ -10,8 +10,8 @@ namespace Kv.Actors.EventStore;
 
 /// <summary>Routes persistent actors to the member's own log if an earlier build has stored their events there.</summary>
 /// <remarks>
-/// Nothing is copied into the replicated store. Extensions run on every member, each with a history of its own under the same persistence id, while the store has one
-/// history and one writer for an id. Also, a member that is downgraded to that build still finds all its events.
+/// Nothing is copied into the replicated store. Extensions run on every member, each with a history of its own under the same
+/// persistence id, while the store has one history and one writer for an id. Also, a member that is downgraded to that build still finds all its events.
 /// </remarks>
 /// <param name="system">The persistent actors' system.</param>
 /// <param name="findPlugin">Finds the plug-in of the member's log that takes their messages.</param>

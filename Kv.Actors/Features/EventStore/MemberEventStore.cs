@@ -50,7 +50,8 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     public async Task<EventStorePage> ReadAsync(EventStoreQuery query, CancellationToken cancel)
     {
         var root = await RootAsync(query.AtLeast, cancel).ConfigureAwait(false);
-        var found = root.Range(new RangeQuery(new KeyRange(query.From, query.End)) { Limit = query.Limit, Order = query.Descending ? RangeOrder.Descend : RangeOrder.None });
+        var found = root.Range(
+            new RangeQuery(new KeyRange(query.From, query.End)) { Limit = query.Limit, Order = query.Descending ? RangeOrder.Descend : RangeOrder.None });
         if (!found.Ok)
         {
             throw Failure(found.Error);
@@ -87,7 +88,9 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
                 switch (found)
                 {
                     case KvChanges changes:
-                        yield return new EventStoreChanges(changes.Revision, [.. changes.Items.Where(static change => !change.IsDelete).Select(static change => EntryOf(change.Record))], IsReset: false);
+                        yield return new EventStoreChanges(
+                            changes.Revision, [.. changes.Items.Where(static change => !change.IsDelete).Select(static change => EntryOf(change.Record))],
+                            IsReset: false);
                         break;
                     case KvCompacted:
                         yield return new EventStoreChanges(root.Kv.CurrentRevision, [], IsReset: true);
@@ -136,13 +139,20 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     private static EventStoreEntry EntryOf(KeyVersion found) => new(found.Key, found.ReadValue(), found.ModRevision, found.IsCreate);
 
     private EventStoreException TooLarge(TxnRequest request) => new(EventStoreFailure.TooLarge, string.Create(
-        CultureInfo.InvariantCulture, $"The events have {request.CalculateSize()} bytes, and one request may have at most {_extension.Member!.MaxRequestBytes} (kv.limits.max-request-bytes). Persist less at once."));
+        CultureInfo.InvariantCulture,
+        $"The events have {request.CalculateSize()} bytes, "
+            + $"and one request may have at most {_extension.Member!.MaxRequestBytes} (kv.limits.max-request-bytes). Persist less at once."));
 
     private static EventStoreException Failure(KvError error) => error switch
     {
-        KvError.EventsFull => new(EventStoreFailure.Full, "The events of persistent actors have used up their quota, kv.events.quota-bytes. Delete events and compact, or raise it."),
-        KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost or KvError.LeaderChanged => new(EventStoreFailure.Unknown, $"The cluster did not answer in time ({error})."),
-        KvError.RequestTooManyRequests or KvError.NoLeader or KvError.DeadlineExceeded or KvError.ProposalDropped => new(EventStoreFailure.NotDone, $"The cluster takes no writes at the moment ({error})."),
+        KvError.EventsFull =>
+            new(
+                EventStoreFailure.Full,
+                "The events of persistent actors have used up their quota, kv.events.quota-bytes. Delete events and compact, or raise it."),
+        KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost or KvError.LeaderChanged =>
+            new(EventStoreFailure.Unknown, $"The cluster did not answer in time ({error})."),
+        KvError.RequestTooManyRequests or KvError.NoLeader or KvError.DeadlineExceeded or KvError.ProposalDropped =>
+            new(EventStoreFailure.NotDone, $"The cluster takes no writes at the moment ({error})."),
         _ => new(EventStoreFailure.Refused, $"The store answered {error}."),
     };
 

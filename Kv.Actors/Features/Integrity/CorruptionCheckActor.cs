@@ -32,7 +32,8 @@ internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
     /// <summary>Begins after the first interval.</summary>
     public CorruptionCheckActor(CorruptionChecks checks, MemberHashes hashes, LinearizableReader reads, NodeSetup setup)
     {
-        (_checks, _hashes, _reads, _proposer, _member, _status, _published) = (checks, hashes, reads, setup.Proposer, setup.Member, setup.Member.Status, setup.Member.PublishedState);
+        (_checks, _hashes, _reads, _proposer, _member, _status, _published) =
+            (checks, hashes, reads, setup.Proposer, setup.Member, setup.Member.Status, setup.Member.PublishedState);
         _slices = new DataComparer(checks.KeysPerSecond, hashes, setup.Member, setup.Shared);
         Receive<CompareSlice>(_ => Begin(CompareSliceAsync));
         Receive<CompareKeys>(_ => Begin(CompareKeysAsync));
@@ -85,7 +86,9 @@ internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
 
         foreach (var member in compared.Corrupt.Where(member => !_member.HasGivenUp && !_published.Current.Alarms.Contains(member, AlarmType.Corrupt)))
         {
-            _log.Error("found data inconsistency: raising the CORRUPT alarm for member {0}{1}{2}", member, member.Value == 0 ? ", as there is no majority that agrees" : "", compared.Where);
+            _log.Error(
+                "found data inconsistency: raising the CORRUPT alarm for member {0}{1}{2}", member,
+                member.Value == 0 ? ", as there is no majority that agrees" : "", compared.Where);
             _proposer.SetCorruptAsync(member.Value, isCorrupt: true);              // if it is refused or lost, the next check repeats it
         }
     }
@@ -105,7 +108,8 @@ internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
         }
 
         var after = (await _hashes.TakeAsync(0).ConfigureAwait(false)).Hash;
-        var corrupt = CorruptionChecker.FindCorrupt(before, after, others.Where(static other => other.Error == KvError.None).Select(static other => other.Hash));
+        var corrupt = CorruptionChecker.FindCorrupt(
+            before, after, others.Where(static other => other.Error == KvError.None).Select(static other => other.Hash));
         return new Compared(corrupt is { } member ? [member] : [], checkedRevision, null);
     }
 
@@ -117,7 +121,8 @@ internal sealed class CorruptionCheckActor : HandlerActor, IWithTimers
         {
             var others = await _hashes.AskAsync(hash.HashRevision).ConfigureAwait(false);
             var own = new MemberHash(_status.Self, hash, 0);
-            var corrupt = CorruptionChecker.FindDeviating(own, others.Where(static other => other.Error == KvError.None).Select(static other => other.Hash), others.Count + 1, out var isComplete);
+            var corrupt = CorruptionChecker.FindDeviating(
+                own, others.Where(static other => other.Error == KvError.None).Select(static other => other.Hash), others.Count + 1, out var isComplete);
             if (isComplete)
             {
                 return new Compared(corrupt, hash.HashRevision, null);

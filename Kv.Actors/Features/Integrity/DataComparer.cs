@@ -30,7 +30,9 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
 
         var answers = await Task.WhenAll(asked.Select(other => hashes.AskAsync(other.Id, slice))).ConfigureAwait(false);
         List<(NodeId Member, uint Hash, bool IsVoter)> compared = [(self, slice.Hash, true)];
-        compared.AddRange(asked.Zip(answers).Where(static other => other.Second is not null).Select(static other => (other.First.Id, other.Second!.Value, !other.First.IsLearner)));
+        compared.AddRange(
+            asked.Zip(answers).Where(static other => other.Second is not null)
+                .Select(static other => (other.First.Id, other.Second!.Value, !other.First.IsLearner)));
         var outvoted = CorruptionChecker.FindOutvoted(compared, root.Members.All.Count(static each => !each.IsLearner));
         if (outvoted is null)
         {
@@ -80,7 +82,8 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
 
                 (slice, differing) = (half, hash);
             }
-            else if (half.Range == slice.Range || await TakeAsync(new KeyRange(half.Range.End!, slice.Range.End), int.MaxValue).ConfigureAwait(false) is not { } rest)
+            else if (half.Range == slice.Range
+                || await TakeAsync(new KeyRange(half.Range.End!, slice.Range.End), int.MaxValue).ConfigureAwait(false) is not { } rest)
             {
                 return null;
             }
@@ -91,7 +94,8 @@ internal sealed class DataComparer(int keysPerSlice, MemberHashes hashes, Member
         }
 
         async Task<KeySlice?> TakeAsync(KeyRange range, int maxKeys) =>
-            (await shared.Executor.Run("slice", () => member.PublishedState.Current.Kv.Slice(range, slice.Revision, maxKeys), CancellationToken.None).ConfigureAwait(false)).Value;
+            (await shared.Executor.Run(
+                "slice", () => member.PublishedState.Current.Kv.Slice(range, slice.Revision, maxKeys), CancellationToken.None).ConfigureAwait(false)).Value;
     }
 }
 
@@ -106,5 +110,7 @@ internal sealed record DataDifference(IReadOnlyList<NodeId> Members, KeySlice Wh
     /// <inheritdoc/>
     public override string ToString() => string.Create(
         System.Globalization.CultureInfo.InvariantCulture,
-        $"the first keys that differ are from {RequestText.Of(Where.Range.Key)} to before {(Where.Range.IsFromKey ? "the end" : RequestText.Of(Where.Range.End!))}, at revision {Where.Revision}: hash {Where.Hash:x8} on member {Self}, {Hash:x8} on member {Other}");
+        $"the first keys that differ are from {RequestText.Of(Where.Range.Key)} to before "
+            + $"{(Where.Range.IsFromKey ? "the end" : RequestText.Of(Where.Range.End!))}, at revision {Where.Revision}: hash {Where.Hash:x8} on member {Self}, "
+            + $"{Hash:x8} on member {Other}");
 }

@@ -22,7 +22,9 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
     {
         handlers.Serve(PeerRpc.HashKv, async body =>
         {
-            var (error, hash) = state.HasGivenUp ? (KvError.Stopped, default) : await TakeAsync(HashKVRequest.Parser.ParseFrom(body.Span).Revision).ConfigureAwait(false);
+            var (error, hash) = state.HasGivenUp
+                ? (KvError.Stopped, default)
+                : await TakeAsync(HashKVRequest.Parser.ParseFrom(body.Span).Revision).ConfigureAwait(false);
             return error != KvError.None ? new PeerReply(error, default) : new PeerReply(error, new HashKVResponse
             {
                 Header = state.Status.Header(hash.CurrentRevision),
@@ -40,8 +42,12 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
                 return new PeerReply(KvError.LeaderChanged, default);      // an isolated member may have the only copy of some writes
             }
 
-            var slice = await executor.Run("slice hash", () => root.Kv.Slice(new KeyRange(ask.Key.ToByteArray(), ask.RangeEnd.ToByteArray()), ask.Revision), CancellationToken.None).ConfigureAwait(false);
-            return slice.Ok ? new PeerReply(KvError.None, new SliceHashResponse { Hash = slice.Value.Hash }.ToByteArray()) : new PeerReply(slice.Error, default);
+            var slice = await executor.Run(
+                "slice hash", () => root.Kv.Slice(new KeyRange(ask.Key.ToByteArray(), ask.RangeEnd.ToByteArray()), ask.Revision),
+                CancellationToken.None).ConfigureAwait(false);
+            return slice.Ok
+                ? new PeerReply(KvError.None, new SliceHashResponse { Hash = slice.Value.Hash }.ToByteArray())
+                : new PeerReply(slice.Error, default);
         });
     }
 
@@ -79,7 +85,13 @@ internal sealed class MemberHashes(IActorRef peers, MemberState state, Backgroun
     /// <summary>Asks a member for its hash of a slice; null if it runs an earlier release, lags behind, or has compacted the revision.</summary>
     public async Task<uint?> AskAsync(NodeId member, KeySlice slice)
     {
-        var request = new SliceHashRequest { Key = ByteString.CopyFrom(slice.Range.Key), RangeEnd = ByteString.CopyFrom(slice.Range.End), Revision = slice.Revision, Term = state.Status.Raft.Term };
+        var request = new SliceHashRequest
+        {
+            Key = ByteString.CopyFrom(slice.Range.Key),
+            RangeEnd = ByteString.CopyFrom(slice.Range.End),
+            Revision = slice.Revision,
+            Term = state.Status.Raft.Term,
+        };
         var reply = await CallAsync(member, PeerRpc.HashSlice, request.ToByteArray()).ConfigureAwait(false);
         return reply.Error == KvError.None ? SliceHashResponse.Parser.ParseFrom(reply.Body.Span).Hash : null;
     }

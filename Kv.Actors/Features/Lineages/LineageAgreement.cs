@@ -72,5 +72,6 @@ internal sealed class LineageAgreement(NodeSetup setup, ILoggingAdapter log)
     }
 
     /// <summary>Whether the token in the settings is the one that the ids were computed with. A member that was added later does not have it.</summary>
-    private bool HasOriginalToken => setup.Identity.InitialMembers is [var first, ..] && MemberIds.Founding(first.PeerUrls, setup.Settings.ClusterToken) == first.Id;
+    private bool HasOriginalToken =>
+        setup.Identity.InitialMembers is [var first, ..] && MemberIds.Founding(first.PeerUrls, setup.Settings.ClusterToken) == first.Id;
 }

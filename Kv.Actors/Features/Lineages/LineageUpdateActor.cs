@@ -14,7 +14,8 @@ internal sealed class LineageUpdateActor : HandlerActor, IWithTimers
     /// <summary>Checks once a second.</summary>
     public LineageUpdateActor(LineageAgreement agreement)
     {
-        Receive<Tick>(_ => agreement.AdvanceAsync().PipeTo(Self, success: static _ => new Advanced(null), failure: static cause => new Advanced(cause.Message)));
+        Receive<Tick>(_ =>
+            agreement.AdvanceAsync().PipeTo(Self, success: static _ => new Advanced(null), failure: static cause => new Advanced(cause.Message)));
         Receive<Advanced>(advanced =>
         {
             if (advanced.Failure is not null)

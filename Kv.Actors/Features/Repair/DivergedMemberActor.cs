@@ -45,7 +45,8 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
         }
 
         // The others can readmit this member only if they are a majority. It may even have the last copy of the data.
-        var others = new ReconfigHealthCheck(root.Members, status.Self, id => _setup.Member.Connected.ConnectedSince(id) is null ? null : ReconfigHealthCheck.Settled);
+        var others = new ReconfigHealthCheck(
+            root.Members, status.Self, id => _setup.Member.Connected.ConnectedSince(id) is null ? null : ReconfigHealthCheck.Settled);
         if (others.MayReplace(status.Self) != KvError.None)
         {
             return;
@@ -65,7 +66,8 @@ internal sealed class DivergedMemberActor : HandlerActor, IWithTimers
         _setup.Member.HasGivenUp = true;
         Timers.CancelAll();
         Timers.StartSingleTimer(Cleared.Instance, Cleared.Instance, _longestClearing);
-        _setup.Proposer.SetCorruptAsync(status.Self.Value, isCorrupt: false).PipeTo(Self, success: static _ => Cleared.Instance, failure: static _ => Cleared.Instance);
+        _setup.Proposer.SetCorruptAsync(status.Self.Value, isCorrupt: false)
+            .PipeTo(Self, success: static _ => Cleared.Instance, failure: static _ => Cleared.Instance);
     }
 
     private sealed record Cleared

@@ -93,7 +93,8 @@ internal sealed class MemberAdmission(
         {
             return Replace(
                 twin, peerUrls, SurplusMembers.Gone,
-                $"member {twin.Label} has the name {name} too: give this member another name. If that machine is lost, wait until it has been silent for a minute");
+                $"member {twin.Label} has the name {name} too: give this member another name. If that machine is lost, "
+                    + "wait until it has been silent for a minute");
         }
 
         if (wanted is null)

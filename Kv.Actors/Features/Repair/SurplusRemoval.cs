@@ -17,7 +17,8 @@ namespace Kv.Actors.Repair;
 /// <param name="transfer">Hands leadership over.</param>
 /// <param name="peers">Calls the other members.</param>
 /// <param name="log">Gets a line for each removal, and one when it has to wait.</param>
-internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, MembershipService membership, LeaderTransfer transfer, IActorRef peers, ILoggingAdapter log)
+internal sealed class SurplusRemoval(
+    NodeSetup setup, ClusterSize size, MembershipService membership, LeaderTransfer transfer, IActorRef peers, ILoggingAdapter log)
 {
     private static readonly TimeSpan _askAgain = TimeSpan.FromMilliseconds(500), _sizeAge = TimeSpan.FromSeconds(1);
 
@@ -63,7 +64,9 @@ internal sealed class SurplusRemoval(NodeSetup setup, ClusterSize size, Membersh
             return false;                                      // the next leader removes it
         }
 
-        log.Info("removing a surplus member: {0} ({1}): the cluster should have {2} members and has {3}", next.Id, WantedMembers.NameOf(next), wanted.Count, members.Count);
+        log.Info(
+            "removing a surplus member: {0} ({1}): the cluster should have {2} members and has {3}",
+            next.Id, WantedMembers.NameOf(next), wanted.Count, members.Count);
         _lastWarning = "";
         return (await membership.RemoveSurplusAsync(next.Id).ConfigureAwait(false)).Ok;
     }

@@ -57,7 +57,8 @@ internal sealed class SurplusRemovalActor : HandlerActor, IWithTimers
         }
 
         (_isBusy, _again) = (true, false);
-        _removal.StepAsync(check.MaxAge).PipeTo(Self, success: static removed => new Checked(removed, null), failure: static failed => new Checked(false, failed.Message));
+        _removal.StepAsync(check.MaxAge)
+            .PipeTo(Self, success: static removed => new Checked(removed, null), failure: static failed => new Checked(false, failed.Message));
     }
 
     private void End(Checked result)

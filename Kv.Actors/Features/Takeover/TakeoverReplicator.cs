@@ -38,12 +38,15 @@ public sealed class TakeoverReplicator
     /// <param name="cancel">Cancels the copy between two steps.</param>
     /// <exception cref="InvalidDataException">The download is not a valid snapshot.</exception>
     /// <exception cref="IOException">The snapshot cannot be stored on this disk during the copy.</exception>
-    public Task<KvError> CopyAsync(ulong cluster, Func<Stream, Task> download, bool withPermissions, CancellationToken cancel) => WithSnapshotAsync(download, async source =>
-    {
-        var begin = new InternalRaftRequest { Takeover = Begin(cluster) };
-        var error = await ProposeAsync(begin).ConfigureAwait(false);
-        return error == KvError.None ? await ProposeAsync(TakeoverSteps.Copy(source, begin.Header.Id, withPermissions), cancel).ConfigureAwait(false) : error;
-    });
+    public Task<KvError> CopyAsync(ulong cluster, Func<Stream, Task> download, bool withPermissions, CancellationToken cancel) =>
+        WithSnapshotAsync(download, async source =>
+        {
+            var begin = new InternalRaftRequest { Takeover = Begin(cluster) };
+            var error = await ProposeAsync(begin).ConfigureAwait(false);
+            return error == KvError.None
+                ? await ProposeAsync(TakeoverSteps.Copy(source, begin.Header.Id, withPermissions), cancel).ConfigureAwait(false)
+                : error;
+        });
 
     /// <summary>Copies users and roles from a snapshot, and nothing else.</summary>
     /// <param name="download">As for <see cref="CopyAsync"/>, with the same exceptions.</param>

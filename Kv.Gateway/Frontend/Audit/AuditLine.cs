@@ -57,7 +57,8 @@ internal static class AuditLine
             json.WriteString("alarm", $"{request.Action} {request.Alarm}".ToLowerInvariant());
             WriteMember(json, request.MemberID);
         }),
-        [typeof(DowngradeRequest)] = Of<DowngradeRequest>(static (json, request) => json.WriteString("downgrade", $"{request.Action} {request.Version}".Trim().ToLowerInvariant())),
+        [typeof(DowngradeRequest)] = Of<DowngradeRequest>(static (json, request) =>
+            json.WriteString("downgrade", $"{request.Action} {request.Version}".Trim().ToLowerInvariant())),
         [typeof(AuthEnableRequest)] = Of<AuthEnableRequest>(static (_, _) => { }),
         [typeof(AuthDisableRequest)] = Of<AuthDisableRequest>(static (_, _) => { }),
         [typeof(AuthUserAddRequest)] = Of<AuthUserAddRequest>(static (json, request) => json.WriteString("name", request.Name)),
@@ -97,13 +98,13 @@ internal static class AuditLine
     /// <param name="user">Name of the user; empty if there is none.</param>
     /// <param name="from">Address of the client.</param>
     /// <param name="method">Name of the method, such as <c>UserAdd</c>.</param>
-    /// <param name="request">The request.</param>
     /// <param name="response">The response; null if the call failed.</param>
     /// <param name="error">Why it failed.</param>
     /// <returns>The line with its line feed; empty if the call changed nothing.</returns>
     public static ReadOnlyMemory<byte> Of(DateTimeOffset at, string user, string from, string method, object request, object? response, string? error)
     {
-        if (request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get } or DowngradeRequest { Action: DowngradeRequest.Types.DowngradeAction.Validate })
+        if (request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get }
+            or DowngradeRequest { Action: DowngradeRequest.Types.DowngradeAction.Validate })
         {
             return default;
         }
@@ -141,11 +142,12 @@ internal static class AuditLine
     /// <param name="method">PUT, POST or DELETE.</param>
     /// <param name="path">Without the query, which may contain the value.</param>
     /// <param name="status">The response status.</param>
-    public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, string from, string method, string path, int status) => Line(at, "", from, method.ToLowerInvariant(), json =>
-    {
-        json.WriteString("path", path);
-        json.WriteNumber("status", status);
-    });
+    public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, string from, string method, string path, int status) =>
+        Line(at, "", from, method.ToLowerInvariant(), json =>
+        {
+            json.WriteString("path", path);
+            json.WriteNumber("status", status);
+        });
 
     private static ReadOnlyMemory<byte> Line(DateTimeOffset at, string user, string from, string action, Action<Utf8JsonWriter> write)
     {
@@ -278,5 +280,6 @@ internal static class AuditLine
 
     /// <summary>Turns <c>UserAdd</c> into <c>user-add</c>.</summary>
     private static string KebabCase(string name) =>
-        string.Concat(name.Select(static (letter, at) => char.IsUpper(letter) && at > 0 ? $"-{char.ToLowerInvariant(letter)}" : $"{char.ToLowerInvariant(letter)}"));
+        string.Concat(
+            name.Select(static (letter, at) => char.IsUpper(letter) && at > 0 ? $"-{char.ToLowerInvariant(letter)}" : $"{char.ToLowerInvariant(letter)}"));
 }

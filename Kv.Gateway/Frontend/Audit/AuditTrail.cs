@@ -24,11 +24,13 @@ internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer au
         if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method))
         {
             var from = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort).ToString() : "unix";
-            await log.AddAsync(AuditLine.OfHttp(clock.GetUtcNow(), from, http.Request.Method, http.Request.Path.Value ?? "", http.Response.StatusCode)).ConfigureAwait(false);
+            await log.AddAsync(
+                AuditLine.OfHttp(clock.GetUtcNow(), from, http.Request.Method, http.Request.Path.Value ?? "", http.Response.StatusCode)).ConfigureAwait(false);
         }
     };
 
-    private async Task<TResponse> RecordAsync<TRequest, TResponse>(string method, UnaryServerMethod<TRequest, TResponse> handler, TRequest request, ServerCallContext context)
+    private async Task<TResponse> RecordAsync<TRequest, TResponse>(
+        string method, UnaryServerMethod<TRequest, TResponse> handler, TRequest request, ServerCallContext context)
         where TRequest : class
         where TResponse : class
     {
@@ -73,7 +75,8 @@ internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer au
     }
 
     /// <summary>Returns the client's address without gRPC's scheme: <c>10.0.0.7:41234</c>.</summary>
-    private static string FromOf(ServerCallContext context) => context.Peer is { } peer && peer.StartsWith("ipv", StringComparison.Ordinal) ? peer[(peer.IndexOf(':', StringComparison.Ordinal) + 1)..] : context.Peer;
+    private static string FromOf(ServerCallContext context) =>
+        context.Peer is { } peer && peer.StartsWith("ipv", StringComparison.Ordinal) ? peer[(peer.IndexOf(':', StringComparison.Ordinal) + 1)..] : context.Peer;
 
     private sealed class Binder(ServiceBinderBase binder, AuditTrail trail) : ServiceBinderBase
     {

@@ -34,7 +34,8 @@ internal sealed record JwtKeys(SecurityKey Check, SecurityKey? Sign)
                 _ => Rsa(Text(privateBytes), Text(publicBytes)),
             };
         }
-        catch (Exception unreadable) when (unreadable is CryptographicException or ArgumentException or FormatException or IOException or GeneralSecurityException or InvalidCastException)
+        catch (Exception unreadable) when (unreadable is CryptographicException or ArgumentException or FormatException
+            or IOException or GeneralSecurityException or InvalidCastException)
         {
             throw new InvalidDataException($"a key of --auth-token is not a PEM key for {options.Method}");     // without the cause: it may quote the file
         }

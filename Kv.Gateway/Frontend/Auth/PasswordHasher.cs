@@ -70,7 +70,7 @@ internal sealed class PasswordHasher : IDisposable
                 }
 
                 var hash = login is { Hash.IsEmpty: false } ? login.Hash.ToStringUtf8() : null;
-                if (!Matches(password, hash ?? _anyHash.Value) || hash is null)           // in this order, so that a missing password takes as long as a wrong password
+                if (!Matches(password, hash ?? _anyHash.Value) || hash is null)   // in this order, so that a missing password takes as long as a wrong password
                 {
                     return false;
                 }

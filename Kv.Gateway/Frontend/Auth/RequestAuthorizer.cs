@@ -51,9 +51,10 @@ public sealed class RequestAuthorizer
     }
 
     /// <summary>Finds the user that a call comes from: by its token, or else by its certificate.</summary>
-    /// <param name="context">The call.</param>
     /// <param name="state">The state that it is served from.</param>
-    /// <returns><see cref="AuthCaller.Anonymous"/> without credentials and while auth is off; <see cref="KvError.InvalidAuthToken"/> for an invalid token.</returns>
+    /// <returns>
+    /// <see cref="AuthCaller.Anonymous"/> without credentials and while auth is off; <see cref="KvError.InvalidAuthToken"/> for an invalid token.
+    /// </returns>
     public Outcome<AuthCaller> FindCaller(ServerCallContext context, AuthState state)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -125,7 +126,9 @@ public sealed class RequestAuthorizer
         return error != KvError.None || access.CanRead(request.Key.Span, request.RangeEnd.Span) ? error : KvError.PermissionDenied;
     }
 
-    /// <summary>Adds the call's user to a watcher. Whether that user may read the keys is checked by the watch stream, for as long as they are watched.</summary>
+    /// <summary>
+    /// Adds the call's user to a watcher. Whether that user may read the keys is checked by the watch stream, for as long as they are watched.
+    /// </summary>
     /// <returns>The watcher, or the error of the credentials.</returns>
     public async ValueTask<Outcome<WatchSpec>> SignAsync(WatchSpec spec, ServerCallContext context)
     {

@@ -52,7 +52,9 @@ internal sealed class ClusterDiscovery(IDiscoveryRegistry registry, ILogger log,
 
         var (registered, revision) = await registry.ReadMembersAsync().ConfigureAwait(false);
         IReadOnlyList<RegisteredMember> members = [.. registered.OrderBy(static member => member.Order).Take(size)];
-        return members.Count == size && members.All(member => member.Id != id) ? throw new IOException("discovery: cluster is full") : (size, members, revision);
+        return members.Count == size && members.All(member => member.Id != id)
+            ? throw new IOException("discovery: cluster is full")
+            : (size, members, revision);
     });
 
     /// <summary>Retries a call until the service responds, with a back-off of 2 s, 4 s and so on up to 256 s.</summary>

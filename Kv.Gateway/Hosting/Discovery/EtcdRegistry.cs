@@ -22,12 +22,14 @@ internal sealed class EtcdRegistry(DiscoveryOptions options, TimeProvider clock)
 
     /// <inheritdoc/>
     public async Task<string?> ReadSizeAsync() =>
-        (await CallAsync((kv, call) => kv.RangeAsync(new RangeRequest { Key = Key(_folder + "_config/size") }, call).ResponseAsync).ConfigureAwait(false)).Kvs is [var size] ? size.Value.ToStringUtf8() : null;
+        (await CallAsync((kv, call) => kv.RangeAsync(new RangeRequest { Key = Key(_folder + "_config/size") }, call).ResponseAsync).ConfigureAwait(false)).Kvs
+            is [var size] ? size.Value.ToStringUtf8() : null;
 
     /// <inheritdoc/>
     public async Task<(IReadOnlyList<RegisteredMember> Members, long Revision)> ReadMembersAsync()
     {
-        var found = await CallAsync((kv, call) => kv.RangeAsync(new RangeRequest { Key = Key(Members), RangeEnd = AfterMembers() }, call).ResponseAsync).ConfigureAwait(false);
+        var found = await CallAsync((kv, call) =>
+            kv.RangeAsync(new RangeRequest { Key = Key(Members), RangeEnd = AfterMembers() }, call).ResponseAsync).ConfigureAwait(false);
         return ([.. found.Kvs
             .Select(entry => new RegisteredMember(entry.Key.ToStringUtf8()[Members.Length..], entry.Value.ToStringUtf8().Trim(), entry.CreateRevision))
             .Where(static member => member.Urls.Contains('=', StringComparison.Ordinal))], found.Header.Revision);
@@ -62,7 +64,8 @@ internal sealed class EtcdRegistry(DiscoveryOptions options, TimeProvider clock)
     /// <summary>The first key after the members' prefix: it ends in a slash, and 0 is the next character.</summary>
     private ByteString AfterMembers() => Key(Members[..^1] + '0');
 
-    private Task<T> CallAsync<T>(Func<Api.KV.KVClient, CallOptions, Task<T>> call) => TryAsync(connection => call(new Api.KV.KVClient(connection.Channel), connection.Call()));
+    private Task<T> CallAsync<T>(Func<Api.KV.KVClient, CallOptions, Task<T>> call) =>
+        TryAsync(connection => call(new Api.KV.KVClient(connection.Channel), connection.Call()));
 
     /// <summary>Makes a call on the current connection or, if there is none, on one to the next endpoint.</summary>
     private async Task<T> TryAsync<T>(Func<EtcdConnection, Task<T>> call)
@@ -78,7 +81,8 @@ internal sealed class EtcdRegistry(DiscoveryOptions options, TimeProvider clock)
             _connection?.Dispose();
             (_connection, _attempts) = (null, _attempts + 1);
             var message = $"discovery: {endpoint}: {failure.Status.Detail}";
-            throw failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled
+            throw failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded
+                or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled
                 ? new DiscoveryUnavailableException(message, failure)
                 : new IOException(message, failure);
         }

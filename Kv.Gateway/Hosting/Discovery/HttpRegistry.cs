@@ -7,7 +7,10 @@ using Kv.Gateway.Tls.Chains;
 
 namespace Kv.Gateway.Hosting.Discovery;
 
-/// <summary>A registry at a URL that speaks etcd's v2 keys API (<c>--discovery</c>), such as <c>https://discovery.etcd.io/TOKEN</c> or <c>http://HOST:2379/v2/keys/TOKEN</c>.</summary>
+/// <summary>
+/// A registry at a URL that speaks etcd's v2 keys API (<c>--discovery</c>), such as <c>https://discovery.etcd.io/TOKEN</c> or
+/// <c>http://HOST:2379/v2/keys/TOKEN</c>.
+/// </summary>
 /// <remarks><code>
 ///  URL/_config/size   →  number of members, written by the operator before the first start
 ///  URL/ID             →  NAME=URL,NAME=URL
@@ -58,7 +61,8 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
     /// <inheritdoc/>
     public async Task RegisterAsync(string id, string urls)
     {
-        var (answer, _) = await SendAsync(HttpMethod.Put, $"/{id}?prevExist=false", new FormUrlEncodedContent([KeyValuePair.Create("value", urls)])).ConfigureAwait(false);
+        var (answer, _) = await SendAsync(
+            HttpMethod.Put, $"/{id}?prevExist=false", new FormUrlEncodedContent([KeyValuePair.Create("value", urls)])).ConfigureAwait(false);
         if ((int?)answer["errorCode"] == KeyExists)
         {
             throw new IOException("discovery: found duplicate id");
@@ -69,13 +73,16 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
 
     /// <inheritdoc/>
     public Task WaitAsync(long revision) =>
-        SendAsync(HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"?wait=true&recursive=true&waitIndex={revision + 1}"), timeout: Timeout.InfiniteTimeSpan);
+        SendAsync(
+            HttpMethod.Get, string.Create(CultureInfo.InvariantCulture, $"?wait=true&recursive=true&waitIndex={revision + 1}"),
+            timeout: Timeout.InfiniteTimeSpan);
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
     /// <exception cref="IOException">The response is an error.</exception>
-    private static JsonNode Node(JsonNode answer) => answer["node"] ?? throw new IOException($"discovery: {(string?)answer["message"] ?? "bad discovery endpoint"}");
+    private static JsonNode Node(JsonNode answer) =>
+        answer["node"] ?? throw new IOException($"discovery: {(string?)answer["message"] ?? "bad discovery endpoint"}");
 
     private async Task<(JsonNode Answer, long Index)> SendAsync(HttpMethod method, string rest, HttpContent? content = null, TimeSpan? timeout = null)
     {
@@ -89,7 +96,8 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
                 throw new HttpRequestException($"status {(int)response.StatusCode}");
             }
 
-            var index = response.Headers.TryGetValues("X-Etcd-Index", out var values) && long.TryParse(values.First(), CultureInfo.InvariantCulture, out var number) ? number : 0;
+            var index = response.Headers.TryGetValues("X-Etcd-Index", out var values)
+                && long.TryParse(values.First(), CultureInfo.InvariantCulture, out var number) ? number : 0;
             return (JsonNode.Parse(await response.Content.ReadAsStringAsync(late.Token).ConfigureAwait(false)) ?? throw new JsonException("null"), index);
         }
         catch (JsonException)

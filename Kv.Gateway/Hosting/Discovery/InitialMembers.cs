@@ -20,7 +20,8 @@ internal static class InitialMembers
         {
             if (options.JoinsExisting)
             {
-                throw new InvalidDataException("discovery URL should not be set when joining existing initial cluster: name its members with --initial-cluster");
+                throw new InvalidDataException(
+                    "discovery URL should not be set when joining existing initial cluster: name its members with --initial-cluster");
             }
 
             return await DiscoverByServiceAsync(options, service, log).ConfigureAwait(false);
@@ -33,7 +34,8 @@ internal static class InitialMembers
     private static async Task<string> DiscoverByDnsAsync(KvServerOptions options, ILogger log)
     {
         var names = new DnsSrvResolver(SrvDiscovery.ReadServer(HoconFile.ReadText(options.HoconText, SrvDiscovery.ServerKey)));
-        var found = await SrvDiscovery.FindAsync(names, options.DiscoverySrv, options.DiscoverySrvName, options.Name, options.AdvertisePeerUrls).ConfigureAwait(false);
+        var found = await SrvDiscovery.FindAsync(
+            names, options.DiscoverySrv, options.DiscoverySrvName, options.Name, options.AdvertisePeerUrls).ConfigureAwait(false);
         var cluster = InitialCluster.Text(found.Cluster);
         log.Discovered(options.DiscoverySrv, cluster);
         return HoconOverlay.Lists(
@@ -47,7 +49,8 @@ internal static class InitialMembers
         var own = options.AdvertisePeerUrls.Select(static url => url.ToString()).ToList();
         using IDiscoveryRegistry registry = service.Url is { } url ? new HttpRegistry(url, service.Proxy, clock) : new EtcdRegistry(service, clock);
         var cluster = await new ClusterDiscovery(registry, log, clock).JoinAsync(
-            MemberIds.Founding(own, service.ClusterToken).ToString(), string.Join(',', own.Select(address => $"{options.Name}={address}"))).ConfigureAwait(false);
+            MemberIds.Founding(own, service.ClusterToken).ToString(),
+            string.Join(',', own.Select(address => $"{options.Name}={address}"))).ConfigureAwait(false);
         log.JoinedByDiscovery(cluster);
         return HoconOverlay.Lists(("kv.cluster.initial-members", InitialCluster.Text(InitialCluster.Parse(cluster.Split(','))).Split(',')))
             + HoconOverlay.Text("kv.cluster.initial-token", service.ClusterToken);

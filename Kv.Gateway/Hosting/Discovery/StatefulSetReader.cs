@@ -41,8 +41,11 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = tls });
             var space = await File.ReadAllTextAsync(Path.Combine(folder, "namespace"), cancel).ConfigureAwait(false);
             var url = new UriBuilder(Uri.UriSchemeHttps, host) { Path = $"/apis/apps/v1/namespaces/{space.Trim()}/statefulsets/{name}" }.Uri;
-            using var request = new HttpRequestMessage(HttpMethod.Get, new UriBuilder(url) { Port = int.TryParse(port, out var number) ? number : throw new IOException($"KUBERNETES_SERVICE_PORT is {port}") }.Uri);
-            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", (await File.ReadAllTextAsync(Path.Combine(folder, "token"), cancel).ConfigureAwait(false)).Trim());
+            using var request = new HttpRequestMessage(
+                HttpMethod.Get,
+                new UriBuilder(url) { Port = int.TryParse(port, out var number) ? number : throw new IOException($"KUBERNETES_SERVICE_PORT is {port}") }.Uri);
+            request.Headers.Authorization = new AuthenticationHeaderValue(
+                "Bearer", (await File.ReadAllTextAsync(Path.Combine(folder, "token"), cancel).ConfigureAwait(false)).Trim());
             using var response = await http.SendAsync(request, cancel).ConfigureAwait(false);
             return response.IsSuccessStatusCode
                 ? Parse(name, await response.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false))
@@ -63,18 +66,25 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
     public static WantedMembers Parse(string name, ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        if (document.RootElement.ValueKind != JsonValueKind.Object || !document.RootElement.TryGetProperty("spec", out var spec) || spec.ValueKind != JsonValueKind.Object)
+        if (document.RootElement.ValueKind != JsonValueKind.Object || !document.RootElement.TryGetProperty("spec", out var spec)
+            || spec.ValueKind != JsonValueKind.Object)
         {
             throw new JsonException("the API server's response is not a StatefulSet");
         }
 
-        var first = spec.TryGetProperty("ordinals", out var ordinals) && ordinals.ValueKind == JsonValueKind.Object && ordinals.TryGetProperty("start", out var start) ? NumberOf(start) : 0;
-        var pods = document.RootElement.TryGetProperty("status", out var status) && status.ValueKind == JsonValueKind.Object && status.TryGetProperty("replicas", out var existing) ? NumberOf(existing) : 0;
+        var first = spec.TryGetProperty("ordinals", out var ordinals) && ordinals.ValueKind == JsonValueKind.Object
+            && ordinals.TryGetProperty("start", out var start) ? NumberOf(start) : 0;
+        var pods = document.RootElement.TryGetProperty("status", out var status) && status.ValueKind == JsonValueKind.Object
+            && status.TryGetProperty("replicas", out var existing) ? NumberOf(existing) : 0;
         // Kubernetes fills in the default when a manifest omits replicas. Members are removed based on this number, so it is never guessed.
-        var count = spec.TryGetProperty("replicas", out var replicas) ? NumberOf(replicas) : throw new JsonException("the API server's response has no replica count");
+        var count = spec.TryGetProperty("replicas", out var replicas)
+            ? NumberOf(replicas)
+            : throw new JsonException("the API server's response has no replica count");
         return new WantedMembers(count) { Prefix = $"{name}-", First = first, Pods = pods };
     }
 
     private static int NumberOf(JsonElement element) =>
-        element.ValueKind == JsonValueKind.Number && element.TryGetInt32(out var number) && number >= 0 ? number : throw new JsonException($"the API server's response has an invalid pod count: {element}");
+        element.ValueKind == JsonValueKind.Number && element.TryGetInt32(out var number) && number >= 0
+            ? number
+            : throw new JsonException($"the API server's response has an invalid pod count: {element}");
 }

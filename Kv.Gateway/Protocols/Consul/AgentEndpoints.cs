@@ -120,7 +120,8 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
         var colon = address.LastIndexOf(':');
         json.WriteString("Name", name);
         json.WriteString("Addr", colon < 0 ? address : address[..colon].Trim('[', ']'));
-        json.WriteNumber("Port", colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) ? port : 0);
+        json.WriteNumber(
+            "Port", colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) ? port : 0);
         json.WriteStartObject("Tags");
         json.WriteString("build", MemberNode.ConsulVersion + ":");
         json.WriteString("dc", store.Settings.Datacenter);

@@ -132,7 +132,9 @@ internal sealed class ConsulApi : IAsyncDisposable
         if (!route.Methods.Contains(method))
         {
             http.Response.Headers.Allow = "OPTIONS," + string.Join(',', route.Methods);
-            return HttpMethods.IsOptions(method) ? ConsulAnswer.Empty : ConsulAnswer.Text(StatusCodes.Status405MethodNotAllowed, $"method {method} not allowed");
+            return HttpMethods.IsOptions(method)
+                ? ConsulAnswer.Empty
+                : ConsulAnswer.Text(StatusCodes.Status405MethodNotAllowed, $"method {method} not allowed");
         }
 
         try

@@ -47,17 +47,20 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
         });
     }
 
-    private Task<ConsulAnswer> ListAsync(ConsulRequest request, byte[] prefix) => store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-        KvEntry.List(state.Kv, prefix).FindAll(entry => CanRead(state, entry)) is not { Count: > 0 } entries ? ConsulAnswer.NotFound : ConsulAnswer.Json(json =>
-        {
-            json.WriteStartArray();
-            foreach (var entry in entries)
+    private Task<ConsulAnswer> ListAsync(ConsulRequest request, byte[] prefix) =>
+        store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
+            KvEntry.List(state.Kv, prefix).FindAll(entry => CanRead(state, entry)) is not { Count: > 0 } entries
+                ? ConsulAnswer.NotFound
+                : ConsulAnswer.Json(json =>
             {
-                entry.WriteTo(json);
-            }
+                json.WriteStartArray();
+                foreach (var entry in entries)
+                {
+                    entry.WriteTo(json);
+                }
 
-            json.WriteEndArray();
-        }));
+                json.WriteEndArray();
+            }));
 
     /// <summary>Lists key names, each cut off after the next separator. Consul's first clients spelled the parameter <c>seperator</c>.</summary>
     private Task<ConsulAnswer> ListNamesAsync(ConsulRequest request, byte[] prefix)

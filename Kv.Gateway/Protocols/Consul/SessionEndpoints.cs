@@ -24,7 +24,9 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
         routes.Add("/v1/session/destroy/", "PUT", DestroyAsync);
         routes.Add("/v1/session/renew/", "PUT", RenewAsync);
         routes.Add("/v1/session/info/", "GET", InfoAsync);
-        routes.Add("/v1/session/node/", "GET", request => ListAsync(request, request.Rest.Length > 0 ? request.Rest : throw ConsulRefusal.BadRequest("Missing node name")));
+        routes.Add(
+            "/v1/session/node/", "GET",
+            request => ListAsync(request, request.Rest.Length > 0 ? request.Rest : throw ConsulRefusal.BadRequest("Missing node name")));
         routes.Add("/v1/session/list", "GET", request => ListAsync(request, null));
     }
 
@@ -88,7 +90,8 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
 
         var least = store.Settings.MinSessionTtl;
         return ttl == TimeSpan.Zero || (ttl >= least && ttl <= Sessions.MaxTtl) ? ttl : throw ConsulRefusal.Error(string.Create(
-            CultureInfo.InvariantCulture, $"Invalid Session TTL '{ttl.Ticks * 100}', must be between [{GoDuration.Format(least)}={GoDuration.Format(Sessions.MaxTtl)}]"));
+            CultureInfo.InvariantCulture,
+            $"Invalid Session TTL '{ttl.Ticks * 100}', must be between [{GoDuration.Format(least)}={GoDuration.Format(Sessions.MaxTtl)}]"));
     }
 
     private async Task<ConsulAnswer> DestroyAsync(ConsulRequest request)
@@ -118,7 +121,8 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, string? node) => store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.Session)], state =>
         ConsulAnswer.Json(json => Write(json, Session.List(state.Kv).Where(session => node is null || session.Node == node))));
 
-    private static Session? Find(StoreView state, string id) => Session.ValidateId(id) is { } error ? throw ConsulRefusal.Of(error) : Session.Find(state.Kv, id);
+    private static Session? Find(StoreView state, string id) =>
+        Session.ValidateId(id) is { } error ? throw ConsulRefusal.Of(error) : Session.Find(state.Kv, id);
 
     private static string IdIn(ConsulRequest request) => request.Rest is { Length: > 0 } id ? id : throw ConsulRefusal.BadRequest("Missing session");
 

@@ -21,24 +21,30 @@ internal sealed partial class EtcdProtocol
     private Dictionary<string, Action<ServiceBinderBase>> Bindings() => new(StringComparer.Ordinal)
     {
         [KvBinding.ServiceName] = binder => KvBinding.BindService(binder, _kv.Value, RequestComplexity.MaxTxnParts(Node.Settings.MaxTxnOps)),
-        [WatchBinding.ServiceName] = binder => WatchBinding.BindService(binder, new WatchService(Node, Authorizer, _leaderLoss.Value, Watches, _context.Stopping)),
+        [WatchBinding.ServiceName] = binder =>
+            WatchBinding.BindService(binder, new WatchService(Node, Authorizer, _leaderLoss.Value, Watches, _context.Stopping)),
         ["etcdserverpb.Lease"] = binder => Api.Lease.BindService(
             new KnownFieldsBinder(
-                binder, LeaseGrantRequest.Parser, LeaseRevokeRequest.Parser, LeaseKeepAliveRequest.Parser, LeaseTimeToLiveRequest.Parser, LeaseLeasesRequest.Parser),
+                binder, LeaseGrantRequest.Parser, LeaseRevokeRequest.Parser, LeaseKeepAliveRequest.Parser,
+                LeaseTimeToLiveRequest.Parser, LeaseLeasesRequest.Parser),
             _leases.Value),
         ["etcdserverpb.Cluster"] = binder => Api.Cluster.BindService(
-            new KnownFieldsBinder(binder, MemberAddRequest.Parser, MemberRemoveRequest.Parser, MemberUpdateRequest.Parser, MemberListRequest.Parser, MemberPromoteRequest.Parser),
+            new KnownFieldsBinder(
+                binder, MemberAddRequest.Parser, MemberRemoveRequest.Parser, MemberUpdateRequest.Parser, MemberListRequest.Parser, MemberPromoteRequest.Parser),
             new ClusterService(Node, Authorizer)),
         ["etcdserverpb.Maintenance"] = binder => Api.Maintenance.BindService(
             new KnownFieldsBinder(
-                binder, AlarmRequest.Parser, StatusRequest.Parser, DefragmentRequest.Parser, HashRequest.Parser, HashKVRequest.Parser, SnapshotRequest.Parser, MoveLeaderRequest.Parser,
+                binder, AlarmRequest.Parser, StatusRequest.Parser, DefragmentRequest.Parser, HashRequest.Parser,
+                HashKVRequest.Parser, SnapshotRequest.Parser, MoveLeaderRequest.Parser,
                 DowngradeRequest.Parser),
             new MaintenanceService(Node, Authorizer, _context.Logs.CreateLogger<MaintenanceService>())),
         ["etcdserverpb.Auth"] = binder => Api.Auth.BindService(
             new KnownFieldsBinder(
                 binder, AuthEnableRequest.Parser, AuthDisableRequest.Parser, AuthStatusRequest.Parser, AuthenticateRequest.Parser,
-                AuthUserAddRequest.Parser, AuthUserGetRequest.Parser, AuthUserListRequest.Parser, AuthUserDeleteRequest.Parser, AuthUserChangePasswordRequest.Parser,
-                AuthUserGrantRoleRequest.Parser, AuthUserRevokeRoleRequest.Parser, AuthRoleAddRequest.Parser, AuthRoleGetRequest.Parser, AuthRoleListRequest.Parser,
+                AuthUserAddRequest.Parser, AuthUserGetRequest.Parser, AuthUserListRequest.Parser,
+                AuthUserDeleteRequest.Parser, AuthUserChangePasswordRequest.Parser,
+                AuthUserGrantRoleRequest.Parser, AuthUserRevokeRoleRequest.Parser, AuthRoleAddRequest.Parser,
+                AuthRoleGetRequest.Parser, AuthRoleListRequest.Parser,
                 AuthRoleDeleteRequest.Parser, AuthRoleGrantPermissionRequest.Parser, AuthRoleRevokePermissionRequest.Parser),
             new AuthService(Node, Authorizer, _context.Passwords, _context.Logs.CreateLogger<AuthService>())),
         ["v3lockpb.Lock"] = binder => Locks.Lock.BindService(
@@ -47,7 +53,8 @@ internal sealed partial class EtcdProtocol
             new KnownFieldsBinder(binder, CampaignRequest.Parser, ProclaimRequest.Parser, LeaderRequest.Parser, ResignRequest.Parser),
             new ElectionService(Node, _waiter.Value, _context.Stopping)),
         ["kvactorspb.Takeover"] = binder => Protos.Kvactorspb.Takeover.BindService(
-            new KnownFieldsBinder(binder, TakeoverStatusRequest.Parser, TakeoverSwitchRequest.Parser), new TakeoverService(Node, Authorizer, _context.Options.TakeOver)),
+            new KnownFieldsBinder(binder, TakeoverStatusRequest.Parser, TakeoverSwitchRequest.Parser),
+            new TakeoverService(Node, Authorizer, _context.Options.TakeOver)),
         ["grpc.health.v1.Health"] = binder => Protos.GrpcHealthV1.Health.BindService(
             new KnownFieldsBinder(binder, HealthCheckRequest.Parser, HealthListRequest.Parser), _health.Value),
         ["grpc.reflection.v1.ServerReflection"] = binder => V1.ServerReflection.BindService(
@@ -59,7 +66,8 @@ internal sealed partial class EtcdProtocol
     /// <summary>Returns the descriptors of all services. The first call parses all message types and is too slow for the start.</summary>
     public static IEnumerable<Google.Protobuf.Reflection.ServiceDescriptor> Descriptors() =>
     [
-        .. Api.ServicesReflection.Descriptor.Services, .. Locks.LockserviceReflection.Descriptor.Services, .. Elections.ElectionserviceReflection.Descriptor.Services,
+        .. Api.ServicesReflection.Descriptor.Services, .. Locks.LockserviceReflection.Descriptor.Services,
+        .. Elections.ElectionserviceReflection.Descriptor.Services,
         .. HealthReflection.Descriptor.Services, .. TakeoverReflection.Descriptor.Services,
     ];
 }

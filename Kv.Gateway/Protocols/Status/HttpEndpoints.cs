@@ -32,7 +32,8 @@ public static class HttpEndpoints
     private static RequestDelegate MetricsAnd(INodeProbe probe, NodeMetrics metrics, ILogger log, RequestDelegate others)
     {
         var health = new HealthEndpoints(probe, metrics, log);
-        var text = new CachedResult<byte[]>(() => Task.FromResult(Encoding.UTF8.GetBytes(MetricsText.Write(metrics.Registry))), TimeSpan.Zero, TimeProvider.System);
+        var text = new CachedResult<byte[]>(
+            () => Task.FromResult(Encoding.UTF8.GetBytes(MetricsText.Write(metrics.Registry))), TimeSpan.Zero, TimeProvider.System);
         return context => context.Request.Path.Value switch
         {
             "/metrics" => MetricsPage(context, metrics, text),
@@ -42,7 +43,8 @@ public static class HttpEndpoints
             _ => others(context),
         };
 
-        static bool IsUnder(string path, string page) => path.StartsWith(page, StringComparison.Ordinal) && (path.Length == page.Length || path[page.Length] == '/');
+        static bool IsUnder(string path, string page) =>
+            path.StartsWith(page, StringComparison.Ordinal) && (path.Length == page.Length || path[page.Length] == '/');
     }
 
     /// <summary>Serves the version page, on any port.</summary>

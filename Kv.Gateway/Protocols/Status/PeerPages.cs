@@ -29,12 +29,16 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
         var path = context.Request.Path.Value ?? "";
         if (path == "/raft/probing")
         {
-            return TextResponses.Write(context, 200, TextResponses.Text, $"{{\"OK\":true,\"Now\":\"{DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture)}\"}}\n");
+            return TextResponses.Write(
+                context, 200, TextResponses.Text,
+                $"{{\"OK\":true,\"Now\":\"{DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture)}\"}}\n");
         }
 
         if (path is "/raft" or "/akka")
         {
-            return TextResponses.Write(context, StatusCodes.Status426UpgradeRequired, TextResponses.Text, "this endpoint is for members and needs an HTTP/1.1 upgrade\n", noSniff: true);
+            return TextResponses.Write(
+                context, StatusCodes.Status426UpgradeRequired, TextResponses.Text,
+                "this endpoint is for members and needs an HTTP/1.1 upgrade\n", noSniff: true);
         }
 
         if (node() is not { } started)
@@ -62,7 +66,9 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
         }
 
         Identify(context, node);
-        return TextResponses.Write(context, 200, Json, $"[{string.Join(',', node.PublishedState.Current.Members.All.Select(static member => Encoding.UTF8.GetString(member.ToJson())))}]\n");
+        return TextResponses.Write(
+            context, 200, Json,
+            $"[{string.Join(',', node.PublishedState.Current.Members.All.Select(static member => Encoding.UTF8.GetString(member.ToJson())))}]\n");
     }
 
     private static Task DowngradeAsync(HttpContext context, KvNode node)
@@ -87,20 +93,25 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
 
         if (context.Request.Headers["X-Etcd-Cluster-ID"].ToString() is { Length: > 0 } cluster && cluster != node.Status.Cluster.ToString())
         {
-            await TextResponses.Write(context, StatusCodes.Status412PreconditionFailed, TextResponses.Text, "cluster ID mismatch\n", noSniff: true).ConfigureAwait(false);
+            await TextResponses.Write(
+                context, StatusCodes.Status412PreconditionFailed, TextResponses.Text, "cluster ID mismatch\n", noSniff: true).ConfigureAwait(false);
             return;
         }
 
         if (await RevisionAsync(context).ConfigureAwait(false) is not { } revision)
         {
-            await TextResponses.Write(context, StatusCodes.Status400BadRequest, TextResponses.Text, "error unmarshalling request\n", noSniff: true).ConfigureAwait(false);
+            await TextResponses.Write(
+                context, StatusCodes.Status400BadRequest, TextResponses.Text, "error unmarshalling request\n", noSniff: true).ConfigureAwait(false);
             return;
         }
 
-        var (error, hash, current) = await Task.Run(() => (node.PublishedState.FindHash(revision, out var counted, out var newest), counted, newest)).ConfigureAwait(false);
+        var (error, hash, current) = await Task.Run(() =>
+            (node.PublishedState.FindHash(revision, out var counted, out var newest), counted, newest)).ConfigureAwait(false);
         if (error != KvError.None)
         {
-            await TextResponses.Write(context, StatusCodes.Status400BadRequest, TextResponses.Text, ErrorMap.Text(error).Replace("etcdserver: ", "", StringComparison.Ordinal) + "\n", noSniff: true).ConfigureAwait(false);
+            await TextResponses.Write(
+                context, StatusCodes.Status400BadRequest, TextResponses.Text,
+                ErrorMap.Text(error).Replace("etcdserver: ", "", StringComparison.Ordinal) + "\n", noSniff: true).ConfigureAwait(false);
             return;
         }
 
@@ -115,21 +126,25 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
         if (!HttpMethods.IsPost(context.Request.Method))
         {
             context.Response.Headers.Allow = "POST";
-            await TextResponses.Write(context, StatusCodes.Status405MethodNotAllowed, TextResponses.Text, "Method Not Allowed\n", noSniff: true).ConfigureAwait(false);
+            await TextResponses.Write(
+                context, StatusCodes.Status405MethodNotAllowed, TextResponses.Text, "Method Not Allowed\n", noSniff: true).ConfigureAwait(false);
             return;
         }
 
         Identify(context, node);
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
         {
-            await TextResponses.Write(context, StatusCodes.Status404NotFound, TextResponses.Text, $"member {text} not found in cluster\n", noSniff: true).ConfigureAwait(false);
+            await TextResponses.Write(
+                context, StatusCodes.Status404NotFound, TextResponses.Text, $"member {text} not found in cluster\n", noSniff: true).ConfigureAwait(false);
             return;
         }
 
         var promoted = await node.Membership.PromoteAsync(new NodeId(id)).ConfigureAwait(false);
         if (promoted.Ok)
         {
-            await TextResponses.Write(context, 200, Json, $"[{string.Join(',', promoted.Value!.All.Select(static member => Encoding.UTF8.GetString(member.ToJson())))}]\n").ConfigureAwait(false);
+            await TextResponses.Write(
+                context, 200, Json,
+                $"[{string.Join(',', promoted.Value!.All.Select(static member => Encoding.UTF8.GetString(member.ToJson())))}]\n").ConfigureAwait(false);
             return;
         }
 

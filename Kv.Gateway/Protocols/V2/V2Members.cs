@@ -54,7 +54,9 @@ internal sealed class V2Members(Func<KvNode> node)
         }
 
         var (members, added) = await node().Membership.AddAsync(urls, isLearner: false).ConfigureAwait(false);
-        await (members.Ok ? WriteAsync(http, StatusCodes.Status201Created, Describe(members.Value.Find(added)!)) : RefuseAsync(http, members.Error, "")).ConfigureAwait(false);
+        await (members.Ok
+            ? WriteAsync(http, StatusCodes.Status201Created, Describe(members.Value.Find(added)!))
+            : RefuseAsync(http, members.Error, "")).ConfigureAwait(false);
     }
 
     private async Task UpdateAsync(HttpContext http, string name)
@@ -82,7 +84,8 @@ internal sealed class V2Members(Func<KvNode> node)
             return;
         }
 
-        await EndAsync(http, id.Value == 0 ? KvError.MemberNotFound : await node().Membership.RemoveAsync(id).ConfigureAwait(false), name).ConfigureAwait(false);
+        await EndAsync(
+            http, id.Value == 0 ? KvError.MemberNotFound : await node().Membership.RemoveAsync(id).ConfigureAwait(false), name).ConfigureAwait(false);
     }
 
     /// <summary>Rejects a change if a linearizable read shows that auth is enabled. The local state may not show that yet.</summary>

@@ -30,7 +30,6 @@ internal sealed class V2RequestReader
     };
 
     /// <summary>Reads and validates the parameters.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="operation">The operation for its method.</param>
     /// <param name="path">The part of its path after <c>/v2/keys</c>.</param>
     public static async Task<Result<V2Request>> ReadAsync(HttpRequest http, V2Operation operation, string path)

@@ -23,9 +23,11 @@ namespace Kv.Gateway.AspNetCore;
 /// <param name="services">One binding action for each service.</param>
 /// <param name="maxReceiveBytes">The size limit of a request message.</param>
 /// <param name="logs">Receives the package's log lines.</param>
-internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<ServiceBinderBase>> services, int maxReceiveBytes, ILoggerFactory logs) : IAsyncDisposable
+internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<ServiceBinderBase>> services, int maxReceiveBytes, ILoggerFactory logs)
+    : IAsyncDisposable
 {
-    private readonly Lazy<(ServiceProvider Services, FrozenDictionary<string, RequestDelegate> Methods)> _package = new(() => Build(server, services, maxReceiveBytes, logs));
+    private readonly Lazy<(ServiceProvider Services, FrozenDictionary<string, RequestDelegate> Methods)> _package = new(() =>
+        Build(server, services, maxReceiveBytes, logs));
 
     /// <summary>Returns middleware that serves gRPC calls.</summary>
     /// <param name="next">Serves all other requests.</param>
@@ -33,7 +35,8 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
     public RequestDelegate Use(RequestDelegate next, ResponseMemory memory) => http =>
     {
         http.Features.Set(http.Features.Get<ClientMemory>() ?? new ClientMemory(memory, TimeProvider.System));
-        return HttpProtocol.IsHttp2(http.Request.Protocol) && GrpcText.IsGrpcType(http.Request.ContentType) && ListenerRoleMiddleware.RoleOf(http.Features) is ListenerRole.All or ListenerRole.Grpc
+        return HttpProtocol.IsHttp2(http.Request.Protocol) && GrpcText.IsGrpcType(http.Request.ContentType)
+            && ListenerRoleMiddleware.RoleOf(http.Features) is ListenerRole.All or ListenerRole.Grpc
             ? ServeAsync(http)
             : next(http);
     };
@@ -60,7 +63,9 @@ internal sealed class AspNetCoreGrpc(GrpcServer server, IEnumerable<Action<Servi
         routes.MapGrpcService<AllServices>();
         var methods = routes.DataSources.SelectMany(static source => source.Endpoints).OfType<RouteEndpoint>()
             .Where(static endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>() is not null)
-            .ToFrozenDictionary(static endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()!.Method.FullName, static endpoint => endpoint.RequestDelegate!, StringComparer.Ordinal);
+            .ToFrozenDictionary(
+                static endpoint => endpoint.Metadata.GetMetadata<GrpcMethodMetadata>()!.Method.FullName,
+                static endpoint => endpoint.RequestDelegate!, StringComparer.Ordinal);
         return (provider, methods);
     }
 

@@ -36,7 +36,8 @@ internal static class KestrelHttp2
         kestrel.AllowAlternateSchemes = true;                  // grpc-go takes the scheme from its settings, not from the connection
 
         // Kestrel's minimum is one second.
-        static TimeSpan OrNever(TimeSpan time) => time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time < TimeSpan.FromSeconds(1) ? TimeSpan.FromSeconds(1) : time;
+        static TimeSpan OrNever(TimeSpan time) =>
+            time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time < TimeSpan.FromSeconds(1) ? TimeSpan.FromSeconds(1) : time;
     }
 
     private sealed class Negotiated : ITlsConnectionFeature, ITlsApplicationProtocolFeature

@@ -50,11 +50,16 @@ internal sealed class MethodProvider(GrpcServer server, IEnumerable<Action<Servi
             });
 
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-            package.AddServerStreamingMethod(Counted(method), [], (_, request, responses, context) => handler!(request, new ResponseStream<TResponse>(responses, context.CancellationToken), context.With(context.GetHttpContext().Features)));
+            package.AddServerStreamingMethod(
+                Counted(method), [],
+                (_, request, responses, context) =>
+                    handler!(request, new ResponseStream<TResponse>(responses, context.CancellationToken), context.With(context.GetHttpContext().Features)));
 
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             package.AddDuplexStreamingMethod(Counted(method), [], (_, requests, responses, context) =>
-                handler!(new RequestStream<TRequest>(requests, context.CancellationToken), new ResponseStream<TResponse>(responses, context.CancellationToken), context.With(context.GetHttpContext().Features)));
+                handler!(
+                    new RequestStream<TRequest>(requests, context.CancellationToken), new ResponseStream<TResponse>(responses, context.CancellationToken),
+                    context.With(context.GetHttpContext().Features)));
 
         /// <summary>Wraps a method's marshallers so that they count messages and reject malformed ones with <see cref="GrpcServer"/>'s texts.</summary>
         private Method<TRequest, TResponse> Counted<TRequest, TResponse>(Method<TRequest, TResponse> method)

@@ -48,7 +48,10 @@ internal sealed class EtcdConnection : IDisposable
             if (options.User.Length > 0)
             {
                 var login = new AuthenticateRequest { Name = options.User, Password = options.Password };
-                connection._headers = new Metadata { { "token", (await new Api.Auth.AuthClient(connection.Channel).AuthenticateAsync(login, connection.Call()).ConfigureAwait(false)).Token } };
+                connection._headers = new Metadata
+                {
+                    { "token", (await new Api.Auth.AuthClient(connection.Channel).AuthenticateAsync(login, connection.Call()).ConfigureAwait(false)).Token },
+                };
             }
 
             return connection;

@@ -122,16 +122,19 @@ internal sealed class EtcdSource : IDisposable
     /// <remarks>Raises the CORRUPT alarm, which blocks puts, deletes, lease grants and lease expiry. Reads, watches and keep-alives still work.</remarks>
     /// <param name="term">The calling leader's term. It identifies the alarm in place of a member id; real ids are hashes and far larger.</param>
     public async Task FenceAsync(ulong term) => await _maintenance.AlarmAsync(
-        new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = term }, _connection.Call()).ConfigureAwait(false);
+        new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = term },
+        _connection.Call()).ConfigureAwait(false);
 
     /// <summary>Lets the cluster write again by clearing the alarms of leaders up to a term. A later leader's alarm stays.</summary>
     public async Task LiftFencesAsync(ulong term)
     {
-        var alarms = await _maintenance.AlarmAsync(new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get, Alarm = AlarmType.Corrupt }, _connection.Call()).ConfigureAwait(false);
+        var alarms = await _maintenance.AlarmAsync(
+            new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get, Alarm = AlarmType.Corrupt }, _connection.Call()).ConfigureAwait(false);
         foreach (var fence in alarms.Alarms.Where(alarm => alarm.MemberID != 0 && alarm.MemberID <= term))
         {
             await _maintenance.AlarmAsync(
-                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Corrupt, MemberID = fence.MemberID }, _connection.Call()).ConfigureAwait(false);
+                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Corrupt, MemberID = fence.MemberID },
+                _connection.Call()).ConfigureAwait(false);
         }
     }
 
@@ -174,7 +177,8 @@ internal sealed class EtcdSource : IDisposable
     {
         try
         {
-            await _kv.RangeAsync(new RangeRequest { Key = FirstKey, CountOnly = true, Revision = revision, Serializable = true }, _connection.Call()).ConfigureAwait(false);
+            await _kv.RangeAsync(
+                new RangeRequest { Key = FirstKey, CountOnly = true, Revision = revision, Serializable = true }, _connection.Call()).ConfigureAwait(false);
             return true;
         }
         catch (RpcException compacted) when (compacted.StatusCode == StatusCode.OutOfRange)

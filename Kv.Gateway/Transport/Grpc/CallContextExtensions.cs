@@ -11,9 +11,9 @@ internal static class CallContextExtensions
     private static readonly object _connection = new();
 
     /// <summary>Returns a header of the request; null when it is missing.</summary>
-    /// <param name="context">The call.</param>
     /// <param name="name">In lower case.</param>
-    public static string? Header(this ServerCallContext context, string name) => context is GrpcCall call ? call.Header(name) : context.RequestHeaders.GetValue(name);
+    public static string? Header(this ServerCallContext context, string name) =>
+        context is GrpcCall call ? call.Header(name) : context.RequestHeaders.GetValue(name);
 
     /// <summary>Returns the user named by the client's certificate; null when certificates do not identify users.</summary>
     public static string? CertificateName(this ServerCallContext context) => context.Features()?.Get<ClientCertificate>()?.CommonName;

@@ -16,7 +16,8 @@ namespace Kv.Gateway.Http;
 /// Flow control limits the buffered request body, and the response body stays buffered until the client reads it. When memory is short,
 /// a client with many unread responses has its next request delayed, as for gRPC calls.
 /// </remarks>
-internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, IHttpResponseBodyFeature, IHttpRequestLifetimeFeature, IHttpRequestBodyDetectionFeature
+internal sealed class Http2PipelineRequest
+    : Http2Stream, IHttpResponseFeature, IHttpResponseBodyFeature, IHttpRequestLifetimeFeature, IHttpRequestBodyDetectionFeature
 {
     private readonly Lock _gate = new();
     private readonly PooledBuffer _body = new();
@@ -28,7 +29,6 @@ internal sealed class Http2PipelineRequest : Http2Stream, IHttpResponseFeature, 
     private bool _isHead;
     private int _headBytes;                                    // as counted in the memory limit
 
-    /// <param name="connection">The connection.</param>
     /// <param name="id">Number of the stream.</param>
     public Http2PipelineRequest(Http2Connection connection, int id)
         : base(connection, id)

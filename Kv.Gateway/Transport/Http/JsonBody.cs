@@ -5,14 +5,15 @@ using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Http;
 
-/// <summary>Sends JSON documents so that each is one chunk of an HTTP/1.1 response, as in etcd: some clients of streams parse each chunk as a document.</summary>
+/// <summary>
+/// Sends JSON documents so that each is one chunk of an HTTP/1.1 response, as in etcd: some clients of streams parse each chunk as a document.
+/// </summary>
 internal static class JsonBody
 {
     /// <summary>Format of all JSON output: characters are not escaped unless necessary.</summary>
     public static readonly JsonWriterOptions Format = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     /// <summary>Sends a document, or a part of one that is very long.</summary>
-    /// <param name="response">The response.</param>
     /// <param name="document">The document with its line end.</param>
     /// <param name="isOnly">Whether this is the whole body, so that Content-Length is set.</param>
     /// <param name="cancel">Cancelled when the client disconnects.</param>

@@ -46,7 +46,8 @@ internal static partial class TextResponses
         context.Response.Headers.Location = location;
         if (HttpMethods.IsGet(context.Request.Method))
         {
-            return Write(context, StatusCodes.Status301MovedPermanently, Html, $"<a href=\"{HtmlEncoder.Default.Encode(location)}\">Moved Permanently</a>.\n\n");
+            return Write(
+                context, StatusCodes.Status301MovedPermanently, Html, $"<a href=\"{HtmlEncoder.Default.Encode(location)}\">Moved Permanently</a>.\n\n");
         }
 
         context.Response.StatusCode = StatusCodes.Status301MovedPermanently;

@@ -30,7 +30,9 @@ internal static class BinaryMetadata
     public static string? Problem(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         var text = Encoding.Latin1.GetString(value);
-        return Problem(text) is { } wrong ? $"malformed binary metadata {GoText.Quote(text)} in header {GoText.Quote(Encoding.Latin1.GetString(name))}: {wrong}" : null;
+        return Problem(text) is { } wrong
+            ? $"malformed binary metadata {GoText.Quote(text)} in header {GoText.Quote(Encoding.Latin1.GetString(name))}: {wrong}"
+            : null;
     }
 
     /// <summary>Validates a value; returns Go's error text, or null.</summary>

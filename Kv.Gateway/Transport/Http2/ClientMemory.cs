@@ -5,7 +5,6 @@ namespace Kv.Gateway.Http2;
 /// <summary>Accounts for the <see cref="ResponseMemory"/> that one connection holds, and detects clients that do not read their responses.</summary>
 /// <remarks>A feature of the connection, and so of its requests. Thread-safe, except for <see cref="HasStalled"/>, which only one timer may call.</remarks>
 /// <param name="all">The total over all connections.</param>
-/// <param name="clock">The clock.</param>
 internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
 {
     /// <summary>Within <see cref="ResponseMemory.MaxStall"/>, a client must read at least the bytes it holds divided by this number.</summary>
@@ -18,7 +17,8 @@ internal sealed class ClientMemory(ResponseMemory all, TimeProvider clock)
     private long? _progressed;                                 // timestamp of that moment; null while the client holds little
 
     /// <summary>The reason for aborting a connection when <see cref="HasStalled"/> is true.</summary>
-    public static ConnectionAbortedException Stall => new($"the client read almost nothing for {ResponseMemory.MaxStall.TotalSeconds:0} s while memory is short");
+    public static ConnectionAbortedException Stall =>
+        new($"the client read almost nothing for {ResponseMemory.MaxStall.TotalSeconds:0} s while memory is short");
 
     /// <summary>Whether the client has so much unread or unfinished data that further responses must wait.</summary>
     public bool IsBehind => !HasRoomFor(0);

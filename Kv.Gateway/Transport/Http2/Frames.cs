@@ -89,7 +89,6 @@ internal sealed class Http2ConnectionException(Http2Error error, string message)
 /// </code></remarks>
 /// <param name="Length">Bytes of the payload.</param>
 /// <param name="Type">What the frame is.</param>
-/// <param name="Flags">Its flags.</param>
 /// <param name="Stream">The stream it belongs to.</param>
 internal readonly record struct FrameHead(int Length, FrameType Type, FrameFlags Flags, int Stream)
 {
@@ -131,6 +130,7 @@ internal readonly record struct FrameHead(int Length, FrameType Type, FrameFlags
     private static FrameHead Read(ReadOnlySpan<byte> bytes)
     {
         var lengthAndType = BinaryPrimitives.ReadUInt32BigEndian(bytes);
-        return new FrameHead((int)(lengthAndType >> 8), (FrameType)(byte)lengthAndType, (FrameFlags)bytes[4], BinaryPrimitives.ReadInt32BigEndian(bytes[5..]) & int.MaxValue);
+        return new FrameHead(
+            (int)(lengthAndType >> 8), (FrameType)(byte)lengthAndType, (FrameFlags)bytes[4], BinaryPrimitives.ReadInt32BigEndian(bytes[5..]) & int.MaxValue);
     }
 }

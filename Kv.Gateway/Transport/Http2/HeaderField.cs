@@ -50,7 +50,8 @@ internal sealed class HeaderField(byte[] name, byte[] value, int staticIndex, by
     private string? _nameText, _text;
 
     private static readonly SearchValues<byte> _nameBytes = SearchValues.Create("!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyz"u8);
-    private static readonly SearchValues<byte> _controls = SearchValues.Create([.. Enumerable.Range(0, 32).Where(static b => b != '\t').Select(static b => (byte)b), 0x7f]);
+    private static readonly SearchValues<byte> _controls = SearchValues.Create(
+        [.. Enumerable.Range(0, 32).Where(static b => b != '\t').Select(static b => (byte)b), 0x7f]);
 
     public byte[] Name { get; } = name;
 

@@ -253,7 +253,8 @@ internal sealed partial class Http2Connection
     {
         Expect(head.Stream == 0, Http2Error.Protocol);
         Expect(head.Length == 8, Http2Error.FrameSize);
-        if ((head.Flags & FrameFlags.Ack) == 0 && _pings.IsTooMany(_clock.GetElapsedTime(_started), hasCalls: Output.Requests > 0, hasSent: Output.AnswerPing(payload)))
+        if ((head.Flags & FrameFlags.Ack) == 0
+            && _pings.IsTooMany(_clock.GetElapsedTime(_started), hasCalls: Output.Requests > 0, hasSent: Output.AnswerPing(payload)))
         {
             throw new Http2ConnectionException(Http2Error.EnhanceYourCalm, "too_many_pings");
         }

@@ -44,7 +44,6 @@ internal sealed partial class Http2Connection
     /// <param name="connection">The connection; none of its input may have been consumed.</param>
     /// <param name="application">Serves the requests.</param>
     /// <param name="limits">The connection's limits.</param>
-    /// <param name="clock">The clock.</param>
     public Http2Connection(ConnectionContext connection, IHttp2Application application, Http2ConnectionLimits limits, TimeProvider clock)
     {
         (_connection, _application, _limits, _clock) = (connection, application, limits, clock);
@@ -242,7 +241,8 @@ internal sealed partial class Http2Connection
     {
         Output.Send(frames =>
         {
-            (Http2Setting, uint)[] settings = [(Http2Setting.InitialWindowSize, Http2ConnectionLimits.StreamWindow), (Http2Setting.MaxHeaderListSize, RequestHead.MaxListBytes)];
+            (Http2Setting, uint)[] settings =
+                [(Http2Setting.InitialWindowSize, Http2ConnectionLimits.StreamWindow), (Http2Setting.MaxHeaderListSize, RequestHead.MaxListBytes)];
             frames.WriteSettings(_limits.MaxStreams == uint.MaxValue ? settings : [.. settings, (Http2Setting.MaxConcurrentStreams, _limits.MaxStreams)]);
             frames.WriteWindowUpdate(0, Http2ConnectionLimits.ConnectionWindow - Http2ConnectionLimits.DefaultWindow);
         });

@@ -6,7 +6,8 @@ namespace Kv.Gateway.Http2;
 /// <param name="KeepAliveInterval">Idle time after which the client is pinged; infinite for never.</param>
 /// <param name="KeepAliveTimeout">How long to wait for any data after that ping before closing the connection; infinite for no limit.</param>
 /// <param name="Memory">Accounts for the memory that all connections hold for slow clients.</param>
-internal sealed record Http2ConnectionLimits(uint MaxStreams, TimeSpan PingMinTime, TimeSpan KeepAliveInterval, TimeSpan KeepAliveTimeout, ResponseMemory Memory)
+internal sealed record Http2ConnectionLimits(
+    uint MaxStreams, TimeSpan PingMinTime, TimeSpan KeepAliveInterval, TimeSpan KeepAliveTimeout, ResponseMemory Memory)
 {
     /// <summary>Queues a flush on the calling non-pool thread, after its current work; returns false if that thread has no queue.</summary>
     public Predicate<IThreadPoolWorkItem>? TryQueueHere { get; init; }

@@ -85,7 +85,6 @@ internal sealed partial class Http2Output(PipeWriter output, ClientMemory memory
     }
 
     /// <summary>Ends a response after its queued data.</summary>
-    /// <param name="stream">The stream.</param>
     /// <param name="trailers">A header block; empty for none.</param>
     public void SendLast(Http2Stream stream, ReadOnlyMemory<byte> trailers)
     {

@@ -19,7 +19,6 @@ internal enum KeepAliveState
 /// <summary>Decides when an idle client is pinged, and when it is disconnected.</summary>
 /// <param name="interval">Idle time after which the client is pinged; infinite for never.</param>
 /// <param name="timeout">How long to wait for any data after that ping; infinite for no limit.</param>
-/// <param name="clock">The clock.</param>
 internal sealed class KeepAlive(TimeSpan interval, TimeSpan timeout, TimeProvider clock)
 {
     private KeepAliveState _state;

@@ -15,7 +15,8 @@ namespace Kv.Gateway.Kestrel;
 /// <param name="server">Names the flag that an address comes from.</param>
 /// <param name="options">The socket options.</param>
 /// <param name="logs">Receives the socket transport's log lines.</param>
-internal sealed class DeferredListenerFactory(Task open, KvServerOptions server, IOptions<SocketTransportOptions> options, ILoggerFactory logs) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class DeferredListenerFactory(Task open, KvServerOptions server, IOptions<SocketTransportOptions> options, ILoggerFactory logs)
+    : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const string AddressInUse = "address already in use";
 
@@ -29,7 +30,8 @@ internal sealed class DeferredListenerFactory(Task open, KvServerOptions server,
         var sockets = ListenSockets.Of(server);
         foreach (var url in server.ClientListeners.Concat(server.ListenMetricsUrls))
         {
-            if ((url.Address ?? (url.Host == "localhost" ? IPAddress.Loopback : null)) is { } address && new IPEndPoint(address, url.Port) is var endpoint && sockets.IsTaken(endpoint))
+            if ((url.Address ?? (url.Host == "localhost" ? IPAddress.Loopback : null)) is { } address
+                && new IPEndPoint(address, url.Port) is var endpoint && sockets.IsTaken(endpoint))
             {
                 throw new IOException(Describe(server, endpoint, AddressInUse));
             }

@@ -7,7 +7,8 @@ namespace Kv.Gateway.Kestrel;
 /// <param name="inner">Creates the underlying listeners.</param>
 /// <param name="reserve">Returns the handles that connections to an address may not use.</param>
 /// <param name="turnedAway">Called with the remote address of each connection that is closed to keep the reserve.</param>
-internal sealed class GuardedListenerFactory(IConnectionListenerFactory inner, Func<EndPoint, HandleReserve> reserve, Action<EndPoint?> turnedAway) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class GuardedListenerFactory(IConnectionListenerFactory inner, Func<EndPoint, HandleReserve> reserve, Action<EndPoint?> turnedAway)
+    : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     /// <inheritdoc/>
     public bool CanBind(EndPoint endpoint) => inner is not IConnectionListenerFactorySelector selector || selector.CanBind(endpoint);

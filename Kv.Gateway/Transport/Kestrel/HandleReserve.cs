@@ -33,7 +33,8 @@ internal sealed record HandleReserve(long? Limit, long Reserved)
 
     /// <summary>Computes the reserve for a limit.</summary>
     /// <param name="files">The limit of open files: infinity if there is none, NaN if it is unknown.</param>
-    public static HandleReserve Within(double files) => double.IsFinite(files) ? new HandleReserve((long)files, Math.Clamp((long)files / Part, Least, Most)) : new HandleReserve(null, 0);
+    public static HandleReserve Within(double files) =>
+        double.IsFinite(files) ? new HandleReserve((long)files, Math.Clamp((long)files / Part, Least, Most)) : new HandleReserve(null, 0);
 
     /// <summary>Whether an accepted socket uses a reserved handle.</summary>
     public bool IsTouchedBy(Socket accepted) => Limit is { } limit && accepted.Handle >= limit - Reserved;

@@ -72,7 +72,8 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
         }
         else
         {
-            server.Refuse(head.Path is null ? "" : System.Text.Encoding.UTF8.GetString(head.Path.Value.AsSpan(0, Math.Min(head.Path.Value.Length, MaxPathBytes))), call);
+            server.Refuse(
+                head.Path is null ? "" : System.Text.Encoding.UTF8.GetString(head.Path.Value.AsSpan(0, Math.Min(head.Path.Value.Length, MaxPathBytes))), call);
         }
 
         return call;
@@ -97,5 +98,6 @@ internal sealed class Http2Dispatcher(GrpcServer server, ILogger log) : IHttp2Ap
         return request;
     }
 
-    private static Task RefuseLong(HttpContext http) => TextResponses.Write(http, StatusCodes.Status414UriTooLong, TextResponses.Text, "URI Too Long\n", noSniff: true);
+    private static Task RefuseLong(HttpContext http) =>
+        TextResponses.Write(http, StatusCodes.Status414UriTooLong, TextResponses.Text, "URI Too Long\n", noSniff: true);
 }

@@ -44,7 +44,9 @@ internal sealed record ListenSockets(bool ReusesPort, bool ReusesAddress)
             endpoint = DualStack.ToBind(asked, HasIPv6);
         }
 
-        var socket = endpoint is IPEndPoint address && (ReusesPort || ReusesAddress) ? BindShared(address) : SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+        var socket = endpoint is IPEndPoint address && (ReusesPort || ReusesAddress)
+            ? BindShared(address)
+            : SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
         if (endpoint is IPEndPoint)
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);

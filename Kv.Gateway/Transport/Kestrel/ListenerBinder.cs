@@ -12,7 +12,8 @@ namespace Kv.Gateway.Kestrel;
 /// <param name="tls">Null when no URL uses TLS.</param>
 /// <param name="memory">Counts the responses that clients have not read.</param>
 /// <param name="serveHttp2">Middleware for the connections that speak HTTP/2.</param>
-internal sealed class ListenerBinder(KestrelServerOptions kestrel, ClientTls? tls, ResponseMemory memory, Func<ConnectionDelegate, ConnectionDelegate> serveHttp2)
+internal sealed class ListenerBinder(
+    KestrelServerOptions kestrel, ClientTls? tls, ResponseMemory memory, Func<ConnectionDelegate, ConnectionDelegate> serveHttp2)
 {
     /// <summary>Adds one socket for each address. Two URLs that differ only in their scheme share a socket.</summary>
     public void Add(Listener listener)

@@ -57,7 +57,11 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
             return;
         }
 
-        var head = said with { Remote = context.Connection.RemoteIpAddress, HasCertificate = context.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not null };
+        var head = said with
+        {
+            Remote = context.Connection.RemoteIpAddress,
+            HasCertificate = context.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not null,
+        };
 
         if (streams.WhyNot(head) is { } wrong)
         {
@@ -96,7 +100,8 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
             (AkkaPath, Akka) => PeerStreamKind.Akka,
             _ => null,
         };
-        return kind is { } known && Number(request, ClusterHeader, out var cluster) && Number(request, FromHeader, out var from) && Number(request, ToHeader, out var to)
+        return kind is { } known && Number(request, ClusterHeader, out var cluster)
+            && Number(request, FromHeader, out var from) && Number(request, ToHeader, out var to)
             ? new PeerStreamHead(known, new ClusterId(cluster), new NodeId(from), new NodeId(to))
             {
                 Incarnation = Run(request),
@@ -107,7 +112,8 @@ internal sealed class PeerApplication(IPeerStreamServer streams, RequestDelegate
     }
 
     /// <summary>Reads the sender's incarnation; 0 for releases that do not send it.</summary>
-    private static ulong Run(HttpRequest request) => ulong.TryParse(request.Headers[RunHeader].ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var run) ? run : 0;
+    private static ulong Run(HttpRequest request) =>
+        ulong.TryParse(request.Headers[RunHeader].ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var run) ? run : 0;
 
     private static bool Number(HttpRequest request, string header, out ulong number) =>
         ulong.TryParse(request.Headers[header].ToString(), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);

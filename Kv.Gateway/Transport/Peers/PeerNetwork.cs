@@ -61,7 +61,8 @@ internal sealed class PeerNetwork : IPeerNetwork
         _urls = [.. settings.ListenPeerUrls.Select(Parse)];
         (_pages, _rejected) = (pages, new RejectedConnections(log.PeerRejected, clock));
         _from = settings.ConnectsFromAdvertised
-            ? settings.AdvertisePeerUrls.Select(static url => Parse(url).Address).FirstOrDefault(static address => address is not null && !IPAddress.IsLoopback(address))
+            ? settings.AdvertisePeerUrls.Select(static url => Parse(url).Address)
+                .FirstOrDefault(static address => address is not null && !IPAddress.IsLoopback(address))
             : null;
         if (_urls.FirstOrDefault(static url => url.IsTls) is { } secure)
         {
@@ -114,10 +115,18 @@ internal sealed class PeerNetwork : IPeerNetwork
 
         // Process data on the thread that read it, without waking another thread. There are few connections, so each can keep a buffer while it waits, which
         // saves one system call per message.
-        var sockets = new SocketTransportOptions { UnsafePreferInlineScheduling = true, WaitForDataBeforeAllocatingBuffer = false, NoDelay = true, Backlog = 4096, CreateBoundListenSocket = _sockets.Bind };
+        var sockets = new SocketTransportOptions
+        {
+            UnsafePreferInlineScheduling = true,
+            WaitForDataBeforeAllocatingBuffer = false,
+            NoDelay = true,
+            Backlog = 4096,
+            CreateBoundListenSocket = _sockets.Bind,
+        };
         var reserve = HandleReserve.OfProcess().ForPeersAndMetrics;
         var listeners = new GuardedListenerFactory(
-            new SocketTransportFactory(Options.Create(sockets), NullLoggerFactory.Instance), _ => reserve, from => _rejected.Log($"{from}", "too few file handles are left"));
+            new SocketTransportFactory(Options.Create(sockets), NullLoggerFactory.Instance), _ => reserve,
+            from => _rejected.Log($"{from}", "too few file handles are left"));
         _server = new KestrelServer(Options.Create(options), listeners, NullLoggerFactory.Instance);
         try
         {
@@ -290,7 +299,8 @@ internal sealed class PeerNetwork : IPeerNetwork
                     AllowTlsResume = false,
                     EnabledSslProtocols = certificates.Settings.Versions,
                     CipherSuitesPolicy = TlsHandshake.SuitesOf(certificates.Settings),
-                    RemoteCertificateValidationCallback = (_, certificate, chain, _) => (wrong = certificates.WhyNotServer(certificate, chain?.ChainPolicy.ExtraStore ?? [], url.IsUnix ? "localhost" : url.Host)) is null,
+                    RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+                        (wrong = certificates.WhyNotServer(certificate, chain?.ChainPolicy.ExtraStore ?? [], url.IsUnix ? "localhost" : url.Host)) is null,
                 },
                 cancel).ConfigureAwait(false);
             return secure;

@@ -21,7 +21,8 @@ internal sealed class RejectedConnections(Action<string, string, string, X509Cer
     /// <param name="why">What is wrong with the certificate.</param>
     /// <param name="serverName">The host requested in the handshake (SNI); empty for none.</param>
     /// <param name="certificate">The presented certificate; null for none.</param>
-    public void LogCertificate(string remote, string why, string serverName, X509Certificate2? certificate) => Log(_certificates, remote, why, serverName, certificate);
+    public void LogCertificate(string remote, string why, string serverName, X509Certificate2? certificate) =>
+        Log(_certificates, remote, why, serverName, certificate);
 
     private void Log(LogRateLimiter limiter, string remote, string why, string serverName, X509Certificate2? certificate)
     {

@@ -41,8 +41,12 @@ internal sealed class TlsCertificates
         }
 
         _client = settings.ClientCertFile.Length > 0 ? new ReloadingCertificate(settings.ClientCertFile, settings.ClientKeyFile) : _own;
-        _authorities = settings.TrustedCaFile.Length == 0 ? null : new ReloadingFiles<CertificateChains>(static files => new CertificateChains(CertificateFile.Read(files[0])), settings.TrustedCaFile);
-        _revoked = settings.CrlFile.Length == 0 ? null : new ReloadingFiles<RevokedCertificates>(static files => new RevokedCertificates(files[0]), settings.CrlFile);
+        _authorities = settings.TrustedCaFile.Length == 0
+            ? null
+            : new ReloadingFiles<CertificateChains>(static files => new CertificateChains(CertificateFile.Read(files[0])), settings.TrustedCaFile);
+        _revoked = settings.CrlFile.Length == 0
+            ? null
+            : new ReloadingFiles<RevokedCertificates>(static files => new RevokedCertificates(files[0]), settings.CrlFile);
         ReadAuthorities();                                     // fail at start if the CA file is unreadable
     }
 
@@ -91,7 +95,8 @@ internal sealed class TlsCertificates
     public double FindEnd()
     {
         var own = ForListeners;
-        return own.IntermediateCertificates.Append(own.TargetCertificate).Min(static certificate => new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
+        return own.IntermediateCertificates.Append(own.TargetCertificate)
+            .Min(static certificate => new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds());
     }
 
     /// <summary>Returns an error if this member's own certificate is expired or not yet valid; otherwise null.</summary>
@@ -100,7 +105,9 @@ internal sealed class TlsCertificates
     {
         var (own, now) = (Client?.TargetCertificate, _clock.GetUtcNow().UtcDateTime);
         return own is null || (now >= own.NotBefore.ToUniversalTime() && now <= own.NotAfter.ToUniversalTime()) ? null
-            : string.Create(CultureInfo.InvariantCulture, $"this member's own certificate is valid from {own.NotBefore.ToUniversalTime():u} to {own.NotAfter.ToUniversalTime():u}, and it is {now:u}");
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"this member's own certificate is valid from {own.NotBefore.ToUniversalTime():u} to {own.NotAfter.ToUniversalTime():u}, and it is {now:u}");
     }
 
     /// <summary>Returns the reason for refusing a connection with this certificate; null if it is valid.</summary>
@@ -118,11 +125,12 @@ internal sealed class TlsCertificates
             : CertificateIdentity.WhyNotReadable(shown) is { } damaged ? $"tls: failed to parse client certificate: x509: {damaged}"
             : Verify(shown, sent, CertificateChains.ClientAuth, out var serialNumbers)
                 ?? WhyNotAllowed(shown, serialNumbers)
-                ?? (_settings.SkipClientSanVerification || _settings.AllowedHostNames.Length > 0 ? null : WhyNotFrom(shown, from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from));
+                ?? (_settings.SkipClientSanVerification || _settings.AllowedHostNames.Length > 0
+                    ? null
+                    : WhyNotFrom(shown, from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from));
     }
 
     /// <summary>Returns the reason for refusing a member's certificate on an outgoing connection; null if it is valid.</summary>
-    /// <param name="certificate">The certificate.</param>
     /// <param name="sent">The intermediates that came with it.</param>
     /// <param name="host">Name or address that was connected to.</param>
     public string? WhyNotServer(X509Certificate? certificate, X509Certificate2Collection sent, string host)
@@ -136,7 +144,9 @@ internal sealed class TlsCertificates
             : CertificateIdentity.WhyNotReadable(shown) is { } damaged ? $"tls: failed to parse certificate from server: x509: {damaged}"
             : Verify(shown, sent, CertificateChains.ServerAuth, out var serialNumbers)
                 ?? WhyNotAllowed(shown, serialNumbers)
-                ?? (_settings.AllowedHostNames.Length > 0 || ServerCertificate.WhyNotOf(shown, host) is not { } other ? null : $"tls: failed to verify certificate: {other}");
+                ?? (_settings.AllowedHostNames.Length > 0 || ServerCertificate.WhyNotOf(shown, host) is not { } other
+                    ? null
+                    : $"tls: failed to verify certificate: {other}");
     }
 
     /// <summary>
@@ -207,7 +217,8 @@ internal sealed class TlsCertificates
             return $"client certificate authentication failed: common name {CertificateIdentity.CommonNameOf(certificate)} is not allowed";
         }
 
-        return _settings.AllowedHostNames.Length == 0 || _settings.AllowedHostNames.Any(name => certificate.MatchesHostname(name, allowWildcards: true, allowCommonName: false))
+        return _settings.AllowedHostNames.Length == 0
+            || _settings.AllowedHostNames.Any(name => certificate.MatchesHostname(name, allowWildcards: true, allowCommonName: false))
             ? null
             : "client certificate authentication failed: the certificate is not valid for any of the allowed host names";
     }

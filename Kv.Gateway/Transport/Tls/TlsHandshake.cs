@@ -17,7 +17,8 @@ namespace Kv.Gateway.Tls;
 /// <param name="protocols">The ALPN protocols, preferred first; empty for no negotiation.</param>
 /// <param name="timeout">How long a handshake may take.</param>
 /// <param name="rejected">Logs failed handshakes.</param>
-internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<SslApplicationProtocol> protocols, TimeSpan timeout, RejectedConnections rejected)
+internal sealed class TlsHandshake(
+    TlsCertificates certificates, IReadOnlyList<SslApplicationProtocol> protocols, TimeSpan timeout, RejectedConnections rejected)
 {
     private const byte HandshakeRecord = 22;
 
@@ -101,7 +102,8 @@ internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<S
                             return true;
                         }
 
-                        rejected.LogCertificate($"{connection.RemoteEndPoint}", wrong, stream.TargetHostName, certificate as X509Certificate2);     // disposed after this callback
+                        // Disposed after this callback.
+                        rejected.LogCertificate($"{connection.RemoteEndPoint}", wrong, stream.TargetHostName, certificate as X509Certificate2);
                         isLogged = true;
                         return false;
                     },
@@ -117,12 +119,16 @@ internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<S
         {
             rejected.Log($"{connection.RemoteEndPoint}", $"tls: no handshake within {timeout.TotalSeconds:0} s");
         }
-        catch (Exception failed) when (failed is IOException or AuthenticationException or InvalidOperationException or InvalidDataException or CryptographicException)
+        catch (Exception failed)
+            when (failed is IOException or AuthenticationException or InvalidOperationException or InvalidDataException or CryptographicException)
         {
             if (!isLogged)
             {
-                var why = isTls ? failed.GetBaseException().Message : "first record does not look like a TLS handshake";      // Go's words, for http:// where https:// is served
-                rejected.Log($"{connection.RemoteEndPoint}", $"tls: {why}{(why.Contains("key too small", StringComparison.Ordinal) ? " This system's OpenSSL wants RSA keys of 2048 bits or more in --cert-file" : "")}");
+                // Go's words, for http:// where https:// is served.
+                var why = isTls ? failed.GetBaseException().Message : "first record does not look like a TLS handshake";
+                rejected.Log(
+                    $"{connection.RemoteEndPoint}",
+                    $"tls: {why}{(why.Contains("key too small", StringComparison.Ordinal) ? " This system's OpenSSL wants RSA keys of 2048 bits or more in --cert-file" : "")}");
             }
         }
 
@@ -161,15 +167,19 @@ internal sealed class TlsHandshake(TlsCertificates certificates, IReadOnlyList<S
 
         public override bool CanWrite => true;
 
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => _input.ReadAsync(buffer, cancellationToken);
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            _input.ReadAsync(buffer, cancellationToken);
 
-        public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => _input.ReadAsync(buffer, offset, count, cancellationToken);
+        public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+            _input.ReadAsync(buffer, offset, count, cancellationToken);
 
         public override int Read(byte[] buffer, int offset, int count) => _input.Read(buffer, offset, count);
 
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => _output.WriteAsync(buffer, cancellationToken);
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            _output.WriteAsync(buffer, cancellationToken);
 
-        public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => _output.WriteAsync(buffer, offset, count, cancellationToken);
+        public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+            _output.WriteAsync(buffer, offset, count, cancellationToken);
 
         public override void Write(byte[] buffer, int offset, int count) => _output.Write(buffer, offset, count);
 

@@ -15,14 +15,18 @@ internal sealed class VerifiedCertificates
 
     /// <summary>Finds a certificate that was verified against the same CAs, if its whole chain is still valid.</summary>
     /// <returns>The serial numbers of its chain, to check against the current revocation list; null when it must be verified.</returns>
-    public IReadOnlyList<ReadOnlyMemory<byte>>? Find(X509Certificate2 certificate, X509Certificate2Collection sent, string use, CertificateChains authorities, DateTime now) =>
-        _entries.TryGetValue(KeyOf(certificate, sent, use), out var entry) && ReferenceEquals(entry.Authorities, authorities) && entry.NotBefore <= now && now <= entry.NotAfter
+    public IReadOnlyList<ReadOnlyMemory<byte>>? Find(
+        X509Certificate2 certificate, X509Certificate2Collection sent, string use, CertificateChains authorities, DateTime now) =>
+        _entries.TryGetValue(KeyOf(certificate, sent, use), out var entry) && ReferenceEquals(entry.Authorities, authorities)
+            && entry.NotBefore <= now && now <= entry.NotAfter
             ? entry.SerialNumbers
             : null;
 
     /// <summary>Adds a certificate with the chains by which it was verified.</summary>
     /// <returns>The chains' serial numbers.</returns>
-    public IReadOnlyList<ReadOnlyMemory<byte>> Add(X509Certificate2 certificate, X509Certificate2Collection sent, string use, CertificateChains authorities, IReadOnlyList<IReadOnlyList<X509Certificate2>> chains)
+    public IReadOnlyList<ReadOnlyMemory<byte>> Add(
+        X509Certificate2 certificate, X509Certificate2Collection sent, string use, CertificateChains authorities,
+        IReadOnlyList<IReadOnlyList<X509Certificate2>> chains)
     {
         if (_entries.Count >= MaxCount)
         {

@@ -6,8 +6,13 @@ using Kv.Client.Connections;
 
 namespace Kv.Client.Administration;
 
-/// <summary>Manages users, roles and permissions, like <c>etcdctl user</c>, <c>role</c> and <c>auth</c>. With authentication on, most calls need a user with the role <c>root</c>.</summary>
-/// <remarks>Permissions are granted to roles, and roles to users. Authentication needs a user <c>root</c> with the role <c>root</c>, who can do everything.</remarks>
+/// <summary>
+/// Manages users, roles and permissions, like <c>etcdctl user</c>, <c>role</c> and <c>auth</c>. With authentication on, most calls
+/// need a user with the role <c>root</c>.
+/// </summary>
+/// <remarks>
+/// Permissions are granted to roles, and roles to users. Authentication needs a user <c>root</c> with the role <c>root</c>, who can do everything.
+/// </remarks>
 /// <example><code>
 /// await kv.Auth.AddRoleAsync("shop");
 /// await kv.Auth.GrantPermissionAsync("shop", KvRange.Prefix("shop/"), KvAccess.ReadWrite);
@@ -52,10 +57,12 @@ public class KvAuth
 
     /// <summary>Turns authentication on. From then on every client needs a user.</summary>
     /// <exception cref="KvException">There is no user <c>root</c>, or it does not have the role <c>root</c>.</exception>
-    public virtual Task EnableAsync(CancellationToken cancellationToken = default) => Connection.CallAsync(AdministrationRpcs.AuthEnable, new AuthEnableRequest(), cancellationToken);
+    public virtual Task EnableAsync(CancellationToken cancellationToken = default) =>
+        Connection.CallAsync(AdministrationRpcs.AuthEnable, new AuthEnableRequest(), cancellationToken);
 
     /// <summary>Turns authentication off, so that every client can do everything. Users and roles are kept.</summary>
-    public virtual Task DisableAsync(CancellationToken cancellationToken = default) => Connection.CallAsync(AdministrationRpcs.AuthDisable, new AuthDisableRequest(), cancellationToken);
+    public virtual Task DisableAsync(CancellationToken cancellationToken = default) =>
+        Connection.CallAsync(AdministrationRpcs.AuthDisable, new AuthDisableRequest(), cancellationToken);
 
     /// <summary>Returns whether authentication is on.</summary>
     public virtual async Task<KvAuthStatus> GetStatusAsync(CancellationToken cancellationToken = default)
@@ -74,12 +81,15 @@ public class KvAuth
     /// <summary>Adds a user, who has no permissions until you grant a role.</summary>
     /// <exception cref="KvException">There is already one with this name.</exception>
     public virtual Task AddUserAsync(string name, string password, CancellationToken cancellationToken = default) =>
-        Connection.CallAsync(AdministrationRpcs.UserAdd, new AuthUserAddRequest { Name = Name(name), Password = StrictUtf8.Check(password), Options = new UserAddOptions() }, cancellationToken);
+        Connection.CallAsync(
+            AdministrationRpcs.UserAdd, new AuthUserAddRequest { Name = Name(name), Password = StrictUtf8.Check(password), Options = new UserAddOptions() },
+            cancellationToken);
 
     /// <summary>Adds a user without a password, who authenticates with a certificate that has the user's name as its common name.</summary>
     /// <inheritdoc cref="AddUserAsync"/>
     public virtual Task AddUserWithoutPasswordAsync(string name, CancellationToken cancellationToken = default) =>
-        Connection.CallAsync(AdministrationRpcs.UserAdd, new AuthUserAddRequest { Name = Name(name), Options = new UserAddOptions { NoPassword = true } }, cancellationToken);
+        Connection.CallAsync(
+            AdministrationRpcs.UserAdd, new AuthUserAddRequest { Name = Name(name), Options = new UserAddOptions { NoPassword = true } }, cancellationToken);
 
     /// <summary>Deletes a user.</summary>
     public virtual Task DeleteUserAsync(string name, CancellationToken cancellationToken = default) =>
@@ -87,7 +97,9 @@ public class KvAuth
 
     /// <summary>Changes a user's password. Clients with the old one are refused the next time that they have to authenticate.</summary>
     public virtual Task ChangePasswordAsync(string name, string password, CancellationToken cancellationToken = default) =>
-        Connection.CallAsync(AdministrationRpcs.UserChangePassword, new AuthUserChangePasswordRequest { Name = Name(name), Password = StrictUtf8.Check(password) }, cancellationToken);
+        Connection.CallAsync(
+            AdministrationRpcs.UserChangePassword, new AuthUserChangePasswordRequest { Name = Name(name), Password = StrictUtf8.Check(password) },
+            cancellationToken);
 
     /// <summary>Lists the names of the users.</summary>
     public virtual async Task<IReadOnlyList<string>> ListUsersAsync(CancellationToken cancellationToken = default) =>
@@ -95,7 +107,8 @@ public class KvAuth
 
     /// <summary>Lists a user's roles. Every user can list their own.</summary>
     public virtual async Task<IReadOnlyList<string>> GetRolesAsync(string user, CancellationToken cancellationToken = default) =>
-        [.. (await Connection.CallAsync(AdministrationRpcs.UserGet, new AuthUserGetRequest { Name = Name(user) }, cancellationToken).ConfigureAwait(false)).Roles];
+        [.. (await Connection.CallAsync(
+            AdministrationRpcs.UserGet, new AuthUserGetRequest { Name = Name(user) }, cancellationToken).ConfigureAwait(false)).Roles];
 
     /// <summary>Grants a role to a user.</summary>
     public virtual Task GrantRoleAsync(string user, string role, CancellationToken cancellationToken = default) =>
@@ -120,27 +133,27 @@ public class KvAuth
     /// <summary>Lists the permissions of a role.</summary>
     public virtual async Task<IReadOnlyList<KvPermission>> GetPermissionsAsync(string role, CancellationToken cancellationToken = default)
     {
-        var found = await Connection.CallAsync(AdministrationRpcs.RoleGet, new AuthRoleGetRequest { Role = Name(role) }, cancellationToken).ConfigureAwait(false);
+        var found = await Connection.CallAsync(
+            AdministrationRpcs.RoleGet, new AuthRoleGetRequest { Role = Name(role) }, cancellationToken).ConfigureAwait(false);
         return [.. found.Perm.Select(static one => new KvPermission { Keys = KvRange.Of(one.Key, one.RangeEnd), Access = (KvAccess)one.PermType })];
     }
 
     /// <summary>Grants a permission to a role, or changes the one that it has for the same keys.</summary>
-    /// <param name="role">The role.</param>
     /// <param name="keys">One key, or a range such as <c>KvRange.Prefix("shop/")</c>.</param>
     /// <param name="access">The kind of access.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     public virtual Task GrantPermissionAsync(string role, KvRange keys, KvAccess access, CancellationToken cancellationToken = default)
     {
         var permission = new Permission { Key = keys.Start.ToProto(), RangeEnd = keys.End.ToProto(), PermType = (Permission.Types.Type)access };
-        return Connection.CallAsync(AdministrationRpcs.RoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = Name(role), Perm = permission }, cancellationToken);
+        return Connection.CallAsync(
+            AdministrationRpcs.RoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = Name(role), Perm = permission }, cancellationToken);
     }
 
     /// <summary>Revokes a permission from a role.</summary>
-    /// <param name="role">The role.</param>
     /// <param name="keys">The exact range that was granted, not a part of it.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     public virtual Task RevokePermissionAsync(string role, KvRange keys, CancellationToken cancellationToken = default) =>
-        Connection.CallAsync(AdministrationRpcs.RoleRevokePermission, new AuthRoleRevokePermissionRequest { Role = Name(role), Key = keys.Start.ToProto(), RangeEnd = keys.End.ToProto() }, cancellationToken);
+        Connection.CallAsync(
+            AdministrationRpcs.RoleRevokePermission,
+            new AuthRoleRevokePermissionRequest { Role = Name(role), Key = keys.Start.ToProto(), RangeEnd = keys.End.ToProto() }, cancellationToken);
 
     private static string Name(string name)
     {
@@ -148,7 +161,9 @@ public class KvAuth
         return StrictUtf8.Check(name);
     }
 
-    /// <summary>Determines the status of an etcd before 3.5, which has no such call but reports disabled authentication when a client tries to authenticate.</summary>
+    /// <summary>
+    /// Determines the status of an etcd before 3.5, which has no such call but reports disabled authentication when a client tries to authenticate.
+    /// </summary>
     private async Task<bool> IsEnabledAsync(CancellationToken cancellationToken)
     {
         try

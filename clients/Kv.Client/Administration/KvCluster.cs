@@ -35,17 +35,20 @@ public class KvCluster
 
     /// <summary>Lists the members.</summary>
     public virtual async Task<IReadOnlyList<KvMember>> ListMembersAsync(CancellationToken cancellationToken = default) =>
-        [.. (await Connection.CallAsync(AdministrationRpcs.MemberList, new MemberListRequest { Linearizable = true }, cancellationToken).ConfigureAwait(false)).Members.Select(Of)];
+        [.. (await Connection.CallAsync(AdministrationRpcs.MemberList, new MemberListRequest { Linearizable =
+            true }, cancellationToken).ConfigureAwait(false)).Members.Select(Of)];
 
     /// <summary>Adds a voting member. Until it has started, it counts as a member that does not respond.</summary>
     /// <param name="peerUrls">The URL for the other members; separate several with commas.</param>
     /// <param name="cancellationToken">Cancels the call; the change may still be applied.</param>
     /// <returns>The member with its id. Then start its server with <c>--initial-cluster-state existing</c>.</returns>
-    public virtual Task<KvMember> AddMemberAsync(string peerUrls, CancellationToken cancellationToken = default) => AddAsync(peerUrls, isLearner: false, cancellationToken);
+    public virtual Task<KvMember> AddMemberAsync(string peerUrls, CancellationToken cancellationToken = default) =>
+        AddAsync(peerUrls, isLearner: false, cancellationToken);
 
     /// <summary>Adds a learner, a member without a vote that first receives the data.</summary>
     /// <inheritdoc cref="AddMemberAsync"/>
-    public virtual Task<KvMember> AddLearnerAsync(string peerUrls, CancellationToken cancellationToken = default) => AddAsync(peerUrls, isLearner: true, cancellationToken);
+    public virtual Task<KvMember> AddLearnerAsync(string peerUrls, CancellationToken cancellationToken = default) =>
+        AddAsync(peerUrls, isLearner: true, cancellationToken);
 
     /// <summary>Promotes a learner to a voting member.</summary>
     /// <exception cref="KvException">It does not have all data yet: try again later.</exception>
@@ -72,7 +75,8 @@ public class KvCluster
             var members = await ListMembersAsync(cancellationToken).ConfigureAwait(false);
             if (!await TryMoveLeaderAsync(members.SelectMany(static member => member.ClientUrls), id, cancellationToken).ConfigureAwait(false))
             {
-                throw new KvUnavailableException("The leader does not answer, neither at the client's endpoints nor at the members' client URLs.", mayBeApplied: false);
+                throw new KvUnavailableException(
+                    "The leader does not answer, neither at the client's endpoints nor at the members' client URLs.", mayBeApplied: false);
             }
         }
     }
@@ -95,7 +99,8 @@ public class KvCluster
     /// <summary>Sends the request to all endpoints at once, because only the leader accepts it. Returns false if none of them is the leader.</summary>
     private async Task<bool> TryMoveLeaderAsync(IEnumerable<string> endpoints, ulong id, CancellationToken cancellationToken)
     {
-        var answers = endpoints.Select(endpoint => Connection.To(endpoint).CallAsync(AdministrationRpcs.MoveLeader, new MoveLeaderRequest { TargetID = id }, cancellationToken));
+        var answers = endpoints.Select(endpoint =>
+            Connection.To(endpoint).CallAsync(AdministrationRpcs.MoveLeader, new MoveLeaderRequest { TargetID = id }, cancellationToken));
         await foreach (var answer in Task.WhenEach(answers).ConfigureAwait(false))
         {
             try
@@ -103,7 +108,8 @@ public class KvCluster
                 await answer.ConfigureAwait(false);
                 return true;
             }
-            catch (KvException refusal) when (refusal is KvUnavailableException { MayBeApplied: false } || refusal.ServerMessage.Contains("not leader", StringComparison.Ordinal))
+            catch (KvException refusal)
+                when (refusal is KvUnavailableException { MayBeApplied: false } || refusal.ServerMessage.Contains("not leader", StringComparison.Ordinal))
             {
                 // It is not the leader.
             }
@@ -132,5 +138,6 @@ public sealed class KvMember
     public bool IsLearner { get; init; }
 
     /// <summary>Id in hex, name and addresses.</summary>
-    public override string ToString() => $"{Id:x} {(Name.Length > 0 ? Name : "(not started)")}{(IsLearner ? ", learner" : "")}: {string.Join(", ", PeerUrls.Concat(ClientUrls))}";
+    public override string ToString() =>
+        $"{Id:x} {(Name.Length > 0 ? Name : "(not started)")}{(IsLearner ? ", learner" : "")}: {string.Join(", ", PeerUrls.Concat(ClientUrls))}";
 }

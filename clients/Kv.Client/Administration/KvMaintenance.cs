@@ -6,8 +6,8 @@ namespace Kv.Client.Administration;
 
 /// <summary>Maintains the members, like <c>etcdctl endpoint</c>, <c>alarm</c>, <c>defrag</c>, <c>snapshot</c> and <c>compaction --physical</c>.</summary>
 /// <remarks>
-/// Calls for one member take its address: one of the client's endpoints or of <see cref="KvMember.ClientUrls"/>. Without an address they go to the endpoint that the client currently uses.
-/// Calls that take longer for a larger store have no timeout; use the <see cref="CancellationToken"/>.
+/// Calls for one member take its address: one of the client's endpoints or of <see cref="KvMember.ClientUrls"/>. Without an address they go to the
+/// endpoint that the client currently uses. Calls that take longer for a larger store have no timeout; use the <see cref="CancellationToken"/>.
 /// </remarks>
 /// <example><code>
 /// foreach (var endpoint in kv.Maintenance.Endpoints)
@@ -73,22 +73,27 @@ public class KvMaintenance
     /// <summary>Returns a hash of a member's data up to a revision. It is equal on members with the same history.</summary>
     /// <param name="endpoint">The member.</param>
     /// <param name="revision">The revision; 0 for the member's latest.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
     public virtual async Task<KvHash> GetHashAsync(string? endpoint = null, long revision = 0, CancellationToken cancellationToken = default)
     {
-        var found = await MemberAt(endpoint).CallAsync(AdministrationRpcs.Hash, new HashKVRequest { Revision = revision }, cancellationToken).ConfigureAwait(false);
+        var found = await MemberAt(endpoint)
+            .CallAsync(AdministrationRpcs.Hash, new HashKVRequest { Revision = revision }, cancellationToken).ConfigureAwait(false);
         return new KvHash { Hash = found.Hash, CompactRevision = found.CompactRevision, Revision = revision == 0 ? found.Header.Revision : revision };
     }
 
-    /// <summary>Returns the space of compacted history to the file system. An etcd member serves no requests meanwhile, so defragment one member after the other.</summary>
+    /// <summary>
+    /// Returns the space of compacted history to the file system. An etcd member serves no requests meanwhile, so defragment one member after the other.
+    /// </summary>
     public virtual Task DefragmentAsync(string endpoint, CancellationToken cancellationToken = default) =>
         Connection.To(endpoint).CallAsync(AdministrationRpcs.Defragment, new DefragmentRequest(), cancellationToken);
 
     /// <summary>Opens a backup of the whole current store, in the format of <c>etcdctl snapshot save</c>.</summary>
     /// <param name="endpoint">The member to read it from.</param>
     /// <param name="cancellationToken">Cancels the backup, even while it is being read.</param>
-    /// <returns>A stream that can be read once and must be read to its end. It throws if the backup is incomplete: <see cref="KvException"/> or <see cref="IOException"/>.</returns>
+    /// <returns>
+    /// A stream that can be read once and must be read to its end. It throws if the backup is incomplete: <see cref="KvException"/>
+    /// or <see cref="IOException"/>.
+    /// </returns>
     public virtual async Task<Stream> OpenSnapshotAsync(string? endpoint = null, CancellationToken cancellationToken = default)
     {
         var member = MemberAt(endpoint);
@@ -108,13 +113,18 @@ public class KvMaintenance
                 cancellationToken.ThrowIfCancellationRequested();
                 if (failure.InnerException is RpcException cause && (!member.MayRecover(cause, source) || attempt > 1))
                 {
-                    throw CallFailures.Classify(cause) is CallFailure.Refused or CallFailure.TokenRejected ? member.Refuse(cause.Status.Detail, cause, request: null) : failure;
+                    throw CallFailures.Classify(cause) is CallFailure.Refused or CallFailure.TokenRejected
+                        ? member.Refuse(cause.Status.Detail, cause, request: null)
+                        : failure;
                 }
             }
         }
     }
 
-    /// <summary>Deletes the history before a revision, like <see cref="KvClient.CompactAsync"/>, and waits until it is deleted from the disk. A defragmentation can then free its space.</summary>
+    /// <summary>
+    /// Deletes the history before a revision, like <see cref="KvClient.CompactAsync"/>, and waits until it is deleted from the disk.
+    /// A defragmentation can then free its space.
+    /// </summary>
     /// <exception cref="KvCompactedException">It has already been deleted.</exception>
     public virtual Task CompactAsync(long revision, CancellationToken cancellationToken = default) =>
         Connection.CallAsync(AdministrationRpcs.Compact, new CompactionRequest { Revision = revision, Physical = true }, cancellationToken);
@@ -130,7 +140,9 @@ public class KvMaintenance
         var alarms = await ListAlarmsAsync(cancellationToken).ConfigureAwait(false);
         foreach (var alarm in alarms)
         {
-            await AlarmAsync(new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, MemberID = alarm.MemberId, Alarm = (AlarmType)alarm.Kind }, cancellationToken).ConfigureAwait(false);
+            await AlarmAsync(
+                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, MemberID = alarm.MemberId, Alarm = (AlarmType)alarm.Kind },
+                cancellationToken).ConfigureAwait(false);
         }
 
         return alarms;
@@ -189,7 +201,8 @@ public sealed class KvMemberStatus
 
     /// <summary>The member's id in hex, its leader, version, revision and errors.</summary>
     public override string ToString() =>
-        $"{MemberId:x} {(IsLeader ? "leads" : LeaderId == 0 ? "has no leader" : $"follows {LeaderId:x}")}, version {Version}, revision {Revision}{string.Concat(Errors.Select(static error => $", {error.Trim()}"))}";
+        $"{MemberId:x} {(IsLeader ? "leads" : LeaderId == 0 ? "has no leader" : $"follows {LeaderId:x}")}, version {Version}, "
+        + $"revision {Revision}{string.Concat(Errors.Select(static error => $", {error.Trim()}"))}";
 }
 
 /// <summary>The hash of a member's data.</summary>

@@ -47,7 +47,9 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
             }
             else if (part.Blob.Length > 0)
             {
-                _isWhole = part.Blob.Span.SequenceEqual(_hash.GetHashAndReset()) ? true : throw new IOException("The snapshot was corrupted in transit: its checksum is wrong. Take another one.");
+                _isWhole = part.Blob.Span.SequenceEqual(_hash.GetHashAndReset())
+                    ? true
+                    : throw new IOException("The snapshot was corrupted in transit: its checksum is wrong. Take another one.");
             }
         }
     }
@@ -66,7 +68,8 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
         return count;
     }
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     public override int Read(byte[] buffer, int offset, int count) => ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
 
@@ -95,7 +98,8 @@ internal sealed class SnapshotStream(KvStream<SnapshotResponse> source) : Stream
     {
         try
         {
-            return await source.ReadAsync().ConfigureAwait(false) ?? (_isWhole ? null : throw new IOException("The snapshot ended before it was complete. Take another one."));
+            return await source.ReadAsync().ConfigureAwait(false)
+                ?? (_isWhole ? null : throw new IOException("The snapshot ended before it was complete. Take another one."));
         }
         catch (RpcException failure)
         {

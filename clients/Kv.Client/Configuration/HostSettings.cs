@@ -6,8 +6,10 @@ internal static class HostSettings
     /// <summary>The names in <c>HostDefaults</c> and <c>WebHostDefaults</c>.</summary>
     private static readonly HashSet<string> _names = new(StringComparer.OrdinalIgnoreCase)
     {
-        "applicationName", "environment", "contentRoot", "webroot", "urls", "http_ports", "https_ports", "preferHostingUrls", "startupAssembly", "staticWebAssets",
-        "hostingStartupAssemblies", "hostingStartupExcludeAssemblies", "preventHostingStartup", "detailedErrors", "captureStartupErrors", "suppressStatusMessages",
+        "applicationName", "environment", "contentRoot", "webroot", "urls", "http_ports", "https_ports",
+        "preferHostingUrls", "startupAssembly", "staticWebAssets",
+        "hostingStartupAssemblies", "hostingStartupExcludeAssemblies", "preventHostingStartup",
+        "detailedErrors", "captureStartupErrors", "suppressStatusMessages",
         "shutdownTimeoutSeconds", "servicesStartConcurrently", "servicesStopConcurrently",
     };
 

@@ -7,8 +7,9 @@ public static class KvConfigurationExtensions
 {
     /// <summary>Adds the settings under a prefix and follows their changes.</summary>
     /// <remarks>
-    /// The cluster is the one that section <c>Kv:Client</c> or the connection string <c>kv</c> names, as for <c>AddKvClient</c>. With the <c>Configuration</c> of an
-    /// application's builder it is contacted when a setting is first read, so that configuration added after this call, for example by a test, is taken into account.
+    /// The cluster is the one that section <c>Kv:Client</c> or the connection string <c>kv</c> names, as for <c>AddKvClient</c>. With
+    /// the <c>Configuration</c> of an application's builder it is contacted when a setting is first read, so that configuration added after this call,
+    /// for example by a test, is taken into account.
     /// </remarks>
     /// <param name="builder">The configuration.</param>
     /// <param name="prefix">Prefix of the keys, such as <c>app/</c>.</param>

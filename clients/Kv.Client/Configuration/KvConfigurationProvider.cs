@@ -43,7 +43,8 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
     }
 
     /// <inheritdoc/>
-    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => ReadOnce() ? base.GetChildKeys(earlierKeys, parentPath) : earlierKeys;
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) =>
+        ReadOnce() ? base.GetChildKeys(earlierKeys, parentPath) : earlierKeys;
 
     /// <inheritdoc/>
     public void Dispose()
@@ -102,7 +103,8 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source, ICon
         catch (KvUnavailableException failure)
         {
             throw new KvUnavailableException(
-                $"The settings under \"{source.Prefix}\" cannot be read: {failure.Message} With {nameof(KvConfigurationSource.Optional)} = true the program starts without them.",
+                $"The settings under \"{source.Prefix}\" cannot be read: "
+                    + $"{failure.Message} With {nameof(KvConfigurationSource.Optional)} = true the program starts without them.",
                 mayBeApplied: false, failure.InnerException as RpcException);
         }
 

@@ -60,7 +60,8 @@ public sealed class KvConfigurationSource : IConfigurationSource
     }
 
     /// <summary>Reads the client's options from the current values of the other settings.</summary>
-    internal KvClientOptions ReadClient(IConfiguration? settings) => settings is not null && _given is var (prefix, configure) ? Create(prefix, settings, configure).Client : Client;
+    internal KvClientOptions ReadClient(IConfiguration? settings) =>
+        settings is not null && _given is var (prefix, configure) ? Create(prefix, settings, configure).Client : Client;
 
     /// <summary>The settings of the builder's other sources, built separately for this source.</summary>
     private static ConfigurationRoot OthersOf(IConfigurationBuilder builder) =>

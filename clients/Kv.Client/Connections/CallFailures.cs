@@ -27,7 +27,8 @@ internal static class CallFailures
         // .NET reports a connect timeout as a cancellation. Nothing was sent.
         OperationCanceledException { InnerException: TimeoutException late } when !cancelledByCaller.IsCancellationRequested =>
             new RpcException(new Status(StatusCode.Unavailable, late.Message, new HttpRequestException(HttpRequestError.ConnectionError, late.Message, late))),
-        OperationCanceledException when !cancelledByCaller.IsCancellationRequested => new RpcException(new Status(StatusCode.DeadlineExceeded, "no answer in time")),
+        OperationCanceledException when !cancelledByCaller.IsCancellationRequested =>
+            new RpcException(new Status(StatusCode.DeadlineExceeded, "no answer in time")),
         HttpRequestException or IOException => new RpcException(new Status(StatusCode.Unavailable, failure.Message, failure)),
         _ => null,
     };
@@ -45,7 +46,8 @@ internal static class CallFailures
         {
             _ when IsTokenRejected(text) => CallFailure.TokenRejected,
             _ when text.Contains("not supported for learner", StringComparison.Ordinal) => CallFailure.NotSent,
-            _ when text.Contains("raft proposal dropped", StringComparison.Ordinal) => CallFailure.NotSent,    // etcd, while its leader changes: nothing was proposed
+            // etcd, while its leader changes: nothing was proposed.
+            _ when text.Contains("raft proposal dropped", StringComparison.Ordinal) => CallFailure.NotSent,
             _ when text.Contains("unhealthy cluster", StringComparison.Ordinal) => CallFailure.Refused,        // a refused membership change
             StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled => CallFailure.Lost,
             _ => CallFailure.Refused,
@@ -67,7 +69,9 @@ internal static class CallFailures
         }
 
         var outcome = mayBeApplied ? " The change may still have been applied: read before you write again." : "";
-        return new($"{method} had no answer within {timeout.TotalSeconds:0.###} s from {string.Join(", ", endpoints)}: {reason}{(reason.EndsWith('?') || reason.EndsWith('.') ? "" : ".")}{outcome}", mayBeApplied, cause);
+        return new(
+            $"{method} had no answer within {timeout.TotalSeconds:0.###} s from {string.Join(", ", endpoints)}: "
+                + $"{reason}{(reason.EndsWith('?') || reason.EndsWith('.') ? "" : ".")}{outcome}", mayBeApplied, cause);
     }
 
     private static bool HasNotConnected(Exception? failure)
@@ -76,7 +80,8 @@ internal static class CallFailures
         {
             if (failure is HttpRequestException
                 {
-                    HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError,
+                    HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+                        or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError,
                 })
             {
                 return true;

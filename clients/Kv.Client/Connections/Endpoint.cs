@@ -32,7 +32,8 @@ internal sealed class Endpoint : IDisposable
     public bool HasAnswered { get; set; }
 
     /// <summary>The address for messages, with a hint if the port is the scheme's default.</summary>
-    public string Name => Address.IsDefaultPort ? $"{Address.Host}:{Address.Port} (the default port of {Address.Scheme}; etcd's is {DefaultPort})" : Address.Authority;
+    public string Name =>
+        Address.IsDefaultPort ? $"{Address.Host}:{Address.Port} (the default port of {Address.Scheme}; etcd's is {DefaultPort})" : Address.Authority;
 
     /// <summary>Prepares the connections to one address, with the certificates of the options.</summary>
     /// <exception cref="ArgumentException">The address is invalid.</exception>
@@ -45,7 +46,10 @@ internal sealed class Endpoint : IDisposable
         var given = options.Endpoints.Count > 0 ? options.Endpoints : ["localhost:2379"];
         Endpoint[] endpoints = [.. given.SelectMany(static entry => entry.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             .Select(text => One(text, options))];
-        return endpoints.Length > 0 ? endpoints : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Endpoints)} contains only empty strings. Write http://HOST:PORT.", nameof(options));
+        return endpoints.Length > 0
+            ? endpoints
+            : throw new ArgumentException(
+                $"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Endpoints)} contains only empty strings. Write http://HOST:PORT.", nameof(options));
     }
 
     /// <summary>Parses <c>http://host:port</c>, <c>host:port</c>, or <c>host</c> with etcd's default port.</summary>
@@ -65,7 +69,8 @@ internal sealed class Endpoint : IDisposable
 
     /// <summary>Makes a call with one response.</summary>
     /// <exception cref="RpcException">It was refused or not answered in time, or the connection broke.</exception>
-    public async Task<TResponse> CallAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, Metadata? headers, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<TResponse> CallAsync<TRequest, TResponse>(
+        Rpc<TRequest, TResponse> rpc, TRequest request, Metadata? headers, TimeSpan timeout, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
@@ -74,7 +79,8 @@ internal sealed class Endpoint : IDisposable
         try
         {
             using var response = await SendAsync(rpc.Path, request, headers, Task.CompletedTask, deadline.Token).ConfigureAwait(false);
-            var answer = await response.ReadAsync(rpc.Parser, deadline.Token).ConfigureAwait(false) ?? throw new RpcException(new Status(StatusCode.Unavailable, "the response has no message"));
+            var answer = await response.ReadAsync(rpc.Parser, deadline.Token).ConfigureAwait(false)
+                ?? throw new RpcException(new Status(StatusCode.Unavailable, "the response has no message"));
             await response.ReadAsync(rpc.Parser, deadline.Token).ConfigureAwait(false);        // the status
             return answer;
         }
@@ -109,10 +115,12 @@ internal sealed class Endpoint : IDisposable
 
         try
         {
-            return await GrpcResponse.OpenAsync(await _http.SendAsync(message, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+            return await GrpcResponse.OpenAsync(
+                await _http.SendAsync(message, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         }
         catch (HttpRequestException broken) when (_tls?.WhyLeft is { } why
-            && broken.HttpRequestError is not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError))
+            && broken.HttpRequestError is not (HttpRequestError.ConnectionError
+                or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError))
         {
             throw new HttpRequestException(HttpRequestError.InvalidResponse, why, new IOException(why));
         }

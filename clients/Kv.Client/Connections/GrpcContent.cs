@@ -23,7 +23,6 @@ internal sealed class GrpcContent : HttpContent
     private readonly Task _open;
 
     /// <summary>Prepares a body.</summary>
-    /// <param name="message">The message.</param>
     /// <param name="open">The request stays open until this task completes. A watch lasts as long as its request.</param>
     public GrpcContent(IMessage message, Task open)
     {

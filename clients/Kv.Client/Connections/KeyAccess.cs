@@ -33,7 +33,8 @@ internal sealed class KeyAccess(string markerPrefix)
                 break;
             }
 
-            _ = Rune.IsControl(rune) || rune == Rune.ReplacementChar || Rune.GetUnicodeCategory(rune) is UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
+            _ = Rune.IsControl(rune) || rune == Rune.ReplacementChar
+                || Rune.GetUnicodeCategory(rune) is UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
                 ? text.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:x4}")
                 : text.Append(rune.ToString());
         }
@@ -88,7 +89,9 @@ internal sealed class KeyAccess(string markerPrefix)
 
                 foreach (var operation in transaction.Success.Concat(transaction.Failure))
                 {
-                    Add((IMessage?)operation.RequestRange ?? (IMessage?)operation.RequestPut ?? (IMessage?)operation.RequestDeleteRange ?? operation.RequestTxn);
+                    Add(
+                        (IMessage?)operation.RequestRange ?? (IMessage?)operation.RequestPut
+                            ?? (IMessage?)operation.RequestDeleteRange ?? operation.RequestTxn);
                 }
 
                 break;
@@ -99,7 +102,8 @@ internal sealed class KeyAccess(string markerPrefix)
     {
         var range = KvRange.Of(start, end);
         var text = end.IsEmpty && markerPrefix.Length > 0 && KvRange.Prefix(markerPrefix).Contains(start.Memory)
-            ? $"the keys with prefix {Quote(markerPrefix)} (markers of {nameof(KvTransaction.CommitOnceAsync)}: {nameof(KvClientOptions)}.{nameof(KvClientOptions.MarkerPrefix)})"
+            ? $"the keys with prefix {Quote(markerPrefix)} (markers of {nameof(KvTransaction.CommitOnceAsync)}: "
+                + $"{nameof(KvClientOptions)}.{nameof(KvClientOptions.MarkerPrefix)})"
             : Describe(range);
         var known = _keys.GetValueOrDefault(text);
         _keys[text] = (known.Reads || reads, known.Writes || writes);

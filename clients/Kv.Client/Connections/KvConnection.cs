@@ -91,7 +91,8 @@ internal sealed class KvConnection : IDisposable
         }
 
         var address = Endpoint.Parse(endpoint, _endpoints[0].Address.Scheme == Uri.UriSchemeHttps);
-        return _members.GetOrAdd(address, _ => new KvConnection(this, Array.Find(_endpoints, one => one.Address == address) ?? Endpoint.One(address.ToString(), _options)));
+        return _members.GetOrAdd(
+            address, _ => new KvConnection(this, Array.Find(_endpoints, one => one.Address == address) ?? Endpoint.One(address.ToString(), _options)));
     }
 
     /// <summary>Returns the connection to the member that currently receives the calls.</summary>
@@ -101,21 +102,25 @@ internal sealed class KvConnection : IDisposable
     public void ThrowIfClosed() => ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, typeof(KvClient));
 
     /// <summary>Creates the exception for a refused call.</summary>
-    public KvException Refuse(string text, RpcException? cause, IMessage? request) => Refusals.Create(text, cause, new RefusedCall(request, Latest._options.User, _options.MarkerPrefix));
+    public KvException Refuse(string text, RpcException? cause, IMessage? request) =>
+        Refusals.Create(text, cause, new RefusedCall(request, Latest._options.User, _options.MarkerPrefix));
 
     /// <summary>Makes a call and returns its answer.</summary>
     /// <exception cref="KvException">It was refused, or no member answered in time.</exception>
     public Task<TResponse> CallAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
-        _successor is { } successor ? successor.CallAsync(rpc, request, cancellationToken) : Telemetry.IsOn ? MeasureAsync(rpc, request, cancellationToken) : TryAsync(rpc, request, cancellationToken);
+        _successor is { } successor
+            ? successor.CallAsync(rpc, request, cancellationToken)
+            : Telemetry.IsOn ? MeasureAsync(rpc, request, cancellationToken) : TryAsync(rpc, request, cancellationToken);
 
     /// <summary>Opens a stream to the current endpoint.</summary>
     /// <param name="rpc">A method with a stream of responses.</param>
     /// <param name="request">The one request.</param>
     /// <param name="timeout">The stream's maximum lifetime; null for no limit.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
-    public async ValueTask<KvStream<TResponse>> OpenAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
+    public async ValueTask<KvStream<TResponse>> OpenAsync<TRequest, TResponse>(
+        Rpc<TRequest, TResponse> rpc, TRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
@@ -138,7 +143,8 @@ internal sealed class KvConnection : IDisposable
         }
 
         var endpoint = _choice.Current;
-        return new(rpc.Parser, (open, ended) => _endpoints[endpoint].SendAsync(rpc.Path, request, headers, open, ended), timeout, _closed.Token, cancellationToken)
+        return new(
+            rpc.Parser, (open, ended) => _endpoints[endpoint].SendAsync(rpc.Path, request, headers, open, ended), timeout, _closed.Token, cancellationToken)
         {
             Connection = this,
             Endpoint = endpoint,
@@ -227,7 +233,8 @@ internal sealed class KvConnection : IDisposable
 
     private Task<TResponse> MeasureAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
-        where TResponse : class, IMessage<TResponse> => Telemetry.MeasureAsync(rpc.Name, _endpoints[_choice.Current].Address, Clock, () => TryAsync(rpc, request, cancellationToken));
+        where TResponse : class, IMessage<TResponse> =>
+            Telemetry.MeasureAsync(rpc.Name, _endpoints[_choice.Current].Address, Clock, () => TryAsync(rpc, request, cancellationToken));
 
     private async Task<TResponse> TryAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
@@ -324,7 +331,9 @@ internal sealed class KvConnection : IDisposable
             return failure;
         }
 
-        var text = isHttp ? $"{address.Authority} speaks TLS: write https://{address.Authority}" : $"{address.Authority} does not speak TLS: write http://{address.Authority}";
+        var text = isHttp
+            ? $"{address.Authority} speaks TLS: write https://{address.Authority}"
+            : $"{address.Authority} does not speak TLS: write http://{address.Authority}";
         return new RpcException(new Status(StatusCode.Unavailable, text, new HttpRequestException(HttpRequestError.ConnectionError, text)));
     }
 

@@ -19,7 +19,9 @@ internal sealed class KvStream<TResponse> : IDisposable
     /// <param name="timeout">The stream's maximum lifetime; null for no limit.</param>
     /// <param name="closed">Cancelled when the client is disposed.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
-    public KvStream(MessageParser<TResponse> parser, Func<Task, CancellationToken, Task<GrpcResponse>> send, TimeSpan? timeout, CancellationToken closed, CancellationToken cancellationToken)
+    public KvStream(
+        MessageParser<TResponse> parser, Func<Task, CancellationToken, Task<GrpcResponse>> send, TimeSpan? timeout,
+        CancellationToken closed, CancellationToken cancellationToken)
     {
         (_parser, _cancelled) = (parser, cancellationToken);
         _end = CancellationTokenSource.CreateLinkedTokenSource(closed, cancellationToken);

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Client.Connections;
 
-/// <summary>The client's log lines. They hold addresses, ids and revisions, never values, passwords or tokens. Leases are in hex, as etcdctl prints them.</summary>
+/// <summary>
+/// The client's log lines. They hold addresses, ids and revisions, never values, passwords or tokens. Leases are in hex, as etcdctl prints them.
+/// </summary>
 internal static partial class Log
 {
     [LoggerMessage(1, LogLevel.Warning, "{Endpoint} did not answer ({Reason}); switching to {Next}")]

@@ -21,12 +21,18 @@ internal static partial class Refusals
     private static readonly (string Text, Func<string, RpcException?, KvException> Make, Func<RefusedCall, string, string> Advice)[] _known =
     [
         ("required revision has been compacted", Compacted, static (_, _) => "Read the present state, or ask for a later revision."),
-        ("requested lease not found", static (text, cause) => new KvLeaseNotFoundException(text, cause), static (call, _) => $"{LeaseOf(call.Request)} expired or was revoked: grant a new one and write its keys again."),
-        ("database space exceeded", static (text, cause) => new KvNoSpaceException(text, cause), static (_, _) => "Delete and compact, or raise the server's --quota-backend-bytes; then: etcdctl alarm disarm."),
-        ("have used up their quota", static (text, cause) => new KvNoSpaceException(text, cause), static (_, _) => "Delete events and compact, or raise the quota."),
+        ("requested lease not found", static (text, cause) => new KvLeaseNotFoundException(text, cause),
+            static (call, _) => $"{LeaseOf(call.Request)} expired or was revoked: grant a new one and write its keys again."),
+        ("database space exceeded", static (text, cause) => new KvNoSpaceException(text, cause),
+            static (_, _) => "Delete and compact, or raise the server's --quota-backend-bytes; then: etcdctl alarm disarm."),
+        ("have used up their quota", static (text, cause) => new KvNoSpaceException(text, cause),
+            static (_, _) => "Delete events and compact, or raise the quota."),
         ("permission denied", Denied, static (call, _) => Needed(call)),
-        ("user name is empty", Denied, static (_, _) => $"The server has authentication on: set {nameof(KvClientOptions)}.{nameof(KvClientOptions.User)} and {nameof(KvClientOptions.Password)}."),
-        ("authentication failed", Denied, static (_, _) => $"Check {nameof(KvClientOptions)}.{nameof(KvClientOptions.User)} and {nameof(KvClientOptions.Password)}."),
+        ("user name is empty", Denied,
+            static (_, _) =>
+                $"The server has authentication on: set {nameof(KvClientOptions)}.{nameof(KvClientOptions.User)} and {nameof(KvClientOptions.Password)}."),
+        ("authentication failed", Denied,
+            static (_, _) => $"Check {nameof(KvClientOptions)}.{nameof(KvClientOptions.User)} and {nameof(KvClientOptions.Password)}."),
         ("invalid auth token", Denied, static (_, _) => ""),
         ("key is not provided", Other, static (_, _) => "A key must have at least one byte."),
         ("request is too large", Other, static (call, text) => TooLarge(call, text)),
@@ -37,7 +43,8 @@ internal static partial class Refusals
         ("member URLs are invalid", Other, static (_, _) => "Write http://HOST:PORT, with the peer port, usually 2380."),
         ("member not found", Other, static (call, _) => MemberOf(call.Request)),
         ("root user does not", Other, static (_, _) => "First add a user root, and grant it the role root."),
-        ("unhealthy cluster", Other, static (_, _) => "The membership cannot change while a member is down or has just started: try again when all members have been up for 5 s."),
+        ("unhealthy cluster", Other,
+            static (_, _) => "The membership cannot change while a member is down or has just started: try again when all members have been up for 5 s."),
         ("in sync with leader", Other, static (_, _) => "The learner is still catching up: try again later."),
         ("required revision is a future revision", Other, static (_, _) => "The store has not reached that revision: was it restored from a backup?"),
     ];
@@ -98,7 +105,8 @@ internal static partial class Refusals
         var limit = LimitPattern().Match(text) is { Success: true } told
             ? $"{long.Parse(told.Groups[1].ValueSpan, CultureInfo.InvariantCulture) - MessageRoomBytes} bytes"
             : "1572864 bytes (1.5 MiB), unless its --max-request-bytes says otherwise";
-        return $"The request has {call.Request?.CalculateSize() ?? 0} bytes; the server accepts {limit}. Store less in one request, or raise the server's --max-request-bytes.";
+        return $"The request has {call.Request?.CalculateSize() ?? 0} bytes; the server accepts {limit}. Store less in one request, "
+            + "or raise the server's --max-request-bytes.";
     }
 
     private static string TooMany(RefusedCall call)
@@ -108,8 +116,10 @@ internal static partial class Refusals
             return "";
         }
 
-        var isMarked = transaction.Compare.Count == 1 && call.MarkerPrefix.Length > 0 && KvRange.Prefix(call.MarkerPrefix).Contains(transaction.Compare[0].Key.Memory);
-        return $"The transaction has {Count(transaction)}{(isMarked ? $", with one that {nameof(KvTransaction.CommitOnceAsync)} adds" : "")}; the server accepts 128 of each, unless its --max-txn-ops says otherwise. Split the transaction, or raise that limit.";
+        var isMarked = transaction.Compare.Count == 1 && call.MarkerPrefix.Length > 0
+            && KvRange.Prefix(call.MarkerPrefix).Contains(transaction.Compare[0].Key.Memory);
+        return $"The transaction has {Count(transaction)}{(isMarked ? $", with one that {nameof(KvTransaction.CommitOnceAsync)} adds" : "")}; "
+            + "the server accepts 128 of each, unless its --max-txn-ops says otherwise. Split the transaction, or raise that limit.";
     }
 
     /// <summary>Counts the conditions, and the operations of the longer branch, including those of nested transactions.</summary>
@@ -117,7 +127,8 @@ internal static partial class Refusals
     {
         static int Operations(TxnRequest one) => Math.Max(one.Success.Sum(Of), one.Failure.Sum(Of));
         static int Of(RequestOp operation) => operation.RequestTxn is { } inner ? Operations(inner) : 1;
-        static int Conditions(TxnRequest one) => one.Compare.Count + one.Success.Concat(one.Failure).Sum(static operation => operation.RequestTxn is { } inner ? Conditions(inner) : 0);
+        static int Conditions(TxnRequest one) =>
+            one.Compare.Count + one.Success.Concat(one.Failure).Sum(static operation => operation.RequestTxn is { } inner ? Conditions(inner) : 0);
         return $"{Conditions(transaction)} conditions and {Operations(transaction)} operations";
     }
 

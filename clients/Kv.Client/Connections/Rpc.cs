@@ -5,14 +5,14 @@ namespace Kv.Client.Connections;
 
 /// <summary>A method of the API and what a client may do with it.</summary>
 /// <param name="Service">Name of its service in the package <c>etcdserverpb</c>.</param>
-/// <param name="Name">Its name.</param>
 /// <param name="Parser">Reads its responses.</param>
 /// <param name="IsRepeatable">Whether it may be sent again when its answer was lost.</param>
 /// <param name="IsAnonymous">Whether it goes without a token.</param>
 /// <param name="NeedsLeader">Whether the member ends the stream when it loses its leader, so that the client moves to another member.</param>
 /// <param name="IsSlow">Whether its duration grows with the store's size. Such a call has no timeout, and only its caller can cancel it.</param>
 internal sealed record Rpc<TRequest, TResponse>(
-    string Service, string Name, MessageParser<TResponse> Parser, bool IsRepeatable = false, bool IsAnonymous = false, bool NeedsLeader = false, bool IsSlow = false)
+    string Service, string Name, MessageParser<TResponse> Parser, bool IsRepeatable = false,
+    bool IsAnonymous = false, bool NeedsLeader = false, bool IsSlow = false)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {
@@ -33,10 +33,13 @@ internal static class Rpcs
     // Both may be retried: an unused second lease simply expires, and revoking a lease twice is harmless.
     public static readonly Rpc<LeaseGrantRequest, LeaseGrantResponse> Grant = new("Lease", "LeaseGrant", LeaseGrantResponse.Parser, IsRepeatable: true);
     public static readonly Rpc<LeaseRevokeRequest, LeaseRevokeResponse> Revoke = new("Lease", "LeaseRevoke", LeaseRevokeResponse.Parser, IsRepeatable: true);
-    public static readonly Rpc<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse> TimeToLive = new("Lease", "LeaseTimeToLive", LeaseTimeToLiveResponse.Parser, IsRepeatable: true);
-    public static readonly Rpc<AuthenticateRequest, AuthenticateResponse> Authenticate = new("Auth", "Authenticate", AuthenticateResponse.Parser, IsRepeatable: true, IsAnonymous: true);
+    public static readonly Rpc<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse> TimeToLive = new(
+        "Lease", "LeaseTimeToLive", LeaseTimeToLiveResponse.Parser, IsRepeatable: true);
+    public static readonly Rpc<AuthenticateRequest, AuthenticateResponse> Authenticate = new(
+        "Auth", "Authenticate", AuthenticateResponse.Parser, IsRepeatable: true, IsAnonymous: true);
 
     // Streams: each gets one request.
-    public static readonly Rpc<LeaseKeepAliveRequest, LeaseKeepAliveResponse> KeepAlive = new("Lease", "LeaseKeepAlive", LeaseKeepAliveResponse.Parser, NeedsLeader: true);
+    public static readonly Rpc<LeaseKeepAliveRequest, LeaseKeepAliveResponse> KeepAlive = new(
+        "Lease", "LeaseKeepAlive", LeaseKeepAliveResponse.Parser, NeedsLeader: true);
     public static readonly Rpc<WatchRequest, WatchResponse> Watch = new("Watch", "Watch", WatchResponse.Parser, NeedsLeader: true);
 }

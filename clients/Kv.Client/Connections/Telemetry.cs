@@ -18,16 +18,20 @@ internal static class Telemetry
         advice: new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] });
 
     /// <summary>Counts failovers to another endpoint.</summary>
-    public static readonly Counter<long> Failovers = _meter.CreateCounter<long>("kv.client.failovers", description: "Times the client failed over to another endpoint.");
+    public static readonly Counter<long> Failovers = _meter.CreateCounter<long>(
+        "kv.client.failovers", description: "Times the client failed over to another endpoint.");
 
     /// <summary>Counts watch streams that broke and were resumed.</summary>
-    public static readonly Counter<long> WatchResumes = _meter.CreateCounter<long>("kv.client.watch.resumes", description: "Times a watch was resumed after its stream broke.");
+    public static readonly Counter<long> WatchResumes = _meter.CreateCounter<long>(
+        "kv.client.watch.resumes", description: "Times a watch was resumed after its stream broke.");
 
     /// <summary>Counts the times that a watch read its range again.</summary>
-    public static readonly Counter<long> WatchResets = _meter.CreateCounter<long>("kv.client.watch.resets", description: "Times a watch had to read its range again because history was compacted or replaced.");
+    public static readonly Counter<long> WatchResets = _meter.CreateCounter<long>(
+        "kv.client.watch.resets", description: "Times a watch had to read its range again because history was compacted or replaced.");
 
     /// <summary>Counts leases that were lost.</summary>
-    public static readonly Counter<long> LostLeases = _meter.CreateCounter<long>("kv.client.leases.lost", description: "Leases that were lost although the client was keeping them alive.");
+    public static readonly Counter<long> LostLeases = _meter.CreateCounter<long>(
+        "kv.client.leases.lost", description: "Leases that were lost although the client was keeping them alive.");
 
     /// <summary>Whether there is a listener.</summary>
     public static bool IsOn => _source.HasListeners() || _duration.Enabled;
@@ -36,7 +40,13 @@ internal static class Telemetry
     public static async Task<T> MeasureAsync<T>(string operation, Uri address, TimeProvider clock, Func<Task<T>> call)
     {
         var start = clock.GetTimestamp();
-        var tags = new TagList { { "db.system.name", "etcd" }, { "db.operation.name", operation }, { "server.address", address.Host }, { "server.port", address.Port } };
+        var tags = new TagList
+        {
+            { "db.system.name", "etcd" },
+            { "db.operation.name", operation },
+            { "server.address", address.Host },
+            { "server.port", address.Port },
+        };
         using var activity = _source.StartActivity(operation, ActivityKind.Client, default(ActivityContext), tags);
         try
         {

@@ -78,7 +78,8 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
 
         if (options.CertificateFile is { } certificate)
         {
-            var read = CertificateFile.ReadOwn(File.ReadAllBytes(certificate), options.KeyFile is { } key ? File.ReadAllBytes(key) : null, options.CertificatePassword);
+            var read = CertificateFile.ReadOwn(
+                File.ReadAllBytes(certificate), options.KeyFile is { } key ? File.ReadAllBytes(key) : null, options.CertificatePassword);
             tls.ClientCertificateContext = CertificateFile.Context(read.Own, read.Others);
         }
 
@@ -98,7 +99,8 @@ internal sealed class TlsConnector(string host, KvClientOptions options)
 
         private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
-            owner._whyLeft = $"the server closed the connection after the TLS handshake. Does it require a client certificate, and does it trust the one in {nameof(KvClientOptions.CertificateFile)}?";
+            owner._whyLeft = $"the server closed the connection after the TLS handshake. Does it require a client certificate, "
+                + $"and does it trust the one in {nameof(KvClientOptions.CertificateFile)}?";
             var length = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             if (length > 0)
             {

@@ -8,7 +8,9 @@ internal static partial class HostingLog
     [LoggerMessage(40, LogLevel.Information, "This process is registered as an instance of {Service}: {Address}")]
     public static partial void Registered(this ILogger log, string service, string address);
 
-    [LoggerMessage(42, LogLevel.Warning, "This process is still listed as an instance of {Service}, because no server answered in time; the registration expires after {Ttl}")]
+    [LoggerMessage(
+        42, LogLevel.Warning,
+        "This process is still listed as an instance of {Service}, because no server answered in time; the registration expires after {Ttl}")]
     public static partial void StillRegistered(this ILogger log, string service, TimeSpan ttl);
 
     [LoggerMessage(43, LogLevel.Debug, "This process could not be registered as an instance of {Service} again; trying again in {Pause}: {Reason}")]

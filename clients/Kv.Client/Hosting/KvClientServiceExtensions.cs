@@ -19,7 +19,9 @@ public static class KvClientServiceExtensions
 {
     private const string ServicePrefix = "services/";
 
-    /// <summary>Adds a <see cref="KvClient"/> with the settings of the configuration's section <c>Kv:Client</c>, then those of <paramref name="configure"/>.</summary>
+    /// <summary>
+    /// Adds a <see cref="KvClient"/> with the settings of the configuration's section <c>Kv:Client</c>, then those of <paramref name="configure"/>.
+    /// </summary>
     /// <remarks>If they have no endpoints, the connection string <c>kv</c> is used, which Aspire sets.</remarks>
     /// <example><code>
     /// builder.Services.AddKvClient(options => options.Endpoints = ["http://localhost:2379"]);
@@ -31,7 +33,10 @@ public static class KvClientServiceExtensions
         return services.AddSingleton(static services => Create(services, Options.Options.DefaultName));
     }
 
-    /// <summary>Adds one of several clients as a keyed service, with the settings of <c>Kv:Client:NAME</c> or the connection string NAME, then those of <paramref name="configure"/>.</summary>
+    /// <summary>
+    /// Adds one of several clients as a keyed service, with the settings of <c>Kv:Client:NAME</c> or the connection string NAME, then
+    /// those of <paramref name="configure"/>.
+    /// </summary>
     /// <example><code>
     /// builder.Services.AddKeyedKvClient("east", options => options.Endpoints = ["http://10.1.0.1:2379"]);
     /// builder.Services.AddKeyedKvClient("west", options => options.Endpoints = ["http://10.2.0.1:2379"]);
@@ -96,7 +101,10 @@ public static class KvClientServiceExtensions
     }
 
     /// <summary>Adds work that runs in only one process at a time.</summary>
-    /// <remarks>When it returns or throws, this process becomes a candidate again after 1 s, 2 s, 4 s … up to a minute, and after 1 s once it has led for more than a minute.</remarks>
+    /// <remarks>
+    /// When it returns or throws, this process becomes a candidate again after 1 s, 2 s, 4 s … up to a minute, and after 1 s once it
+    /// has led for more than a minute.
+    /// </remarks>
     /// <typeparam name="T">The work. One instance is created, with services of the container.</typeparam>
     /// <param name="services">The services, with <see cref="AddKvClient"/>.</param>
     /// <param name="name">Name of the election.</param>
@@ -119,7 +127,10 @@ public static class KvClientServiceExtensions
         return AddElection<T>(services, name, clientName, ttl);
     }
 
-    /// <summary>Lets <c>AddServiceDiscovery</c> find the instances that <see cref="AddKvRegistration(IServiceCollection, string, string, string, TimeSpan?)"/> registers, so that <c>http://orders</c> works in any HttpClient.</summary>
+    /// <summary>
+    /// Lets <c>AddServiceDiscovery</c> find the instances that <see cref="AddKvRegistration(IServiceCollection, string, string, string, TimeSpan?)"/>
+    /// registers, so that <c>http://orders</c> works in any HttpClient.
+    /// </summary>
     /// <param name="services">The services, with <see cref="AddKvClient"/>.</param>
     /// <param name="prefix">Prefix of the keys, which continue with the service's name, a slash and the instance.</param>
     /// <example><code>
@@ -143,19 +154,23 @@ public static class KvClientServiceExtensions
     }
 
     /// <summary>Registers this process as an instance of a service, from the application's start until it begins to stop.</summary>
-    /// <remarks>The host keeps serving for a second after the instance is removed from the list, so that callers can switch to another one. <see cref="KvRegistrationOptions"/> has more settings.</remarks>
+    /// <remarks>
+    /// The host keeps serving for a second after the instance is removed from the list, so that callers can switch to another one.
+    /// <see cref="KvRegistrationOptions"/> has more settings.
+    /// </remarks>
     /// <param name="services">The services, with <see cref="AddKvClient"/>.</param>
     /// <param name="name">The service's name.</param>
     /// <param name="address">
-    /// Address of this instance: <c>http://10.0.0.1:8080</c>, or <c>host:port</c>. For <c>+</c>, <c>*</c>, <c>0.0.0.0</c> and <c>[::]</c>, as <c>ASPNETCORE_URLS</c> has them in containers,
-    /// the machine's own address is registered.
+    /// Address of this instance: <c>http://10.0.0.1:8080</c>, or <c>host:port</c>. For <c>+</c>, <c>*</c>, <c>0.0.0.0</c> and <c>[::]</c>, as
+    /// <c>ASPNETCORE_URLS</c> has them in containers, the machine's own address is registered.
     /// </param>
     /// <param name="prefix">Prefix of the keys.</param>
     /// <param name="ttl">Time until the instance of a crashed process is removed from the list; 10 s if not given.</param>
     /// <example><code>
     /// builder.Services.AddKvClient().AddKvRegistration("orders", "http://10.0.0.1:8080");
     /// </code></example>
-    public static IServiceCollection AddKvRegistration(this IServiceCollection services, string name, string address, string prefix = ServicePrefix, TimeSpan? ttl = null)
+    public static IServiceCollection AddKvRegistration(
+        this IServiceCollection services, string name, string address, string prefix = ServicePrefix, TimeSpan? ttl = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         return services.AddKvRegistration(name, options => (options.Address, options.Prefix, options.Ttl) = (address, prefix, ttl ?? options.Ttl));
@@ -174,12 +189,15 @@ public static class KvClientServiceExtensions
         configure(options);
         if (string.IsNullOrWhiteSpace(options.Address) && options.FindAddress is null)
         {
-            throw new ArgumentException($"The instance of {name} has no address: set {nameof(options.Address)} or {nameof(options.FindAddress)}.", nameof(configure));
+            throw new ArgumentException(
+                $"The instance of {name} has no address: set {nameof(options.Address)} or {nameof(options.FindAddress)}.", nameof(configure));
         }
 
         return services.AddSingleton<IHostedService>(services => new InstanceRegistration(
-            Find(services, options.ClientName), name, options, () => PublishedAddress.Of(options.FindAddress?.Invoke(services) ?? options.Address!, PublishedAddress.FindOwn),
-            services.GetService<IHostApplicationLifetime>(), services.GetService<TimeProvider>() ?? TimeProvider.System, services.GetRequiredService<ILogger<KvClient>>()));
+            Find(services, options.ClientName), name, options,
+            () => PublishedAddress.Of(options.FindAddress?.Invoke(services) ?? options.Address!, PublishedAddress.FindOwn),
+            services.GetService<IHostApplicationLifetime>(), services.GetService<TimeProvider>() ?? TimeProvider.System,
+            services.GetRequiredService<ILogger<KvClient>>()));
     }
 
     private static IServiceCollection AddElection<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(

@@ -23,7 +23,10 @@ namespace Kv.Client.Hosting;
 public sealed class KvRegistrationOptions
 {
     /// <summary>The address at which others can call this instance: <c>http://10.0.0.1:8080</c>, or <c>host:port</c>.</summary>
-    /// <remarks>If the host stands for all addresses of the machine (<c>+</c>, <c>*</c>, <c>0.0.0.0</c>, <c>[::]</c>), the machine's own address is registered. If there are several URLs, separated by semicolons, the first one is used.</remarks>
+    /// <remarks>
+    /// If the host stands for all addresses of the machine (<c>+</c>, <c>*</c>, <c>0.0.0.0</c>, <c>[::]</c>), the machine's own address is registered. If
+    /// there are several URLs, separated by semicolons, the first one is used.
+    /// </remarks>
     public string? Address { get; set; }
 
     /// <summary>Returns <see cref="Address"/>. It is called after the application has started, when the ports of its server are known.</summary>
@@ -35,9 +38,13 @@ public sealed class KvRegistrationOptions
     /// <summary>Time until the instance of a crashed process is removed from the list.</summary>
     public TimeSpan Ttl { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for which a stopping host still serves after the instance is removed from the list, so that callers can switch before the port closes.</summary>
+    /// <summary>
+    /// Time for which a stopping host still serves after the instance is removed from the list, so that callers can switch before the port closes.
+    /// </summary>
     public TimeSpan DrainTime { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Name of a client of <see cref="KvClientServiceExtensions.AddKeyedKvClient"/>; null for the one of <see cref="KvClientServiceExtensions.AddKvClient"/>.</summary>
+    /// <summary>
+    /// Name of a client of <see cref="KvClientServiceExtensions.AddKeyedKvClient"/>; null for the one of <see cref="KvClientServiceExtensions.AddKvClient"/>.
+    /// </summary>
     public string? ClientName { get; set; }
 }

@@ -11,7 +11,8 @@ namespace Kv.Client.Hosting;
 /// <param name="ttl">The time after which another process takes over when this one is gone.</param>
 /// <param name="clock">For the pause after a failure.</param>
 /// <param name="log">Logs leadership changes and failures.</param>
-internal sealed class LeaderElectedService(string name, KvClient client, IKvLeaderElected work, TimeSpan ttl, TimeProvider clock, ILogger log) : RepeatingService(clock)
+internal sealed class LeaderElectedService(string name, KvClient client, IKvLeaderElected work, TimeSpan ttl, TimeProvider clock, ILogger log)
+    : RepeatingService(clock)
 {
     private static readonly KvBytes _self = $"{Environment.MachineName}:{Environment.ProcessId}";
     private readonly LockQueue _queue = new(client, name, ttl);

@@ -23,7 +23,8 @@ internal static partial class PublishedAddress
     public static string Of(string listened, Func<IPAddress> findOwn)
     {
         var all = listened.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (all.Length == 0 || (all.Length > 1 && !all.All(static one => one.Contains("://", StringComparison.Ordinal))) || Parts.Match(all[0]) is not { Success: true } parts)
+        if (all.Length == 0 || (all.Length > 1 && !all.All(static one => one.Contains("://", StringComparison.Ordinal)))
+            || Parts.Match(all[0]) is not { Success: true } parts)
         {
             return listened;
         }
@@ -31,7 +32,8 @@ internal static partial class PublishedAddress
         if (parts.Groups["port"].Value == ":0")
         {
             throw new InvalidOperationException(
-                $"{listened} is not an address that others can call: for port 0, the system chooses a port when the server starts listening. Return the actual address from {nameof(KvRegistrationOptions)}.{nameof(KvRegistrationOptions.FindAddress)}.");
+                $"{listened} is not an address that others can call: for port 0, the system chooses a port when the server starts listening. "
+                    + $"Return the actual address from {nameof(KvRegistrationOptions)}.{nameof(KvRegistrationOptions.FindAddress)}.");
         }
 
         var host = parts.Groups["host"].Value;

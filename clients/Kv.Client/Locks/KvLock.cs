@@ -21,10 +21,10 @@ public sealed class KvLock : IDistributedLock
 
     /// <summary>Acquires the lock, waiting until it is free.</summary>
     /// <param name="timeout">Time to wait; null for no limit.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="TimeoutException">The timeout has expired.</exception>
     public async ValueTask<KvLockHandle> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        await EnterAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false) ?? throw new TimeoutException($"The lock {Name} was not free within {timeout}.");
+        await EnterAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
+            ?? throw new TimeoutException($"The lock {Name} was not free within {timeout}.");
 
     /// <summary>Tries to acquire the lock within a timeout, by default without waiting. Returns null if it fails.</summary>
     public async ValueTask<KvLockHandle?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
@@ -36,9 +36,12 @@ public sealed class KvLock : IDistributedLock
     async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         await TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
 
-    IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) => Blocking.Wait(AcquireAsync(timeout, cancellationToken));
+    IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        Blocking.Wait(AcquireAsync(timeout, cancellationToken));
 
-    IDistributedSynchronizationHandle? IDistributedLock.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) => Blocking.Wait(TryAcquireAsync(timeout, cancellationToken));
+    IDistributedSynchronizationHandle? IDistributedLock.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Blocking.Wait(TryAcquireAsync(timeout, cancellationToken));
 
-    private Task<KvLockHandle?> EnterAsync(TimeSpan timeout, CancellationToken cancellationToken) => _queue.EnterAsync(LockQueueRule.Exclusive, default, timeout, cancellationToken);
+    private Task<KvLockHandle?> EnterAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _queue.EnterAsync(LockQueueRule.Exclusive, default, timeout, cancellationToken);
 }

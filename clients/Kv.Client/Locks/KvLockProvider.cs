@@ -12,7 +12,8 @@ namespace Kv.Client.Locks;
 ///     await WorkAsync();
 /// }
 /// </code></example>
-public sealed class KvLockProvider(KvClient client, TimeSpan? ttl = null) : IDistributedLockProvider, IDistributedReaderWriterLockProvider, IDistributedSemaphoreProvider
+public sealed class KvLockProvider(KvClient client, TimeSpan? ttl = null)
+    : IDistributedLockProvider, IDistributedReaderWriterLockProvider, IDistributedSemaphoreProvider
 {
     /// <summary>Creates a lock. Its keys are <c>NAME/…</c>.</summary>
     public KvLock CreateLock(string name) => new(name, QueueOf(name));
@@ -21,7 +22,6 @@ public sealed class KvLockProvider(KvClient client, TimeSpan? ttl = null) : IDis
     public KvReaderWriterLock CreateReaderWriterLock(string name) => new(name, QueueOf(name));
 
     /// <summary>Creates a semaphore.</summary>
-    /// <param name="name">Its name.</param>
     /// <param name="maxCount">Number of slots.</param>
     public KvSemaphore CreateSemaphore(string name, int maxCount)
     {

@@ -26,10 +26,10 @@ public sealed class KvSemaphore : IDistributedSemaphore
 
     /// <summary>Acquires a slot, waiting until one is free.</summary>
     /// <param name="timeout">Time to wait; null for no limit.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="TimeoutException">The timeout has expired.</exception>
     public async ValueTask<KvLockHandle> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        await EnterAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false) ?? throw new TimeoutException($"No slot of the semaphore {Name} became free within {timeout}.");
+        await EnterAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
+            ?? throw new TimeoutException($"No slot of the semaphore {Name} became free within {timeout}.");
 
     /// <summary>Tries to acquire a slot within a timeout, by default without waiting. Returns null if it fails.</summary>
     public async ValueTask<KvLockHandle?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
@@ -41,9 +41,12 @@ public sealed class KvSemaphore : IDistributedSemaphore
     async ValueTask<IDistributedSynchronizationHandle?> IDistributedSemaphore.TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         await TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
 
-    IDistributedSynchronizationHandle IDistributedSemaphore.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) => Blocking.Wait(AcquireAsync(timeout, cancellationToken));
+    IDistributedSynchronizationHandle IDistributedSemaphore.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        Blocking.Wait(AcquireAsync(timeout, cancellationToken));
 
-    IDistributedSynchronizationHandle? IDistributedSemaphore.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) => Blocking.Wait(TryAcquireAsync(timeout, cancellationToken));
+    IDistributedSynchronizationHandle? IDistributedSemaphore.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Blocking.Wait(TryAcquireAsync(timeout, cancellationToken));
 
-    private Task<KvLockHandle?> EnterAsync(TimeSpan timeout, CancellationToken cancellationToken) => _queue.EnterAsync(LockQueueRule.Exclusive with { Places = MaxCount }, default, timeout, cancellationToken);
+    private Task<KvLockHandle?> EnterAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _queue.EnterAsync(LockQueueRule.Exclusive with { Places = MaxCount }, default, timeout, cancellationToken);
 }

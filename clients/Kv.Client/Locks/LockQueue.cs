@@ -46,7 +46,6 @@ internal sealed class LockQueue(KvClient client, string name, TimeSpan ttl)
     /// <param name="rule">The rule by which this waiter acquires the lock.</param>
     /// <param name="value">Value of its key, for others to read.</param>
     /// <param name="timeout">Time to wait; zero to try only.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Null if the timeout expired.</returns>
     public async Task<KvLockHandle?> EnterAsync(LockQueueRule rule, KvBytes value, TimeSpan timeout, CancellationToken cancellationToken)
     {

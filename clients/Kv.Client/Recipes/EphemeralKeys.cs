@@ -9,11 +9,9 @@ internal static class EphemeralKeys
     /// <param name="client">The cluster.</param>
     /// <param name="folder">The prefix of the keys to read.</param>
     /// <param name="key">The key. It is named after its lease, so writing it twice is harmless.</param>
-    /// <param name="value">Its value.</param>
-    /// <param name="lease">Its lease.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The keys, the oldest first, without values.</returns>
-    public static async Task<KvEntryList> CreateAsync(this KvClient client, KvBytes folder, KvBytes key, KvBytes value, KvLease lease, CancellationToken cancellationToken)
+    public static async Task<KvEntryList> CreateAsync(
+        this KvClient client, KvBytes folder, KvBytes key, KvBytes value, KvLease lease, CancellationToken cancellationToken)
     {
         var joined = await client.Transaction().Then(KvOperation.Put(key, value, lease), KvOperation.Get(KvRange.Prefix(folder), _oldestFirst))
             .CommitRepeatablyAsync(cancellationToken).ConfigureAwait(false);

@@ -13,12 +13,12 @@ public sealed class KvBarrier(KvClient client, string name)
 {
     /// <summary>Closes it, if it is open.</summary>
     /// <param name="lease">Opens the barrier when this lease ends; null to keep it closed.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     public Task CloseAsync(KvLease? lease = null, CancellationToken cancellationToken = default) =>
         client.Transaction().If(KvCondition.Missing(name)).Then(KvOperation.Put(name, "", lease)).CommitRepeatablyAsync(cancellationToken);
 
     /// <summary>Opens the barrier for all waiting and later processes.</summary>
-    public Task OpenAsync(CancellationToken cancellationToken = default) => client.Transaction().Then(KvOperation.Delete(name)).CommitOnceAsync(cancellationToken);
+    public Task OpenAsync(CancellationToken cancellationToken = default) =>
+        client.Transaction().Then(KvOperation.Delete(name)).CommitOnceAsync(cancellationToken);
 
     /// <summary>Waits until the barrier is open.</summary>
     public async Task WaitAsync(CancellationToken cancellationToken = default)

@@ -1,6 +1,8 @@
 namespace Kv.Client.Recipes;
 
-/// <summary>A barrier that a number of processes enter and leave together: none starts before all have arrived, and none continues before all have finished.</summary>
+/// <summary>
+/// A barrier that a number of processes enter and leave together: none starts before all have arrived, and none continues before all have finished.
+/// </summary>
 /// <example><code>
 /// var step = new KvDoubleBarrier(kv, "job-17/step-2", count: 3);
 /// await using var inside = await step.EnterAsync();
@@ -38,7 +40,8 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
                 using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, inside.Lost);
                 try
                 {
-                    await foreach (var batch in client.WatchBatchesAsync(_keys, new KvWatchOptions { FromRevision = seen + 1 }, waiting.Token).ConfigureAwait(false))
+                    await foreach (var batch in client.WatchBatchesAsync(
+                        _keys, new KvWatchOptions { FromRevision = seen + 1 }, waiting.Token).ConfigureAwait(false))
                     {
                         if (IsCompletedBy(batch, there))
                         {
@@ -115,7 +118,8 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
     {
         if (batch.IsReset)
         {
-            throw new KvCompactedException($"The history of the barrier {name} was compacted while this client was disconnected, so it is unknown whether all participants had entered.");
+            throw new KvCompactedException(
+                $"The history of the barrier {name} was compacted while this client was disconnected, so it is unknown whether all participants had entered.");
         }
 
         foreach (var change in batch)
@@ -134,5 +138,6 @@ public sealed class KvDoubleBarrier(KvClient client, string name, int count, Tim
     }
 
     /// <summary>Whether the keys belong to the required number of processes.</summary>
-    private bool AreAll(HashSet<KvBytes> keys) => keys.Count >= count && keys.Select(static key => key.ToString()).DistinctBy(static key => key[..key.LastIndexOf('-')]).Count() >= count;
+    private bool AreAll(HashSet<KvBytes> keys) =>
+        keys.Count >= count && keys.Select(static key => key.ToString()).DistinctBy(static key => key[..key.LastIndexOf('-')]).Count() >= count;
 }

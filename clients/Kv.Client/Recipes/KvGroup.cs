@@ -22,7 +22,6 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
 
     /// <summary>Joins the group.</summary>
     /// <param name="value">A value that the others can read, such as a name or an address.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<KvMembership> JoinAsync(KvBytes value, CancellationToken cancellationToken = default) =>
         (await EnterAsync("", value, cancellationToken).ConfigureAwait(false)).Membership;
 
@@ -34,7 +33,8 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
     public async IAsyncEnumerable<IReadOnlyList<KvEntry>> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var members = new Dictionary<KvBytes, KvEntry>();
-        await foreach (var batch in client.WatchBatchesAsync(KvRange.Prefix(_folder), new KvWatchOptions { IncludeExisting = true }, cancellationToken).ConfigureAwait(false))
+        await foreach (var batch in client.WatchBatchesAsync(
+            KvRange.Prefix(_folder), new KvWatchOptions { IncludeExisting = true }, cancellationToken).ConfigureAwait(false))
         {
             if (batch.IsReset)
             {
@@ -60,7 +60,6 @@ public sealed class KvGroup(KvClient client, string name, TimeSpan? ttl = null)
     /// <summary>Joins the group, and reads all members' keys in the same transaction.</summary>
     /// <param name="begin">The prefix of its key, to which the lease id is appended.</param>
     /// <param name="value">The value that the other members can read.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     internal async Task<(KvMembership Membership, KvEntryList Members)> EnterAsync(string begin, KvBytes value, CancellationToken cancellationToken)
     {
         while (true)

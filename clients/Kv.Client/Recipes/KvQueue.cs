@@ -13,7 +13,6 @@ namespace Kv.Client.Recipes;
 /// Console.WriteLine(await jobs.TryDequeueAsync());         // resize photo.jpg; null when there is none
 /// </code></example>
 /// <param name="client">The cluster.</param>
-/// <param name="name">Its name.</param>
 public sealed class KvQueue(KvClient client, string name)
 {
     private static readonly KvReadOptions _first = new() { Limit = 1 };
@@ -31,7 +30,9 @@ public sealed class KvQueue(KvClient client, string name)
         await client.Transaction().Then(KvOperation.Put(key, value)).CommitOnceAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Removes and returns the first item, waiting until there is one. If the process crashes before it has handled the item, the item is lost.</summary>
+    /// <summary>
+    /// Removes and returns the first item, waiting until there is one. If the process crashes before it has handled the item, the item is lost.
+    /// </summary>
     public async Task<KvBytes> DequeueAsync(CancellationToken cancellationToken = default)
     {
         while (true)
@@ -47,7 +48,8 @@ public sealed class KvQueue(KvClient client, string name)
     }
 
     /// <summary>Removes and returns the first item; null if the queue is empty.</summary>
-    public async Task<KvBytes?> TryDequeueAsync(CancellationToken cancellationToken = default) => (await TakeFirstAsync(cancellationToken).ConfigureAwait(false)).Item;
+    public async Task<KvBytes?> TryDequeueAsync(CancellationToken cancellationToken = default) =>
+        (await TakeFirstAsync(cancellationToken).ConfigureAwait(false)).Item;
 
     /// <summary>Takes the first item. If there is none, returns null and the revision at which the queue was empty.</summary>
     private async Task<(KvBytes? Item, long Revision)> TakeFirstAsync(CancellationToken cancellationToken)
@@ -61,7 +63,8 @@ public sealed class KvQueue(KvClient client, string name)
             }
 
             // This must not be cancelled, or the item would be lost.
-            var taking = client.Transaction().If(KvCondition.Exists(first[0].Key)).Then(KvOperation.Delete(first[0].Key)).CommitOnceAsync(CancellationToken.None);
+            var taking = client.Transaction().If(KvCondition.Exists(first[0].Key))
+                .Then(KvOperation.Delete(first[0].Key)).CommitOnceAsync(CancellationToken.None);
             if ((await taking.ConfigureAwait(false)).Succeeded)
             {
                 return (first[0].Value, first.Revision);

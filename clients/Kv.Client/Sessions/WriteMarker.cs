@@ -75,5 +75,6 @@ internal sealed class WriteMarker
         ? branch
         : branch.Chunk((branch.Count + 1) / 2).Select(static half => new RequestOp { RequestTxn = new TxnRequest { Success = { half } } });
 
-    private RequestOp Put(byte outcome) => new() { RequestPut = new PutRequest { Key = Key, Value = ByteString.CopyFrom([.. _id, outcome]), Lease = Lease.Id } };
+    private RequestOp Put(byte outcome) =>
+        new() { RequestPut = new PutRequest { Key = Key, Value = ByteString.CopyFrom([.. _id, outcome]), Lease = Lease.Id } };
 }

@@ -4,7 +4,9 @@ using Kv.Client.Connections;
 
 namespace Kv.Client.Sessions;
 
-/// <summary>A client's session for transactions that are applied exactly once, even if they are sent several times: a lease, and marker keys that count them.</summary>
+/// <summary>
+/// A client's session for transactions that are applied exactly once, even if they are sent several times: a lease, and marker keys that count them.
+/// </summary>
 /// <remarks>
 /// Each transaction in progress has its own marker (<see cref="WriteMarker"/>), which a later one reuses. All markers are deleted with the lease, and none can
 /// be written after that. So a transaction that is sent again after its session has ended is refused, and never applied twice.
@@ -47,7 +49,9 @@ internal sealed class WriteSession(KvConnection connection, string prefix) : IAs
         _turn.Dispose();
     }
 
-    /// <summary>Sends a guarded transaction until it is answered. Returns null if the session had already ended on the server, so that nothing was applied.</summary>
+    /// <summary>
+    /// Sends a guarded transaction until it is answered. Returns null if the session had already ended on the server, so that nothing was applied.
+    /// </summary>
     private async Task<KvOutcome?> SendAsync(WriteMarker marker, TxnRequest guarded, CancellationToken cancellationToken)
     {
         KvUnavailableException? lost = null;
@@ -92,7 +96,8 @@ internal sealed class WriteSession(KvConnection connection, string prefix) : IAs
     {
         try
         {
-            return marker.Read((await connection.CallAsync(Rpcs.Range, new RangeRequest { Key = marker.Key }, cancellationToken).ConfigureAwait(false)).Kvs) ?? throw lost;
+            return marker.Read((await connection.CallAsync(Rpcs.Range, new RangeRequest { Key = marker.Key }, cancellationToken).ConfigureAwait(false)).Kvs)
+                ?? throw lost;
         }
         catch (KvException)
         {

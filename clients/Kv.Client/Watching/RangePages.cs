@@ -10,7 +10,8 @@ internal static class RangePages
 
     /// <summary>Reads page by page, in order of the keys.</summary>
     /// <exception cref="KvCompactedException">History was compacted between two pages.</exception>
-    public static async IAsyncEnumerable<KvEntryList> ReadAsync(KvConnection connection, KvRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public static async IAsyncEnumerable<KvEntryList> ReadAsync(
+        KvConnection connection, KvRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var options = new KvReadOptions { Limit = EntriesPerPage };
         while (true)

@@ -44,7 +44,9 @@ internal sealed class WatchPosition(long from)
     {
         if (response.Canceled)
         {
-            return response.CompactRevision > 0 || response.CancelReason.Contains("compacted", StringComparison.Ordinal) ? WatchStep.Compacted : WatchStep.Refused;
+            return response.CompactRevision > 0 || response.CancelReason.Contains("compacted", StringComparison.Ordinal)
+                ? WatchStep.Compacted
+                : WatchStep.Refused;
         }
 
         var header = response.Header;

@@ -184,7 +184,9 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
 
         try
         {
-            var answer = await connection.CallAsync(Rpcs.Range, new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto(), CountOnly = true }, cancellationToken).ConfigureAwait(false);
+            var answer = await connection.CallAsync(
+                Rpcs.Range, new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto(), CountOnly = true },
+                cancellationToken).ConfigureAwait(false);
             return answer.Header.Revision < _position.Next - 1 && options.FromRevision <= answer.Header.Revision;
         }
         catch (KvUnavailableException)
@@ -206,5 +208,7 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
 
     /// <summary>Creates the exception for a refusal, whose text etcd wraps in the watch response: <c>rpc error: code = … desc = …</c>.</summary>
     private KvException Refusal(string text, RpcException? cause) =>
-        connection.Refuse(text[(text.IndexOf(Description, StringComparison.Ordinal) is >= 0 and var at ? at + Description.Length : 0)..], cause, new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto() });
+        connection.Refuse(
+            text[(text.IndexOf(Description, StringComparison.Ordinal) is >= 0 and var at ? at + Description.Length : 0)..], cause,
+            new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto() });
 }

@@ -62,7 +62,9 @@ public sealed class AnswerMemoryTests
         Assert.Equal((5, 0), (_machine.Store.CurrentRevision, _file.Reads));
         var other = new AnswerMemoryTests();
         Assert.Equal(KvError.None, other._machine.Apply(Request(kind)).Error);
-        Assert.Equal(_machine.Publish(4, 1).Kv.Records().Select(static kv => (kv.Revision, kv.Version)), other._machine.Publish(4, 1).Kv.Records().Select(static kv => (kv.Revision, kv.Version)));
+        Assert.Equal(
+            _machine.Publish(4, 1).Kv.Records().Select(static kv => (kv.Revision, kv.Version)),
+            other._machine.Publish(4, 1).Kv.Records().Select(static kv => (kv.Revision, kv.Version)));
     }
 
     [Fact]
@@ -79,7 +81,10 @@ public sealed class AnswerMemoryTests
     public void A_transaction_response_has_all_requested_values()
     {
         var response = Assert.IsType<TxnResponse>(_machine.Apply(Request("txn")).Response);
-        Assert.Equal((3, 1, 2), (response.Responses[0].ResponseRange.Kvs.Count, response.Responses[1].ResponsePut.PrevKv.Version, response.Responses[2].ResponseDeleteRange.PrevKvs.Count));
+        Assert.Equal(
+            (3, 1, 2),
+            (response.Responses[0].ResponseRange.Kvs.Count, response.Responses[1].ResponsePut.PrevKv.Version,
+                response.Responses[2].ResponseDeleteRange.PrevKvs.Count));
     }
 
     private sealed class CountingFile : ValueFile

@@ -65,7 +65,8 @@ public sealed class AuthModelTests
                 var (from, end) = AnyRange(random);
                 var error = root.Auth.FindAccess(new AuthCaller(user, root.Auth.Revision), out var access);
                 var reads = error == KvError.None && access.CanRead(from.Span, end.Span);
-                Assert.True(reads == then.MayRead(user, from, end), $"{where}: {user} reads {from.ToStringUtf8()} to {end.ToStringUtf8()} of an old root: {reads}");
+                Assert.True(
+                    reads == then.MayRead(user, from, end), $"{where}: {user} reads {from.ToStringUtf8()} to {end.ToStringUtf8()} of an old root: {reads}");
             }
         }
 
@@ -103,7 +104,14 @@ public sealed class AuthModelTests
             6 or 7 or 8 => new() { AuthUserGrantRole = new AuthUserGrantRoleRequest { User = user, Role = role } },
             9 => new() { AuthUserRevokeRole = new AuthUserRevokeRoleRequest { Name = user, Role = role } },
             10 => new() { AuthRoleRevokePermission = new AuthRoleRevokePermissionRequest { Role = role, Key = key, RangeEnd = end } },
-            _ => new() { AuthRoleGrantPermission = new AuthRoleGrantPermissionRequest { Name = role, Perm = new Permission { Key = key, RangeEnd = end, PermType = (Permission.Types.Type)random.Next(3) } } },
+            _ => new()
+            {
+                AuthRoleGrantPermission = new AuthRoleGrantPermissionRequest
+                {
+                    Name = role,
+                    Perm = new Permission { Key = key, RangeEnd = end, PermType = (Permission.Types.Type)random.Next(3) },
+                },
+            },
         };
     }
 
@@ -130,7 +138,8 @@ public sealed class AuthModelTests
                 var txn = new TxnRequest();
                 if (random.Next(3) == 0)
                 {
-                    txn.Compare.Add(new Compare { Key = key, RangeEnd = end, Target = Compare.Types.CompareTarget.Version, Result = Compare.Types.CompareResult.Greater });
+                    txn.Compare.Add(
+                        new Compare { Key = key, RangeEnd = end, Target = Compare.Types.CompareTarget.Version, Result = Compare.Types.CompareResult.Greater });
                 }
 
                 (random.Next(2) == 0 ? txn.Success : txn.Failure).Add(AnyOperation(random, depth + 1));
@@ -220,7 +229,8 @@ public sealed class AuthModelTests
                     return _rolesOf.TryGetValue(change.AuthUserRevokeRole.Name, out var left) && left.Remove(change.AuthUserRevokeRole.Role);
                 case InternalRaftRequest.BodyOneofCase.AuthRoleRevokePermission:
                     var revoked = change.AuthRoleRevokePermission;
-                    return _permissionsOf.TryGetValue(revoked.Role, out var some) && some.RemoveAll(one => one.Key == revoked.Key && one.RangeEnd == revoked.RangeEnd) > 0;
+                    return _permissionsOf.TryGetValue(revoked.Role, out var some)
+                        && some.RemoveAll(one => one.Key == revoked.Key && one.RangeEnd == revoked.RangeEnd) > 0;
                 default:
                     var permitted = change.AuthRoleGrantPermission;
                     if (!_permissionsOf.TryGetValue(permitted.Name, out var all))
@@ -311,7 +321,8 @@ public sealed class AuthModelTests
         private bool MayWrite(string user, string key) => Has(user, key, Permission.Types.Type.Write);
 
         private bool Has(string user, string key, Permission.Types.Type type) => _rolesOf.TryGetValue(user, out var roles)
-            && roles.SelectMany(role => _permissionsOf[role]).Any(one => (one.PermType == type || one.PermType == Permission.Types.Type.Readwrite) && Selected(one.Key, one.RangeEnd).Contains(key));
+            && roles.SelectMany(role => _permissionsOf[role])
+                .Any(one => (one.PermType == type || one.PermType == Permission.Types.Type.Readwrite) && Selected(one.Key, one.RangeEnd).Contains(key));
 
         private static IEnumerable<string> Selected(ByteString key, ByteString end) =>
             _keys.Where(one => new KeyRange(key.ToByteArray(), end.ToByteArray()).Contains(ByteString.CopyFromUtf8(one).Span));

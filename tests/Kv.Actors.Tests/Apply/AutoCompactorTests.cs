@@ -9,7 +9,8 @@ public class AutoCompactorTests
     private static readonly MonotonicTime _start = new(1_000_000_000);
 
     /// <summary>Runs a compactor for <paramref name="minutes"/>; the revision is the minute. Returns (minute, target) of each compaction.</summary>
-    private static List<(int Minute, long Target)> Run(AutoCompactor compactor, int minutes, Func<int, bool>? succeeds = null, Func<int, long>? revisionAt = null)
+    private static List<(int Minute, long Target)> Run(
+        AutoCompactor compactor, int minutes, Func<int, bool>? succeeds = null, Func<int, long>? revisionAt = null)
     {
         var done = new List<(int, long)>();
         for (var minute = 0; minute <= minutes; minute++)

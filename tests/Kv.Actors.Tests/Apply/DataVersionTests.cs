@@ -10,7 +10,8 @@ namespace Kv.Actors.Tests.Apply;
 public class DataVersionTests
 {
     private static MemberSet Members(params int[] versions) => versions.Index().Aggregate(
-        MemberSet.Empty, static (set, at) => set.With(new ClusterMember(new NodeId((ulong)at.Index + 1), "", [], [], IsLearner: false) { DataVersion = at.Item }));
+        MemberSet.Empty,
+        static (set, at) => set.With(new ClusterMember(new NodeId((ulong)at.Index + 1), "", [], [], IsLearner: false) { DataVersion = at.Item }));
 
     [Theory]
     [InlineData(1, new[] { 1, 1, 1 }, 1)]

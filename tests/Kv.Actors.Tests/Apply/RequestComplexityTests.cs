@@ -40,7 +40,8 @@ public sealed class RequestComplexityTests
     [InlineData("0a0228010a00", true)]
     [InlineData("0a001200", true)]
     [InlineData("0a003a00", false)]
-    public void A_message_of_a_watch_stream_has_one_request(string watch, bool isExcessive) => Assert.Equal(isExcessive, RequestComplexity.IsWatchExcessive(Convert.FromHexString(watch)));
+    public void A_message_of_a_watch_stream_has_one_request(string watch, bool isExcessive) =>
+        Assert.Equal(isExcessive, RequestComplexity.IsWatchExcessive(Convert.FromHexString(watch)));
 
     [Fact]
     public void Transactions_too_deep_for_protobuf_are_refused_without_descending_into_them()

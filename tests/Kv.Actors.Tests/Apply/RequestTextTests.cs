@@ -12,19 +12,34 @@ public class RequestTextTests
     [Fact]
     public void A_request_is_described_as_in_etcd()
     {
-        Assert.Equal("""header:<ID:7 > put:<key:"k1" value_size:2 >""", Describe(new InternalRaftRequest { Put = new PutRequest { Key = Text("k1"), Value = Text("v1") } }));
+        Assert.Equal(
+            """header:<ID:7 > put:<key:"k1" value_size:2 >""",
+            Describe(new InternalRaftRequest { Put = new PutRequest { Key = Text("k1"), Value = Text("v1") } }));
         Assert.Equal("header:<ID:7 > compaction:<revision:30 > ", Describe(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = 30 } }));
         Assert.Equal(
             "header:<ID:7 > alarm:<action:ACTIVATE memberID:5 alarm:NOSPACE > ",
-            Describe(new InternalRaftRequest { Alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, MemberID = 5, Alarm = AlarmType.Nospace } }));
-        Assert.Equal("""header:<ID:7 > delete_range:<key:"k1" range_end:"k2" prev_kv:true > """, Describe(new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text("k1"), RangeEnd = Text("k2"), PrevKv = true } }));
+            Describe(
+                new InternalRaftRequest
+                {
+                    Alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, MemberID = 5, Alarm = AlarmType.Nospace },
+                }));
+        Assert.Equal(
+            """header:<ID:7 > delete_range:<key:"k1" range_end:"k2" prev_kv:true > """,
+            Describe(new InternalRaftRequest { DeleteRange = new DeleteRangeRequest { Key = Text("k1"), RangeEnd = Text("k2"), PrevKv = true } }));
         var inner = new TxnRequest { Success = { new RequestOp { RequestPut = new PutRequest { Key = Text("e"), Value = Text("b") } } } };
         var txn = new TxnRequest
         {
             Compare =
             {
                 new Compare { Key = Text("k1"), Version = 0 },
-                new Compare { Result = Compare.Types.CompareResult.NotEqual, Target = Compare.Types.CompareTarget.Create, Key = Text("k1"), RangeEnd = Text("k2"), CreateRevision = 3 },
+                new Compare
+                {
+                    Result = Compare.Types.CompareResult.NotEqual,
+                    Target = Compare.Types.CompareTarget.Create,
+                    Key = Text("k1"),
+                    RangeEnd = Text("k2"),
+                    CreateRevision = 3,
+                },
                 new Compare { Target = Compare.Types.CompareTarget.Value, Key = Text("k1"), RangeEnd = Text("k2"), Value = Text("x") },
             },
             Success =
@@ -33,7 +48,11 @@ public class RequestTextTests
                 new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Text("x"), RangeEnd = Text("z") } },
                 new RequestOp { RequestPut = new PutRequest { Key = Text("c"), Value = Text("b"), PrevKv = true } },
             },
-            Failure = { new RequestOp { RequestRange = new RangeRequest { Key = Text("k1"), RangeEnd = Text("k2"), Limit = 3 } }, new RequestOp { RequestTxn = inner } },
+            Failure =
+            {
+                new RequestOp { RequestRange = new RangeRequest { Key = Text("k1"), RangeEnd = Text("k2"), Limit = 3 } },
+                new RequestOp { RequestTxn = inner },
+            },
         };
         Assert.Equal(
             """header:<ID:7 > txn:<compare:<key:"k1" version:0  result:NOT_EQUAL target:CREATE key:"k1" create_revision:3 range_end:"k2"  target:VALUE key:"k1" value_size:1 range_end:"k2" > """
@@ -45,9 +64,12 @@ public class RequestTextTests
     [Fact]
     public void The_text_has_no_values_or_passwords_and_a_bounded_length()
     {
-        Assert.Equal("header:<ID:7 > auth_user_add:<>", Describe(new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "peter", Password = "secret" } }));
+        Assert.Equal(
+            "header:<ID:7 > auth_user_add:<>",
+            Describe(new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "peter", Password = "secret" } }));
         var many = new TxnRequest();
-        many.Success.AddRange(Enumerable.Range(0, 10_000).Select(static i => new RequestOp { RequestPut = new PutRequest { Key = Text($"key {i}"), Value = Text("secret") } }));
+        many.Success.AddRange(
+            Enumerable.Range(0, 10_000).Select(static i => new RequestOp { RequestPut = new PutRequest { Key = Text($"key {i}"), Value = Text("secret") } }));
         var text = Describe(new InternalRaftRequest { Txn = many });
         Assert.InRange(text.Length, RequestText.MaxLength, RequestText.MaxLength + 1);
         Assert.DoesNotContain("secret", text, StringComparison.Ordinal);

@@ -14,7 +14,8 @@ public sealed class RequestValidationTests
 
     private static RequestOp Del(string key, string end = "") => new() { RequestDeleteRange = new DeleteRangeRequest { Key = B(key), RangeEnd = B(end) } };
 
-    private static RequestOp Get(string key, bool serializable = false) => new() { RequestRange = new RangeRequest { Key = B(key), Serializable = serializable } };
+    private static RequestOp Get(string key, bool serializable = false) =>
+        new() { RequestRange = new RangeRequest { Key = B(key), Serializable = serializable } };
 
     private static RequestOp Nest(RequestOp[] success, params RequestOp[] failure) => new() { RequestTxn = Txn(success, failure) };
 
@@ -96,7 +97,9 @@ public sealed class RequestValidationTests
         Assert.Equal(KvError.EmptyKey, RequestValidation.CheckTxn(Txn([], Del(""))));
         Assert.Equal(KvError.EmptyKey, RequestValidation.CheckTxn(Txn([Nest([Get("")])])));
         Assert.Equal(KvError.KeyNotFound, RequestValidation.CheckTxn(Txn([new RequestOp()])));
-        Assert.Equal(KvError.ValueProvided, RequestValidation.CheckTxn(Txn([new RequestOp { RequestPut = new PutRequest { Key = B("k"), Value = B("v"), IgnoreValue = true } }])));
+        Assert.Equal(
+            KvError.ValueProvided,
+            RequestValidation.CheckTxn(Txn([new RequestOp { RequestPut = new PutRequest { Key = B("k"), Value = B("v"), IgnoreValue = true } }])));
         Assert.Equal(KvError.LeaseProvided, RequestValidation.CheckPut(new PutRequest { Key = B("k"), Lease = 1, IgnoreLease = true }));
         Assert.Equal(KvError.None, RequestValidation.CheckPut(new PutRequest { Key = B("k"), IgnoreLease = true, IgnoreValue = true }));
     }
@@ -107,18 +110,20 @@ public sealed class RequestValidationTests
     [InlineData(3, 0, KvError.InvalidSortOption)]
     [InlineData(0, 5, KvError.InvalidSortOption)]
     [InlineData(-1, 0, KvError.InvalidSortOption)]
-    public void Undefined_sort_numbers_are_refused(int order, int target, KvError expected) => Assert.Equal(expected, RequestValidation.CheckRange(new RangeRequest
-    {
-        Key = B("k"),
-        SortOrder = (RangeRequest.Types.SortOrder)order,
-        SortTarget = (RangeRequest.Types.SortTarget)target,
-    }));
+    public void Undefined_sort_numbers_are_refused(int order, int target, KvError expected) =>
+        Assert.Equal(expected, RequestValidation.CheckRange(new RangeRequest
+        {
+            Key = B("k"),
+            SortOrder = (RangeRequest.Types.SortOrder)order,
+            SortTarget = (RangeRequest.Types.SortTarget)target,
+        }));
 
     [Fact]
     public void A_range_stream_refuses_descending_order_and_revision_filters()
     {
         Assert.Equal(KvError.None, RequestValidation.CheckRangeStream(new RangeRequest { Key = B("k"), SortOrder = RangeRequest.Types.SortOrder.Ascend }));
-        Assert.Equal(KvError.RangeStreamSort, RequestValidation.CheckRangeStream(new RangeRequest { Key = B("k"), SortOrder = RangeRequest.Types.SortOrder.Descend }));
+        Assert.Equal(
+            KvError.RangeStreamSort, RequestValidation.CheckRangeStream(new RangeRequest { Key = B("k"), SortOrder = RangeRequest.Types.SortOrder.Descend }));
         Assert.Equal(KvError.RangeStreamFilter, RequestValidation.CheckRangeStream(new RangeRequest { Key = B("k"), MinModRevision = 1 }));
     }
 

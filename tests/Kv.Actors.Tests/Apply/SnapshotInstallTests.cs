@@ -58,7 +58,10 @@ public sealed class SnapshotInstallTests : PatientTestKit
         Assert.Equal(["k"], _roots.Current.LeaseKeys.KeysOf(new LeaseId(7)).Select(System.Text.Encoding.UTF8.GetString));
         Assert.Equal(("twenty", 20ul), (TestRequests.Value(_roots.Current, "k"), _roots.Current.AppliedIndex));
         Assert.Null(TestRequests.Value(_roots.Current, "behind"));     // of a history that the second snapshot replaced
-        foreach (var told in (Type[])[typeof(WatchHubCommand.Applied), typeof(WatchHubCommand.Replaced), typeof(WatchHubCommand.Applied), typeof(WatchHubCommand.Replaced)])
+        foreach (var told in (Type[])
+        [
+            typeof(WatchHubCommand.Applied), typeof(WatchHubCommand.Replaced), typeof(WatchHubCommand.Applied), typeof(WatchHubCommand.Replaced),
+        ])
         {
             Assert.IsType(told, await hub.NextAsync<WatchHubCommand>());
         }
@@ -189,7 +192,11 @@ public sealed class SnapshotInstallTests : PatientTestKit
         if (member is not null)
         {
             machine.Apply(new ConfChange(ConfChangeType.AddNode, member.Id.Value, member.ToJson()).AsV2());
-            machine.Apply(new InternalRaftRequest { MemberAttributes = new MemberAttributes { MemberId = member.Id.Value, Name = member.Name, ClientUrls = { member.ClientUrls } } });
+            machine.Apply(
+                new InternalRaftRequest
+                {
+                    MemberAttributes = new MemberAttributes { MemberId = member.Id.Value, Name = member.Name, ClientUrls = { member.ClientUrls } },
+                });
         }
 
         machine.Apply(TestRequests.Grant(7, 100));
@@ -201,7 +208,8 @@ public sealed class SnapshotInstallTests : PatientTestKit
         return meta;
     }
 
-    private static StoreCommand.Apply Apply(ulong index, string key, string value) => new(new LogSlice(TestRequests.Entry(index, TestRequests.Put(key, value))), 1);
+    private static StoreCommand.Apply Apply(ulong index, string key, string value) =>
+        new(new LogSlice(TestRequests.Entry(index, TestRequests.Put(key, value))), 1);
 
     private Proposal<EmptyResponse> Told(string clientUrl) => Wait<EmptyResponse>(
         new InternalRaftRequest { MemberAttributes = new MemberAttributes { MemberId = _self.Value, Name = "one", ClientUrls = { clientUrl } } });
@@ -236,7 +244,9 @@ public sealed class SnapshotInstallTests : PatientTestKit
     {
         const int ChunkBytes = 4096;
         var (two, id) = (new NodeId(2), new byte[] { 1, 2, 3 });
-        var (body, tail) = (bytes.AsMemory()[SnapshotFile.HeadBytes..^SnapshotFile.ChecksumBytes], (byte[])[.. bytes[..SnapshotFile.HeadBytes], .. bytes[^SnapshotFile.ChecksumBytes..]]);
+        var (body, tail) = (
+            bytes.AsMemory()[SnapshotFile.HeadBytes..^SnapshotFile.ChecksumBytes],
+            (byte[])[.. bytes[..SnapshotFile.HeadBytes], .. bytes[^SnapshotFile.ChecksumBytes..]]);
         var member = new MemberState(new NodeStatus(_self, new ClusterId(9)), _roots, _waiting, new PeerConnectivity(), new ReceivedSnapshots(disk, Snapshots));
         var shared = new SharedServices(new FakeTimeProvider(), BackgroundExecutor.Threads, new NodeMetrics(new MetricsRegistry()));
         var setup = new PeersSetup(member, shared, new PeerLimits()) { Forwards = new ForwardSequence(new Incarnation(7)) };

@@ -216,7 +216,8 @@ public class StateMachineTests
         var meta = new SnapshotMeta(401, 3, root.ConfState);
         var disk = new SimDisk(seed);
         var path = CheckpointFile.Write(
-            disk, "/snap", new CheckpointInfo("raft", 1, 1), new NodeCheckpoint(root, new RaftEvent.Checkpoint(meta, new HardState(3, 1, 401), default)).WriteTo);
+            disk, "/snap", new CheckpointInfo("raft", 1, 1),
+            new NodeCheckpoint(root, new RaftEvent.Checkpoint(meta, new HardState(3, 1, 401), default)).WriteTo);
         var restored = New();
         using (var checkpoint = CheckpointFile.Open(disk, path))
         {

@@ -112,7 +112,9 @@ public sealed class StoreActorBatchTests : PatientTestKit
         };
         var raft = Sys.ActorOf(Props.Create(() => new Raft(hear)).WithDispatcher("one-thread"));
         await raft.Ask<ActorIdentity>(new Identify(null), Patience);       // messages wait elsewhere until it has started
-        store.Tell(new StoreCommand.Apply(new LogSlice([.. Enumerable.Range(1, (int)Entries).Select(static i => Entry((ulong)i, Put("a", $"{i}"), id: 0, term: 1))]), 1), raft);
+        store.Tell(
+            new StoreCommand.Apply(
+                new LogSlice([.. Enumerable.Range(1, (int)Entries).Select(static i => Entry((ulong)i, Put("a", $"{i}"), id: 0, term: 1))]), 1), raft);
         await all.Task.WaitAsync(Patience);
         Assert.All(seen, static one => Assert.Equal(one.Told, one.Applied));
     }
@@ -259,7 +261,8 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Tell(store, term: 1, Put("a", big));
         var refused = Enumerable.Range(0, 3).Select(_ => Waiting<PutResponse>(_waiting, Put("b", big))).ToList();
         Tell(store, refused);
-        Assert.All(await Task.WhenAll(refused.Select(static put => put.Answered)).WaitAsync(Patience), static answer => Assert.Equal(KvError.NoSpace, answer.Error));
+        Assert.All(
+            await Task.WhenAll(refused.Select(static put => put.Answered)).WaitAsync(Patience), static answer => Assert.Equal(KvError.NoSpace, answer.Error));
         await Settled(store);
         Assert.Equal(1, _raised);
         Tell(store, term: 1, Alarm(AlarmRequest.Types.AlarmAction.Activate, AlarmType.Nospace));
@@ -274,7 +277,10 @@ public sealed class StoreActorBatchTests : PatientTestKit
     public async Task Entries_applied_during_log_replay_are_not_divided_into_turns()
     {
         var store = Start(applyTurn: TimeSpan.Zero);
-        store.Tell(new StoreCommand.Apply(new LogSlice([.. Enumerable.Range(0, 10).Select(_ => Entry(++_index, Put("a", "1"), id: 0, term: 1))]), 1) { IsRecovery = true }, _others.Ref);
+        store.Tell(
+            new StoreCommand.Apply(
+                new LogSlice([.. Enumerable.Range(0, 10).Select(_ => Entry(++_index, Put("a", "1"), id: 0, term: 1))]), 1)
+            { IsRecovery = true }, _others.Ref);
         await Settled(store);
         Assert.Equal(10, Assert.Single(Taken().OfType<WatchHubCommand.Applied>()).Changes.Count);
     }
@@ -312,7 +318,9 @@ public sealed class StoreActorBatchTests : PatientTestKit
         Assert.Equal(KvError.Stopped, (await physical.Answered.WaitAsync(Patience)).Error);
     }
 
-    private IActorRef Start(int stepRecords = 1000, TimeSpan pause = default, long quota = 0, TimeSpan? applyTurn = null, string dispatcher = Dispatchers.DefaultDispatcherId, BackgroundExecutor? executor = null,
+    private IActorRef Start(
+        int stepRecords = 1000, TimeSpan pause = default, long quota = 0, TimeSpan? applyTurn = null,
+        string dispatcher = Dispatchers.DefaultDispatcherId, BackgroundExecutor? executor = null,
         IActorRef? lessor = null)
     {
         _machine = new StateMachine(new NodeId(1), quota);

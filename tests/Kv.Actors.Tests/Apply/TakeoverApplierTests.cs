@@ -50,7 +50,10 @@ public sealed class TakeoverApplierTests
         Assert.Equal(KvError.None, Apply(machine, new TakeoverStep { Begin = new TakeoverBegin { SourceCluster = Cluster } }, id: 5));
         Assert.Equal(KvError.TakeoverCopying, machine.Publish(1, 1).Kv.Range(new RangeQuery(KeyRange.All)).Error);
         Assert.All(
-            [Put("a", "1"), Delete("a"), Txn("a", "1"), Grant(1, 60), Revoke(1), Compact(1), new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "u" } }],
+            [
+                Put("a", "1"), Delete("a"), Txn("a", "1"), Grant(1, 60), Revoke(1), Compact(1),
+                new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "u" } },
+            ],
             request => Assert.Equal(KvError.TakeoverFollowing, machine.Apply(request).Error));
         Assert.Equal(KvError.None, machine.Apply(Alarm(AlarmRequest.Types.AlarmAction.Get, AlarmType.None)).Error);
     }
@@ -102,7 +105,12 @@ public sealed class TakeoverApplierTests
     {
         var (machine, user) = (New(), new User { Name = Text("root"), Roles = { "root" }, Password = Text("hash") });
         Apply(machine, new TakeoverStep { Begin = new TakeoverBegin { SourceCluster = Cluster } }, id: 5);
-        Apply(machine, new TakeoverStep { Copied = new TakeoverCopied { Copy = 5, CompactRevision = -1, Users = new TakeoverUsers { Enabled = true, Revision = 3, Users = { user } } } });
+        Apply(
+            machine,
+            new TakeoverStep
+            {
+                Copied = new TakeoverCopied { Copy = 5, CompactRevision = -1, Users = new TakeoverUsers { Enabled = true, Revision = 3, Users = { user } } },
+            });
         var login = machine.Auth.Users["root"].Login;
         Apply(machine, new TakeoverStep { Users = new TakeoverUsers { Enabled = true, Revision = 4, Users = { user } } });
         Assert.Equal(4ul, machine.Auth.Revision);
@@ -116,7 +124,9 @@ public sealed class TakeoverApplierTests
 
     /// <summary>Applies a step as it is read back from the log.</summary>
     private static KvError Apply(StateMachine machine, TakeoverStep step, ulong id = 1) =>
-        machine.Apply(InternalRaftRequest.Parser.ParseFrom(new InternalRaftRequest { Header = new RequestHeader { Id = id, Internal = true }, Takeover = step }.ToByteArray())).Error;
+        machine.Apply(
+            InternalRaftRequest.Parser.ParseFrom(
+                new InternalRaftRequest { Header = new RequestHeader { Id = id, Internal = true }, Takeover = step }.ToByteArray())).Error;
 
     /// <summary>One random history: clients of the source write, the copier runs, and every possible failure occurs.</summary>
     private sealed class Run(int seed)
@@ -221,7 +231,9 @@ public sealed class TakeoverApplierTests
             Send(new TakeoverStep { Switch = new TakeoverSwitch() });
             Send(new TakeoverStep { Compaction = new TakeoverCompaction { Revision = theirs.Kv.CompactRevision } });
             Assert.Equal(KvError.None, Send(TakeoverSteps.Users(snapshot, withPermissions: true)));
-            Assert.All(TakeoverSteps.Leases([.. metadata.Leases.Select(static lease => lease with { RemainingSeconds = 7 })]), step => Assert.Equal(KvError.None, Send(step)));
+            Assert.All(
+                TakeoverSteps.Leases([.. metadata.Leases.Select(static lease => lease with { RemainingSeconds = 7 })]),
+                step => Assert.Equal(KvError.None, Send(step)));
             Assert.Equal(KvError.TakeoverOutOfStep, Send(new TakeoverStep { End = new TakeoverEnd { Revision = theirs.Kv.CurrentRevision + 1 } }));
             Assert.Equal(KvError.None, Send(new TakeoverStep { End = new TakeoverEnd { Revision = theirs.Kv.CurrentRevision } }));
             Assert.Equal(TakeoverPhase.Done, Root(_ours).Takeover.Phase);

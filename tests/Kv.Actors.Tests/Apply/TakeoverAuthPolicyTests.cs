@@ -35,10 +35,12 @@ public sealed class TakeoverAuthPolicyTests
 
     /// <summary>The source was updated during the takeover. Its revision is unchanged, so the permissions would be lost.</summary>
     [Fact]
-    public void Omitted_permissions_always_come_with_the_last_copy() => Assert.True(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false), 9, isLast: true));
+    public void Omitted_permissions_always_come_with_the_last_copy() =>
+        Assert.True(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false), 9, isLast: true));
 
     [Fact]
-    public void Without_auth_roles_keep_their_permissions() => Assert.False(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false, isEnabled: false), null, isLast: false));
+    public void Without_auth_roles_keep_their_permissions() =>
+        Assert.False(TakeoverAuthPolicy.IsCopyDue(Copied(withPermissions: false, isEnabled: false), null, isLast: false));
 
     private static bool ReadsAsAlice(AuthState state) => state.FindAccess("alice", out var access) == KvError.None && access.CanRead("app/a"u8);
 
@@ -49,7 +51,11 @@ public sealed class TakeoverAuthPolicyTests
             isEnabled,
             9,
             [new User { Name = Text("root"), Roles = { "root" } }, new User { Name = Text("alice"), Roles = { "app" } }],
-            [new Role { Name = Text("app"), KeyPermission = { new Permission { Key = Text("app/"), RangeEnd = Text("app0"), PermType = Permission.Types.Type.Read } } }]);
+            [new Role
+            {
+                Name = Text("app"),
+                KeyPermission = { new Permission { Key = Text("app/"), RangeEnd = Text("app0"), PermType = Permission.Types.Type.Read } },
+            }]);
         var (root, snapshot) = (new StateMachine(new NodeId(1), quotaBytes: 0).Publish(1, 1) with { Auth = theirs }, new MemoryBuckets());
         EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), snapshot);
         var users = TakeoverSteps.Users(snapshot, withPermissions).Users;

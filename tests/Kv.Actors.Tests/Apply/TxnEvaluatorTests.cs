@@ -126,7 +126,14 @@ public sealed class TxnEvaluatorTests
         var inner = new TxnRequest { Success = { new RequestOp() { RequestRange = all } } };
         if (how == "compare")
         {
-            inner.Compare.Add(new Compare { Key = all.Key, RangeEnd = all.RangeEnd, Target = Compare.Types.CompareTarget.Version, Result = Compare.Types.CompareResult.Greater });
+            inner.Compare.Add(
+                new Compare
+                {
+                    Key = all.Key,
+                    RangeEnd = all.RangeEnd,
+                    Target = Compare.Types.CompareTarget.Version,
+                    Result = Compare.Types.CompareResult.Greater,
+                });
         }
         else if (how == "delete")
         {
@@ -145,7 +152,8 @@ public sealed class TxnEvaluatorTests
     {
         Run([.. Enumerable.Range(0, 1000).Select(static i => Put($"k{i:000}"))]);
         var all = new RequestOp { RequestRange = new RangeRequest { Key = B("k"), RangeEnd = B("l") } };
-        var parts = Enumerable.Range(0, 100).Select(static i => new RequestOp { RequestRange = new RangeRequest { Key = B($"k{i:00}"), RangeEnd = B($"k{i:00}:") } });
+        var parts = Enumerable.Range(0, 100)
+            .Select(static i => new RequestOp { RequestRange = new RangeRequest { Key = B($"k{i:00}"), RangeEnd = B($"k{i:00}:") } });
         Assert.Equal(5000, Run([.. parts, all, all, all, all]).Value!.Responses.Sum(static one => one.ResponseRange.Kvs.Count));
     }
 

@@ -41,7 +41,10 @@ public sealed class WriteAdmissionTests
         }
 
         var put = Put(key, new string('x', bytes));
-        var txn = new InternalRaftRequest { Txn = new TxnRequest { Success = { new RequestOp { RequestTxn = new TxnRequest { Success = { new RequestOp { RequestPut = put.Put } } } } } } };
+        var txn = new InternalRaftRequest
+        {
+            Txn = new TxnRequest { Success = { new RequestOp { RequestTxn = new TxnRequest { Success = { new RequestOp { RequestPut = put.Put } } } } } },
+        };
         Assert.Equal(isOver, WriteAdmission.IsOverEventQuota(WriteCost.Of(put), _machine.Store.Stats, 100_000));
         Assert.Equal(isOver, WriteAdmission.IsOverEventQuota(WriteCost.Of(txn), _machine.Store.Stats, 100_000));
     }

@@ -111,7 +111,8 @@ internal static class AuthStates
     public static AuthState AddRole(this AuthState state, string name) => AuthChanges.Apply(state, new AuthRoleAddRequest { Name = name }).Value!;
 
     public static AuthState Permit(this AuthState state, string role, string key, string end = "", Permission.Types.Type type = Permission.Types.Type.Read) =>
-        AuthChanges.Apply(state, new AuthRoleGrantPermissionRequest { Name = role, Perm = new Permission { Key = B(key), RangeEnd = B(end), PermType = type } }).Value!;
+        AuthChanges.Apply(
+            state, new AuthRoleGrantPermissionRequest { Name = role, Perm = new Permission { Key = B(key), RangeEnd = B(end), PermType = type } }).Value!;
 
     /// <summary>Auth on, with an administrator "root" and a user "a" of a role "r", which has no permissions yet.</summary>
     public static AuthState Enabled() =>

@@ -17,7 +17,8 @@ public sealed class RequestAccessTests
     private static readonly AuthState _state = Enabled()
         .Permit("r", "r", "s").Permit("r", "w", "x", Permission.Types.Type.Write).Permit("r", "b", "c", Permission.Types.Type.Readwrite);
 
-    private static bool Keys(LeaseId lease, KeyAccess access) => lease.Value switch { 1 => access.CanWrite("w1"u8), 2 => access.CanWrite("other"u8), _ => true };
+    private static bool Keys(LeaseId lease, KeyAccess access) =>
+        lease.Value switch { 1 => access.CanWrite("w1"u8), 2 => access.CanWrite("other"u8), _ => true };
 
     private static KvError Check(InternalRaftRequest request, string user = "a", ulong? revision = null)
     {
@@ -25,7 +26,8 @@ public sealed class RequestAccessTests
         return RequestAccess.Check(_state, request, Keys);
     }
 
-    private static RequestOp Put(string key, bool prevKv = false, long lease = 0) => new() { RequestPut = new PutRequest { Key = B(key), PrevKv = prevKv, Lease = lease } };
+    private static RequestOp Put(string key, bool prevKv = false, long lease = 0) =>
+        new() { RequestPut = new PutRequest { Key = B(key), PrevKv = prevKv, Lease = lease } };
 
     private static RequestOp Get(string key, string end = "") => new() { RequestRange = new RangeRequest { Key = B(key), RangeEnd = B(end) } };
 
@@ -78,7 +80,9 @@ public sealed class RequestAccessTests
         var secret = new TxnRequest { Compare = { new Compare { Key = B("secret") } } };
         Assert.Equal(KvError.PermissionDenied, Check(new InternalRaftRequest { Txn = secret }));
         Assert.Equal(KvError.PermissionDenied, Check(new InternalRaftRequest { Txn = new TxnRequest { Success = { new RequestOp { RequestTxn = secret } } } }));
-        Assert.Equal(KvError.PermissionDenied, Check(new InternalRaftRequest { Txn = new TxnRequest { Compare = { new Compare { Key = B("r"), RangeEnd = B("t") } } } }));
+        Assert.Equal(
+            KvError.PermissionDenied,
+            Check(new InternalRaftRequest { Txn = new TxnRequest { Compare = { new Compare { Key = B("r"), RangeEnd = B("t") } } } }));
         Assert.Equal(KvError.None, Check(new InternalRaftRequest { Txn = new TxnRequest { Compare = { new Compare { Key = B("r"), RangeEnd = B("s") } } } }));
     }
 

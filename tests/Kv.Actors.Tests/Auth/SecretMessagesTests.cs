@@ -17,7 +17,8 @@ public sealed class SecretMessagesTests
     {
         var secretive = new[] { AuthReflection.Descriptor, RpcReflection.Descriptor, InternalReflection.Descriptor }
             .SelectMany(static file => file.MessageTypes)
-            .Where(static type => type.Fields.InFieldNumberOrder().Any(static field => field.Name is "password" or "hashedPassword" or "token" or "secret_hash"))
+            .Where(static type =>
+                type.Fields.InFieldNumberOrder().Any(static field => field.Name is "password" or "hashedPassword" or "token" or "secret_hash"))
             .ToList();
         Assert.True(secretive.Count >= 6, $"{secretive.Count} messages with secrets");
         Assert.All(secretive, static type => Assert.DoesNotContain(Secret, Filled(type).ToString()!, StringComparison.Ordinal));

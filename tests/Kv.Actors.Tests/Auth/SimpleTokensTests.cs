@@ -67,7 +67,8 @@ public sealed class SimpleTokensTests
         }
 
         Assert.Equal(SimpleTokens.MaxOfUser + 1, _tokens.Count);
-        Assert.Equal(("root", null, "a"), (_tokens.FindUser("x.1", state, At(0)), _tokens.FindUser("x.2", state, At(0)), _tokens.FindUser("x.3", state, At(0))));
+        Assert.Equal(
+            ("root", null, "a"), (_tokens.FindUser("x.1", state, At(0)), _tokens.FindUser("x.2", state, At(0)), _tokens.FindUser("x.3", state, At(0))));
     }
 
     [Fact]

@@ -38,7 +38,8 @@ public sealed class RestoreTests : IDisposable
             Assert.All(files, file =>
             {
                 var restored = RestoredBackup.Read(
-                    PhysicalDisk.Instance, RestorePlan.Create(PhysicalDisk.Instance, node.Settings with { RestoreFrom = file }, null), LineageOrigin.Restore, [], null, TimeProvider.System);
+                    PhysicalDisk.Instance, RestorePlan.Create(PhysicalDisk.Instance, node.Settings with { RestoreFrom = file }, null),
+                    LineageOrigin.Restore, [], null, TimeProvider.System);
                 Assert.Equal(before.Take((int)restored.Revision - 1), Records(restored.Root.Kv));         // each revision is one record here
             });
         }
@@ -58,7 +59,8 @@ public sealed class RestoreTests : IDisposable
 
         // A member that has lost only its identity keeps its data, regardless of leftover flags.
         File.Delete(Path.Combine(_folder, "new", "member", "kvactors-member"));
-        await Assert.ThrowsAnyAsync<IOException>(() => KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""));
+        await Assert.ThrowsAnyAsync<IOException>(() =>
+            KvNodeTests.StartAsync(Path.Combine(_folder, "new"), $"{setting}\nkv.cluster.restore-from = \"{backups}\""));
         Assert.Empty(Directory.GetFiles(Path.Combine(_folder, "new", "member", "snap"), "*.broken"));
     }
 
@@ -66,14 +68,16 @@ public sealed class RestoreTests : IDisposable
     public async Task Three_members_start_from_one_file()
     {
         var backups = Directory.CreateDirectory(Path.Combine(_folder, "backups")).FullName;
-        await using (var old = await TestCluster.BootstrapAsync(hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
+        await using (var old = await TestCluster.BootstrapAsync(
+            hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
         {
             await old.PutAsync(await old.LeaderAsync(), "kept", "yes");
             await UntilAsync(() => Directory.GetFiles(backups, "*-2.db").Length > 0);
         }
 
         var file = Directory.GetFiles(backups, "*-2.db")[0];
-        await using var restored = await TestCluster.BootstrapAsync(hocon: $"kv.cluster {{ restore-from = \"{file}\", restore-bump-revision = off }}", names: ["a", "b", "c"]);
+        await using var restored = await TestCluster.BootstrapAsync(
+            hocon: $"kv.cluster {{ restore-from = \"{file}\", restore-bump-revision = off }}", names: ["a", "b", "c"]);
         Assert.Equal(3, await restored.PutAsync(await restored.LeaderAsync(), "more", "1"));
         Assert.All(restored.Nodes.Values, static node => Assert.Equal(3, node.PublishedState.Current.Members.Count));
     }
@@ -104,15 +108,22 @@ public sealed class RestoreTests : IDisposable
     {
         var file = Path.Combine(_folder, "backup.db");
         await File.WriteAllBytesAsync(file, new byte[8224], TestContext.Current.CancellationToken);
-        foreach (var (from, reason) in ((string, string)[])[(file, "it is damaged"), (Path.Combine(_folder, "nowhere"), "does not exist"), (_folder, "has no file that kv.backup has written")])
+        foreach (var (from, reason) in ((string, string)[])
+        [
+            (file, "it is damaged"), (Path.Combine(_folder, "nowhere"), "does not exist"), (_folder, "has no file that kv.backup has written"),
+        ])
         {
-            var refused = await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync(Path.Combine(_folder, "data"), $"kv.cluster.restore-from = \"{from}\""));
+            var refused = await Assert.ThrowsAsync<InvalidDataException>(() =>
+                KvNodeTests.StartAsync(Path.Combine(_folder, "data"), $"kv.cluster.restore-from = \"{from}\""));
             Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
         }
     }
 
     private static List<string> Records(MvccRoot root) =>
-        [.. root.Records().Select(static record => $"{record.Revision} {Convert.ToHexString(record.Key)}={Convert.ToHexString(record.ReadValue().Span)} {record.Version} {record.CreateRevision} {record.Lease}")];
+        [.. root.Records()
+            .Select(static record =>
+                $"{record.Revision} {Convert.ToHexString(record.Key)}={Convert.ToHexString(record.ReadValue().Span)} {record.Version} "
+                + $"{record.CreateRevision} {record.Lease}")];
 
     private static async Task UntilAsync(Func<bool> isSo)
     {

@@ -47,7 +47,11 @@ public sealed class CopiedDirectoryTests : IDisposable
         Begin(data, isFirst: true);
         var identity = PhysicalDisk.Instance.IdentityOf($"{data}/member/kvactors-run");
 
-        foreach (var harmless in (string[])["true", "chown -R $(id -u):$(id -g) data", "chmod -R g+r data", "mv data moved && mv moved data", "cat data/member/kvactors-run", "cp -a data copy", "touch data/member/lock"])
+        foreach (var harmless in (string[])
+        [
+            "true", "chown -R $(id -u):$(id -g) data", "chmod -R g+r data", "mv data moved && mv moved data",
+            "cat data/member/kvactors-run", "cp -a data copy", "touch data/member/lock",
+        ])
         {
             await ShellAsync(folder, harmless);
             Assert.True(Begin(data) is null, $"{harmless}: {Begin(data)}");

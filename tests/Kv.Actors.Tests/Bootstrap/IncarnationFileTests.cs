@@ -58,7 +58,9 @@ public sealed class IncarnationFileTests
         using (var directory = DataDirectory.Open(disk, "/data"))
         {
             var file = IncarnationFile.Begin(disk, directory, isFirst: true, _clock, BackgroundExecutor.Threads, out var record);
-            await Task.WhenAll(Enumerable.Range(1, 20).Select(number => file.SaveAsync(record = record with { Peers = record.Peers.SetItem(2, [(ulong)number]) }))).WaitAsync(TimeSpan.FromSeconds(20));
+            await Task.WhenAll(
+                Enumerable.Range(1, 20).Select(number => file.SaveAsync(record = record with { Peers = record.Peers.SetItem(2, [(ulong)number]) })))
+                .WaitAsync(TimeSpan.FromSeconds(20));
         }
 
         disk.Crash(keepNothing: true);

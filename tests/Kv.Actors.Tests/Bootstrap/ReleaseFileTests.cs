@@ -27,6 +27,8 @@ public class ReleaseFileTests
         ReleaseFile.Check(_disk, "data");
         ReleaseFile.Write(_disk, "data", DataVersion.Latest);
         ReleaseFile.Check(_disk, "data");
-        Assert.Equal($"{DataVersion.Latest} {DataVersion.FirstReleaseOf(DataVersion.Latest)}\n", Encoding.UTF8.GetString(SmallFile.Read(_disk, "data/member/kvactors-release")));
+        Assert.Equal(
+            $"{DataVersion.Latest} {DataVersion.FirstReleaseOf(DataVersion.Latest)}\n",
+            Encoding.UTF8.GetString(SmallFile.Read(_disk, "data/member/kvactors-release")));
     }
 }

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Bootstrap;
 
-/// <summary>The start of member a of the cluster a, b, c, built from the phrases of the start-up table. Reveals a fact only when the decision asks for it.</summary>
+/// <summary>
+/// The start of member a of the cluster a, b, c, built from the phrases of the start-up table. Reveals a fact only when the decision asks for it.
+/// </summary>
 internal sealed class StartScenario
 {
     private const string OwnUrl = "http://a:2380";

@@ -45,7 +45,9 @@ public sealed class StorageVerifierTests
         Assert.DoesNotContain('\n', refused.Message);
         if (left < 0)
         {
-            Assert.Contains("a new cluster cannot be forced", (await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync("/data", Forced, disk))).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "a new cluster cannot be forced", (await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync("/data", Forced, disk))).Message,
+                StringComparison.Ordinal);
             return;
         }
 
@@ -148,7 +150,8 @@ public sealed class StorageVerifierTests
             early ??= disk.Copy("/log");
         }
 
-        var segments = disk.Files().Where(static path => path.StartsWith("/log/", StringComparison.Ordinal) && path.EndsWith(".kvwal", StringComparison.Ordinal)).ToArray();
+        var segments = disk.Files()
+            .Where(static path => path.StartsWith("/log/", StringComparison.Ordinal) && path.EndsWith(".kvwal", StringComparison.Ordinal)).ToArray();
         var checkpoints = disk.Files().Where(static path => path.StartsWith("/data/member/snap/", StringComparison.Ordinal)).ToArray();
         Assert.True(segments.Length > 3 && checkpoints.Length == 2);
         string[] gone = accident switch

@@ -24,7 +24,8 @@ public sealed class ClusterFenceTests
     public async Task An_actor_handles_no_message_once_the_lease_may_have_ended_but_can_be_stopped(bool stashes)
     {
         var judge = new MembershipPolicyActorSetup(_ttl, _clock);
-        var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }").WithFallback(ReferenceConfig.ClusterRequirements);
+        var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }")
+            .WithFallback(ReferenceConfig.ClusterRequirements);
         using var system = ActorSystem.Create("fenced", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), judge));
         var handled = new ConcurrentQueue<string>();
         var actor = system.ActorOf(stashes ? Props.Create(() => new Stasher(handled)) : Props.Create(() => new Handler(handled)));
@@ -42,7 +43,8 @@ public sealed class ClusterFenceTests
     public async Task A_suspended_actor_continues_when_the_node_turns_out_to_be_in_no_cluster()
     {
         var judge = new MembershipPolicyActorSetup(_ttl, _clock);
-        var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }").WithFallback(ReferenceConfig.ClusterRequirements);
+        var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }")
+            .WithFallback(ReferenceConfig.ClusterRequirements);
         using var system = ActorSystem.Create("fenced", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), judge));
         var handled = new ConcurrentQueue<string>();
         var actor = system.ActorOf(Props.Create(() => new Handler(handled)));

@@ -73,7 +73,9 @@ public sealed class MembershipPolicyTests
         Assert.IsType<PolicyStep.Wait>(Decide(View(2, self, other), self, other));
         Assert.Equal("b:1", Assert.Single(Assert.IsType<PolicyStep.Down>(Decide(View(3, self), self, other)).Members).Address);
         Assert.IsType<PolicyStep.Confirm>(Decide(View(3, self), self, late));
-        Assert.Equal("c:1", Assert.Single(Assert.IsType<PolicyStep.Down>(_policy.Decide(View(3, self), [Member(self), Member(late)], _start, isCertain: true)).Members).Address);
+        Assert.Equal(
+            "c:1", Assert.Single(
+                Assert.IsType<PolicyStep.Down>(_policy.Decide(View(3, self), [Member(self), Member(late)], _start, isCertain: true)).Members).Address);
     }
 
     [Fact]
@@ -89,11 +91,14 @@ public sealed class MembershipPolicyTests
     [InlineData("shop", "1.5.75", "kv.akka.system")]
     [InlineData("kv", "1.6.1", "1.6.1")]
     public void An_incompatible_node_stays_out_and_says_why(string system, string akka, string named) =>
-        Assert.Contains(named, Assert.IsType<PolicyStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true, System = system, Akka = akka }))).Obstacle, StringComparison.Ordinal);
+        Assert.Contains(
+            named, Assert.IsType<PolicyStep.Wait>(Decide(View(1, Node("b:1", 2) with { IsIn = true, System = system, Akka = akka }))).Obstacle,
+            StringComparison.Ordinal);
 
     [Fact]
     public void A_node_with_another_patch_of_Akka_joins_and_says_so() =>
-        Assert.Contains("1.5.80", Assert.IsType<PolicyStep.Enter>(Decide(View(1, Node("b:1", 2) with { IsIn = true, Akka = "1.5.80" }))).Note, StringComparison.Ordinal);
+        Assert.Contains(
+            "1.5.80", Assert.IsType<PolicyStep.Enter>(Decide(View(1, Node("b:1", 2) with { IsIn = true, Akka = "1.5.80" }))).Note, StringComparison.Ordinal);
 
     [Fact]
     public void Of_two_nodes_that_cannot_reach_each_other_the_later_one_is_evicted()
@@ -115,7 +120,11 @@ public sealed class MembershipPolicyTests
     public void A_node_that_no_other_reaches_is_evicted_even_if_it_came_first()
     {
         _policy.Entered(1);
-        ClusterNode[] nodes = [Node("b:1", 2) with { IsIn = true, Misses = ["a:1", "c:1"] }, _self with { IsIn = true, Misses = ["b:1"] }, Node("c:1", 3) with { IsIn = true, Misses = ["b:1"] }];
+        ClusterNode[] nodes =
+        [
+            Node("b:1", 2) with { IsIn = true, Misses = ["a:1", "c:1"] }, _self with { IsIn = true, Misses = ["b:1"] },
+            Node("c:1", 3) with { IsIn = true, Misses = ["b:1"] },
+        ];
         AkkaMember[] members = [Member(nodes[0]) with { IsReachable = false }, Member(nodes[1]), Member(nodes[2])];
         _policy.Decide(View(9, nodes), members, _start);
         Assert.Equal("b:1", Assert.IsType<PolicyStep.Evict>(_policy.Decide(View(9, nodes), members, _start.Plus(TimeSpan.FromSeconds(10)))).Node.Address);
@@ -147,7 +156,8 @@ public sealed class MembershipPolicyTests
 
     private static AkkaMember Member(ClusterNode node) => new(node.Address, node.Uid, IsReachable: true);
 
-    private static ClusterView View(long revision, params ClusterNode[] nodes) => ClusterView.Of(revision, nodes.Select(static node => (node.Key, (ClusterNode?)node)));
+    private static ClusterView View(long revision, params ClusterNode[] nodes) =>
+        ClusterView.Of(revision, nodes.Select(static node => (node.Key, (ClusterNode?)node)));
 
     private PolicyStep Decide(ClusterView view, params ClusterNode[] members) => _policy.Decide(view, [.. members.Select(Member)], _start);
 }

@@ -151,13 +151,16 @@ internal sealed class SimulatedCluster
 
     private long Write(ClusterWrite write)
     {
-        if ((write.IsFirst && _keys.Count > 0) || write.Unchanged.Any(node => (_keys.TryGetValue(node.Address, out var key) ? key.Node.Modified : 0) != node.Modified) || (write.Lease != 0 && !_expiries.ContainsKey(write.Lease)))
+        if ((write.IsFirst && _keys.Count > 0)
+            || write.Unchanged.Any(node => (_keys.TryGetValue(node.Address, out var key) ? key.Node.Modified : 0) != node.Modified)
+            || (write.Lease != 0 && !_expiries.ContainsKey(write.Lease)))
         {
             return 0;
         }
 
         var exists = _keys.TryGetValue(write.Node.Address, out var old);
-        _keys[write.Node.Address] = (write.Node with { Created = exists ? old.Node.Created : _revision + 1, Modified = _revision + 1 }, write.Lease == 0 ? old.Lease : write.Lease);
+        _keys[write.Node.Address] =
+            (write.Node with { Created = exists ? old.Node.Created : _revision + 1, Modified = _revision + 1 }, write.Lease == 0 ? old.Lease : write.Lease);
         Publish();
         return _revision;
     }
@@ -166,7 +169,9 @@ internal sealed class SimulatedCluster
     {
         foreach (var node in _nodes.Where(static node => node is { Runs: true, Known.Count: > 0 }))
         {
-            foreach (var other in _nodes.Where(other => other is { Runs: true, Known.Count: > 0 } && other != node && !_cut[node.Index, other.Index] && other.Known.Contains(node.Self) && node.Known.Contains(other.Self)))
+            foreach (var other in _nodes.Where(other =>
+                other is { Runs: true, Known.Count: > 0 } && other != node && !_cut[node.Index, other.Index]
+                    && other.Known.Contains(node.Self) && node.Known.Contains(other.Self)))
             {
                 node.Removed.UnionWith(other.Removed);
                 node.Known.UnionWith(other.Known);
@@ -294,7 +299,12 @@ internal sealed class SimulatedCluster
             {
                 case PolicyStep.Enter enter when ReachesStore:
                     _fence.Lease = _lease ??= new Lease(this);
-                    var revision = cluster.Write(new ClusterWrite(enter.Node, _lease.Id) { IsFirst = enter.Through is null, Unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }] });
+                    var revision = cluster.Write(
+                        new ClusterWrite(enter.Node, _lease.Id)
+                        {
+                            IsFirst = enter.Through is null,
+                            Unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }],
+                        });
                     if (revision > 0 && cluster._random.Next(10) > 0)          // the answer may be lost
                     {
                         _policy.Entered(revision);
@@ -307,7 +317,8 @@ internal sealed class SimulatedCluster
                     Known.Add(Self);
                     break;
                 case PolicyStep.Join join:
-                    var through = cluster._nodes.FirstOrDefault(node => join.Through.Contains(node._address) && node.IsUp && node._pausedUntil <= cluster._now && !cluster._cut[index, node.Index]);
+                    var through = cluster._nodes.FirstOrDefault(node =>
+                        join.Through.Contains(node._address) && node.IsUp && node._pausedUntil <= cluster._now && !cluster._cut[index, node.Index]);
                     if (through is not null && cluster._random.Next(3) == 0)
                     {
                         if (through.Removed.Contains(Self))

@@ -41,7 +41,8 @@ public sealed class SingletonSimulationTests
             cluster.Run(20_000, faults: false);
             cluster.RestartAll(keysLeft: seed % 4);
             cluster.Run(20_000, faults: false);
-            Assert.True(cluster.IsWhole && cluster.Singletons.Count == 1 && cluster.Departures == 0, $"seed {seed}: {cluster.Departures} nodes ended\n{cluster.Trace}");
+            Assert.True(
+                cluster.IsWhole && cluster.Singletons.Count == 1 && cluster.Departures == 0, $"seed {seed}: {cluster.Departures} nodes ended\n{cluster.Trace}");
         }
     }
 }

@@ -14,7 +14,9 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Dispatch;
 
-/// <summary>Tests real actors with a limit of zero, so that a single busy actor is throttled. Time passes only while an actor computes, or when a test says so.</summary>
+/// <summary>
+/// Tests real actors with a limit of zero, so that a single busy actor is throttled. Time passes only while an actor computes, or when a test says so.
+/// </summary>
 public sealed class PacedExecutorTests : IDisposable
 {
     private static readonly TimeSpan _longestWait = BusyActorQueue<PacedTurns>.LongestWait;
@@ -33,7 +35,10 @@ public sealed class PacedExecutorTests : IDisposable
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local, actor.default-dispatcher.executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors" }
             own-thread.executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
             """).WithFallback(ReferenceConfig.ClusterRequirements);
-        _system = ActorSystem.Create("paced", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new MembershipPolicyActorSetup(TimeSpan.FromSeconds(3), _clock) { Pacer = pacer }));
+        _system = ActorSystem.Create(
+            "paced",
+            ActorSystemSetup.Create(
+                BootstrapSetup.Create().WithConfig(config), new MembershipPolicyActorSetup(TimeSpan.FromSeconds(3), _clock) { Pacer = pacer }));
     }
 
     public void Dispose()

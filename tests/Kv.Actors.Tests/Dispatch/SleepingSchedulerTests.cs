@@ -35,7 +35,8 @@ public sealed class SleepingSchedulerTests()
         TestActor.Tell("cancelled");                           // on a busy machine many have come before it
         Sys.Scheduler.ScheduleTellOnce(Ms(50), TestActor, "end", ActorRefs.NoSender);
         FishForMessage<string>(static message => message == "cancelled");
-        Assert.InRange(ReceiveWhile<string>(static message => message is "again" ? "again" : null!, TimeSpan.FromSeconds(10)).Count, 0, 1);      // one may have been on its way
+        // One may have been on its way.
+        Assert.InRange(ReceiveWhile<string>(static message => message is "again" ? "again" : null!, TimeSpan.FromSeconds(10)).Count, 0, 1);
         ExpectMsg("end");
     }
 

@@ -17,7 +17,11 @@ public sealed class CachingUnionConverterTests
         var (original, remembering) = (new NewtonSoftJsonSerializer((ExtendedActorSystem)system), new NewtonSoftJsonSerializer((ExtendedActorSystem)system));
         CachingUnionConverter.UseIn(remembering.Settings);
         Assert.Contains(remembering.Settings.Converters, static converter => converter is CachingUnionConverter);
-        object[] events = [new Bought("tea", 3, 1.5m, FSharpOption<string>.Some("green"), system.DeadLetters), FSharpOption<int>.Some(7), FSharpResult<int, string>.NewError("sold out"), "text", 5];
+        object[] events =
+        [
+            new Bought("tea", 3, 1.5m, FSharpOption<string>.Some("green"), system.DeadLetters),
+            FSharpOption<int>.Some(7), FSharpResult<int, string>.NewError("sold out"), "text", 5,
+        ];
         foreach (var one in events)
         {
             for (var time = 0; time < 2; time++)               // the second call uses the cache

@@ -7,13 +7,16 @@ namespace Kv.Actors.Tests.Events;
 /// <summary>Pins the stored format of events, which every later release must read.</summary>
 public sealed class EventFormatTests
 {
-    private static readonly EventRecord _event = new("0f8fad5b-d9cb-469f-a165-70867728950e", 0x0102030405060708, 1, "Added, Shop", "v2", ["green", "red"], "{}"u8.ToArray()) { Section = 300 };
+    private static readonly EventRecord _event = new(
+        "0f8fad5b-d9cb-469f-a165-70867728950e", 0x0102030405060708, 1, "Added, Shop", "v2", ["green", "red"], "{}"u8.ToArray())
+    { Section = 300 };
 
     [Fact]
     public void An_event_has_these_bytes()
     {
         Assert.Equal(
-            "01" + "AC02" + "0807060504030201" + "01" + "5BAD8F0FCBD99F46A16570867728950E" + "01" + "0B41646465642C2053686F70" + "027632" + "02" + "05677265656E" + "03726564" + "7B7D",
+            "01" + "AC02" + "0807060504030201" + "01" + "5BAD8F0FCBD99F46A16570867728950E" + "01"
+                + "0B41646465642C2053686F70" + "027632" + "02" + "05677265656E" + "03726564" + "7B7D",
             Convert.ToHexString(_event.Encode().Span));
     }
 
@@ -63,5 +66,6 @@ public sealed class EventFormatTests
     [InlineData("", "A persistence id, a tag or an application's name must not be empty. (Parameter 'name')")]
     [InlineData(null, "has more than 4096 bytes. (Parameter 'name')")]
     public void A_name_that_cannot_be_part_of_a_key_is_refused(string? name, string message) =>
-        Assert.EndsWith(message, Assert.Throws<ArgumentException>(() => new EventKeys("").EventsOf(name ?? new string('x', 5000))).Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            message, Assert.Throws<ArgumentException>(() => new EventKeys("").EventsOf(name ?? new string('x', 5000))).Message, StringComparison.Ordinal);
 }

@@ -98,9 +98,13 @@ public sealed class EventWriterTests
 
             // A recovered actor knows all events before its own, and no other actor writes between its events.
             var writers = all.Select(static one => one.Record.WriterGuid).ToList();
-            Must(writers.Distinct().Count() == writers.Where((writer, i) => i == 0 || writers[i - 1] != writer).Count(), $"{id} was written by two at a time: {string.Join(' ', writers)}");
+            Must(
+                writers.Distinct().Count() == writers.Where((writer, i) => i == 0 || writers[i - 1] != writer).Count(),
+                $"{id} was written by two at a time: {string.Join(' ', writers)}");
             var order = found.Where(one => one.StartsWith($"{id} ", StringComparison.Ordinal)).ToList();
-            Must((_tags.Length == 0 && id != First) || order.SequenceEqual(all.Select(one => $"{id} {one.SequenceNr}")), $"the query has the events of {id} in another order: {string.Join(", ", order)}");
+            Must(
+                (_tags.Length == 0 && id != First) || order.SequenceEqual(all.Select(one => $"{id} {one.SequenceNr}")),
+                $"the query has the events of {id} in another order: {string.Join(", ", order)}");
             return all.Count;
         }
 
@@ -134,7 +138,8 @@ public sealed class EventWriterTests
             }
         }
 
-        private NewEvent New(long number, string name) => new(number, new EventRecord(name, number, 1, "", "", _tags, Encoding.UTF8.GetBytes($"{name} wrote {number}")));
+        private NewEvent New(long number, string name) =>
+            new(number, new EventRecord(name, number, 1, "", "", _tags, Encoding.UTF8.GetBytes($"{name} wrote {number}")));
 
         private static string Text(EventRecord record) => Encoding.UTF8.GetString(record.Payload.Span);
 
@@ -160,7 +165,9 @@ public sealed class EventWriterTests
             {
                 isDone = true;
                 var (left, reader) = (17, new EventReader(store, _keys));
-                await foreach (var one in _tags.Length > 0 ? reader.ByTagAsync("all", offset, isLive, cancel) : reader.ByIdAsync(First, offset + 1, long.MaxValue, isLive, 0, cancel))
+                await foreach (var one in _tags.Length > 0
+                    ? reader.ByTagAsync("all", offset, isLive, cancel)
+                    : reader.ByIdAsync(First, offset + 1, long.MaxValue, isLive, 0, cancel))
                 {
                     all.Add($"{one.Id} {one.SequenceNr}");
                     offset = one.Offset;

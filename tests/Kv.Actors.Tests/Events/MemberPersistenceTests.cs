@@ -33,7 +33,9 @@ public sealed class MemberPersistenceTests : PersistenceSpec, IAsyncDisposable
             answer = await cart.Ask<string>(new Add(new string('x', 10_000)), Patience);
         }
 
-        Assert.EndsWith("The events of persistent actors have used up their quota, kv.events.quota-bytes. Delete events and compact, or raise it.", answer, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "The events of persistent actors have used up their quota, kv.events.quota-bytes. Delete events and compact, or raise it.",
+            answer, StringComparison.Ordinal);
         Assert.InRange(node.PublishedState.Current.Kv.Stats.EventBytes, 50_000, 64 << 10);
         Assert.True((await node.Context.CommitAsync(new KvTxn().Put("other", new string('x', 100_000)))).Succeeded);
         Assert.False(node.PublishedState.Current.Alarms.HasNoSpace);

@@ -44,7 +44,9 @@ public abstract class PersistenceSpec
             Assert.Equal("1: apple", await ContentOf(replacement));
             old.Tell(new Watch(failures));
             old.Tell(new Add("pear"));
-            Assert.StartsWith($"Event 2 of {id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is ", await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
+            Assert.StartsWith(
+                $"Event 2 of {id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is ",
+                await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
             Assert.Equal("plum", await replacement.Ask<string>(new Add("plum"), Patience));
             Assert.Equal("2: apple plum", await ContentOf(Start(other, id)));
         }
@@ -90,7 +92,9 @@ public abstract class PersistenceSpec
         var cart = Start(one, "cart");
         Assert.StartsWith("rejected 1: ", await cart.Ask<string>(new AddAny(new Unserializable()), Patience), StringComparison.Ordinal);
         Assert.Matches("^rejected 2: .* 20[0-9]{5} bytes.* 1572864 .*max-request-bytes", await cart.Ask<string>(new Add(new string('x', 2_000_000)), Patience));
-        Assert.Matches("^rejected 3: An atomic write of cart has 5000 events, but the limit is 4000", await cart.Ask<string>(new Add([.. Enumerable.Repeat("x", 5000)]), Patience));
+        Assert.Matches(
+            "^rejected 3: An atomic write of cart has 5000 events, but the limit is 4000",
+            await cart.Ask<string>(new Add([.. Enumerable.Repeat("x", 5000)]), Patience));
         Assert.Equal("apple", await cart.Ask<string>(new Add("apple"), Patience));
         Assert.Equal("5003: apple", await ContentOf(Start(other, "cart")));
     }
@@ -151,24 +155,33 @@ public abstract class PersistenceSpec
         Assert.Equal(["a", "b/1"], [await ids.Reader.ReadAsync().AsTask().WaitAsync(Patience), await ids.Reader.ReadAsync().AsTask().WaitAsync(Patience)]);
 
         // A query from an event's offset returns all later events, including those of the same transaction.
-        var again = await ((ICurrentEventsByTagQuery)queries).CurrentEventsByTag("fruit", found[0].Offset).RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience);
+        var again = await ((ICurrentEventsByTagQuery)queries).CurrentEventsByTag("fruit", found[0].Offset)
+            .RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience);
         Assert.Equal(all[1..], again.Select(Text));
-        var byId = await ((ICurrentEventsByPersistenceIdQuery)queries).CurrentEventsByPersistenceId("a", 2, long.MaxValue).RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience);
+        var byId = await ((ICurrentEventsByPersistenceIdQuery)queries).CurrentEventsByPersistenceId("a", 2, long.MaxValue)
+            .RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience);
         Assert.Equal(["a 2 stone", "a 3 #plum"], byId.Select(Text));
-        Assert.Equal(["a", "b/1"], await ((ICurrentPersistenceIdsQuery)queries).CurrentPersistenceIds().RunWith(Sink.Seq<string>(), materializer).WaitAsync(Patience));
+        Assert.Equal(
+            ["a", "b/1"], await ((ICurrentPersistenceIdsQuery)queries).CurrentPersistenceIds().RunWith(Sink.Seq<string>(), materializer).WaitAsync(Patience));
         var untilThree = ((IEventsByPersistenceIdQuery)queries).EventsByPersistenceId("b/1", 0, 3).RunWith(Sink.Seq<EventEnvelope>(), materializer);
         await b.Ask<string>(new Add("last"), Patience);
         Assert.Equal(["b/1 1 #pear", "b/1 2 stone", "b/1 3 last"], (await untilThree.WaitAsync(Patience)).Select(Text));
-        Assert.Equal(2, (await ((IEventsByPersistenceIdQuery)queries).EventsByPersistenceId("b/1", 2, 3).RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience)).Count);
+        Assert.Equal(
+            2, (await ((IEventsByPersistenceIdQuery)queries).EventsByPersistenceId("b/1", 2, 3)
+                .RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience)).Count);
 
         await a.Ask<object>(new Delete(1), Patience);
-        Assert.Equal(all[1..], (await ((ICurrentEventsByTagQuery)queries).CurrentEventsByTag("fruit", Offset.NoOffset()).RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience)).Select(Text));
+        Assert.Equal(
+            all[1..],
+            (await ((ICurrentEventsByTagQuery)queries).CurrentEventsByTag("fruit", Offset.NoOffset())
+                .RunWith(Sink.Seq<EventEnvelope>(), materializer).WaitAsync(Patience)).Select(Text));
         Assert.Throws<ArgumentException>(() => ((IEventsByTagQuery)queries).EventsByTag("fruit", Offset.TimeBasedUuid(Guid.Empty)));
     }
 
     protected static IActorRef Start(ActorSystem system, string id) => system.ActorOf(Props.Create(() => new Cart(id, "", "")));
 
-    protected static IActorRef Start(ActorSystem system, string id, string journal, string snapshots) => system.ActorOf(Props.Create(() => new Cart(id, journal, snapshots)));
+    protected static IActorRef Start(ActorSystem system, string id, string journal, string snapshots) =>
+        system.ActorOf(Props.Create(() => new Cart(id, journal, snapshots)));
 
     protected static Task<string> ContentOf(IActorRef cart) => cart.Ask<string>(new Tell(), Patience);
 
@@ -177,7 +190,8 @@ public abstract class PersistenceSpec
     private static System.Threading.Channels.Channel<T> Follow<T>(Source<T, Akka.NotUsed> source, ActorMaterializer materializer)
     {
         var seen = System.Threading.Channels.Channel.CreateUnbounded<T>();
-        _ = source.RunForeach(one => seen.Writer.TryWrite(one), materializer).ContinueWith(ended => seen.Writer.TryComplete(ended.Exception), TaskScheduler.Default);
+        _ = source.RunForeach(one => seen.Writer.TryWrite(one), materializer)
+            .ContinueWith(ended => seen.Writer.TryComplete(ended.Exception), TaskScheduler.Default);
         return seen;
     }
 

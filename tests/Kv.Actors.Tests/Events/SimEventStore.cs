@@ -11,7 +11,8 @@ namespace Kv.Actors.Tests.Events;
 /// </summary>
 internal sealed class SimEventStore(int seed, double faults) : IEventStore
 {
-    private readonly SortedDictionary<byte[], (ReadOnlyMemory<byte> Value, long Mod, long Create)> _keys = new(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
+    private readonly SortedDictionary<byte[], (ReadOnlyMemory<byte> Value, long Mod, long Create)> _keys = new(
+        Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
     private readonly List<Action> _waiting = [];
     private readonly List<(long Revision, List<EventStoreEntry> Puts)> _history = [];
     private readonly FakeTimeProvider _clock = new();
@@ -50,7 +51,8 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 
     public Task<EventStoreCommit> CommitAsync(IReadOnlyList<EventStoreWrite> writes)
     {
-        if (writes.SelectMany(static write => write.Puts).Select(static put => Convert.ToHexString(put.Key)).GroupBy(static key => key).Any(static key => key.Count() > 1))
+        if (writes.SelectMany(static write => write.Puts).Select(static put => Convert.ToHexString(put.Key))
+            .GroupBy(static key => key).Any(static key => key.Count() > 1))
         {
             return Task.FromException<EventStoreCommit>(new EventStoreException(EventStoreFailure.Refused, "duplicate key given in txn request"));
         }
@@ -122,7 +124,8 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Later(static () => true);
 
-    private static EventStoreEntry EntryOf(byte[] key, (ReadOnlyMemory<byte> Value, long Mod, long Create) found) => new(key, found.Value, found.Mod, found.Mod == found.Create);
+    private static EventStoreEntry EntryOf(byte[] key, (ReadOnlyMemory<byte> Value, long Mod, long Create) found) =>
+        new(key, found.Value, found.Mod, found.Mod == found.Create);
 
     private Task<T> Later<T>(Func<T> read)
     {
@@ -133,7 +136,8 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 
     private EventStoreCommit Apply(IReadOnlyList<EventStoreWrite> writes)
     {
-        var made = writes.Select(write => !HonoursConditions || write.Conditions.TrueForAll(one => (_keys.TryGetValue(one.Key, out var found) ? found.Mod : 0) == one.ModRevision)).ToArray();
+        var made = writes.Select(write =>
+            !HonoursConditions || write.Conditions.TrueForAll(one => (_keys.TryGetValue(one.Key, out var found) ? found.Mod : 0) == one.ModRevision)).ToArray();
         var revision = Revision + 1;
         var puts = new List<EventStoreEntry>();
         foreach (var write in writes.Where((_, i) => made[i]))

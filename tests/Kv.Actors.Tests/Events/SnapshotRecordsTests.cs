@@ -45,7 +45,8 @@ public sealed class SnapshotRecordsTests
 
     private static int Load(SimEventStore store)
     {
-        var (_, record) = Run(store, () => new SnapshotRecords(store, _keys).LoadAsync("cart", 0, long.MaxValue, static _ => true, CancellationToken.None)).GetAwaiter().GetResult()!.Value;
+        var (_, record) = Run(store, () => new SnapshotRecords(store, _keys).LoadAsync("cart", 0, long.MaxValue, static _ => true, CancellationToken.None))
+            .GetAwaiter().GetResult()!.Value;
         return Assert.Single(record.Payload.ToArray().Distinct());
     }
 

@@ -34,7 +34,9 @@ public class ChangeReaderTests
         var slice = root.ReadHistory(root.CurrentRevision, 1, 1);
         if (slice.Count > 0 && !_made.ContainsKey(root.CurrentRevision))
         {
-            _made[root.CurrentRevision] = string.Join(' ', slice.Where(static change => _range.Contains(change.Key)).Select(static change => (change.IsTombstone ? "-" : "") + Encoding.UTF8.GetString(change.Key)));
+            _made[root.CurrentRevision] = string.Join(
+                ' ', slice.Where(static change => _range.Contains(change.Key))
+                    .Select(static change => (change.IsTombstone ? "-" : "") + Encoding.UTF8.GetString(change.Key)));
         }
     }
 
@@ -103,7 +105,9 @@ public class ChangeReaderTests
         var next = 2L;
         for (var round = 0; round < 3000; round++)
         {
-            Write([.. Enumerable.Range(0, random.NextInt(1, 4)).Select(_ => $"{(random.NextBool(0.2) ? "-" : "")}{"abc"[random.NextInt(3)]}{random.NextInt(5)}").DistinctBy(static key => key.TrimStart('-'))]);
+            Write(
+                [.. Enumerable.Range(0, random.NextInt(1, 4)).Select(_ => $"{(random.NextBool(0.2) ? "-" : "")}{"abc"[random.NextInt(3)]}{random.NextInt(5)}")
+                    .DistinctBy(static key => key.TrimStart('-'))]);
             if (random.NextBool(0.02))
             {
                 _store.Compact(_store.Publish().CurrentRevision - random.NextInt(20));
@@ -123,7 +127,9 @@ public class ChangeReaderTests
                 switch (found)
                 {
                     case KvChanges changes:
-                        Assert.True((changes.Revision, Text(changes)) == (expected.Key, expected.Value), $"seed {seed}, from {from}: {changes.Revision} {Text(changes)}, not {expected}");
+                        Assert.True(
+                            (changes.Revision, Text(changes)) == (expected.Key, expected.Value),
+                            $"seed {seed}, from {from}: {changes.Revision} {Text(changes)}, not {expected}");
                         break;
                     case KvCompacted gap:
                         Assert.True(from < root.CompactRevision && gap.From == from && next == root.CurrentRevision + 1, $"seed {seed}, from {from}");

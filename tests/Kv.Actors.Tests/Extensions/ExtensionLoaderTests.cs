@@ -13,7 +13,9 @@ public class ExtensionLoaderTests
     public void Classes_are_found_by_name_and_declare_where_they_run()
     {
         var found = ExtensionLoader.Load([$"{Here}.Copier, Kv.Actors.Tests", $"{Here}.Holder,Kv.Actors.Tests", $"{Here}.Blocker, Kv.Actors.Tests"], "none");
-        Assert.Equal([("Copier", true, false), ("Holder", true, true), ("Blocker", false, false)], found.Select(static type => (type.Name, type.TakesContext, type.RunsOnLeader)));
+        Assert.Equal(
+            [("Copier", true, false), ("Holder", true, true), ("Blocker", false, false)],
+            found.Select(static type => (type.Name, type.TakesContext, type.RunsOnLeader)));
     }
 
     /// <summary>One line must tell the operator what to do.</summary>
@@ -36,7 +38,8 @@ public class ExtensionLoaderTests
         var folder = Directory.CreateTempSubdirectory("kv-newer-");
         try
         {
-            EmptyAssembly.Write(Path.Combine(folder.FullName, "Newer.dll"), "Newer", needs: new AssemblyName("Kv.Actors") { Version = new Version(99, 0, 0, 0) });
+            EmptyAssembly.Write(
+                Path.Combine(folder.FullName, "Newer.dll"), "Newer", needs: new AssemblyName("Kv.Actors") { Version = new Version(99, 0, 0, 0) });
             var refused = Assert.Throws<InvalidDataException>(() => ExtensionLoader.Load(["Newer.Actor, Newer"], folder.FullName));
             Assert.Contains("Newer.dll was built against Kv.Actors 99.0.0.0, but this service has ", refused.Message, StringComparison.Ordinal);
         }
@@ -51,7 +54,8 @@ public class ExtensionLoaderTests
     [InlineData("ExtensionLoaderTests+Copier", "another extension is called Copier too")]
     public void Two_extensions_with_one_name_are_refused(string second, string why) => Assert.Contains(
         why,
-        Assert.Throws<InvalidDataException>(() => ExtensionLoader.Load([$"{Here}.Copier, Kv.Actors.Tests", $"{Here}.{second}, Kv.Actors.Tests"], "none")).Message,
+        Assert.Throws<InvalidDataException>(() =>
+            ExtensionLoader.Load([$"{Here}.Copier, Kv.Actors.Tests", $"{Here}.{second}, Kv.Actors.Tests"], "none")).Message,
         StringComparison.Ordinal);
 
     public class Copier : UntypedActor

@@ -25,7 +25,8 @@ public sealed class ExtensionsTests : IDisposable
 
     /// <summary>The value of a metric; "0" before the extension has started.</summary>
     private static string Metric(KvNode node, string name, string extension) =>
-        Kv.Actors.Metrics.MetricsText.Write(node.Metrics.Registry).Split('\n').SingleOrDefault(line => line.StartsWith($"{name}{{extension=\"{extension}\"}} ", StringComparison.Ordinal))?.Split(' ')[1] ?? "0";
+        Kv.Actors.Metrics.MetricsText.Write(node.Metrics.Registry).Split('\n')
+            .SingleOrDefault(line => line.StartsWith($"{name}{{extension=\"{extension}\"}} ", StringComparison.Ordinal))?.Split(' ')[1] ?? "0";
 
     [Fact]
     public async Task An_extension_follows_changes_and_writes_its_own()
@@ -41,7 +42,9 @@ public sealed class ExtensionsTests : IDisposable
     public async Task A_class_that_is_not_there_refuses_the_start_in_one_line()
     {
         var refused = await Assert.ThrowsAsync<InvalidDataException>(() => KvNodeTests.StartAsync(_dir, Hocon("Missing")));
-        Assert.StartsWith("A setting cannot be used: kv.extensions has \"Kv.Actors.Tests.Extensions.Missing, Kv.Actors.Tests\": Kv.Actors.Tests.dll has no such class.", refused.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "A setting cannot be used: kv.extensions has \"Kv.Actors.Tests.Extensions.Missing, Kv.Actors.Tests\": Kv.Actors.Tests.dll has no such class.",
+            refused.Message, StringComparison.Ordinal);
         await (await KvNodeTests.StartAsync(_dir)).DisposeAsync();      // nothing is left open or half-made
     }
 
@@ -80,7 +83,8 @@ public sealed class ExtensionsTests : IDisposable
         {
             await KvNodeTests.PutAsync(node, "from/x", "1");
             await UntilAsync(() => Get(node, "to/x") is not null);
-            await UntilAsync(() => double.Parse(Metric(node, "kvactors_extension_blocked_seconds", "Blocker"), System.Globalization.CultureInfo.InvariantCulture) > 0);
+            await UntilAsync(() =>
+                double.Parse(Metric(node, "kvactors_extension_blocked_seconds", "Blocker"), System.Globalization.CultureInfo.InvariantCulture) > 0);
             Assert.Equal("0", Metric(node, "kvactors_extension_blocked_seconds", "Copier"));
         }
         finally
@@ -148,7 +152,9 @@ public sealed class ExtensionsTests : IDisposable
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Outdated") + LogLines.Hocon);
         var log = new LogLines(node.System);
-        await log.HasAsync("extension Outdated failed, and starts again in 2 s: Method not found: 'Kv.Actors.Extensions.KvContext.Vanished'. Build it against this version of the service.");
+        await log.HasAsync(
+            "extension Outdated failed, and starts again in 2 s: Method not found: 'Kv.Actors.Extensions.KvContext.Vanished'. "
+                + "Build it against this version of the service.");
         await KvNodeTests.PutAsync(node, "other", "1");
     }
 

@@ -40,7 +40,8 @@ public sealed class MessageTests
     public void Other_bytes_become_a_message_that_no_handler_accepts(string manifest, string json)
     {
         using var system = ActorSystem.Create("reader", "akka { loglevel = OFF, stdout-loglevel = OFF }");
-        Assert.Equal("Unreadable", new MessageSerializer((ExtendedActorSystem)system).FromBinary(System.Text.Encoding.UTF8.GetBytes(json), manifest).GetType().Name);
+        Assert.Equal(
+            "Unreadable", new MessageSerializer((ExtendedActorSystem)system).FromBinary(System.Text.Encoding.UTF8.GetBytes(json), manifest).GetType().Name);
     }
 
     internal sealed record Count(string Prefix, List<int> Shards, TimeSpan Within, KvBytes Key, IActorRef ReplyTo) : IKvMessage;

@@ -18,7 +18,8 @@ public sealed class IncarnationRecordTests
     {
         var peers = ImmutableSortedDictionary<ulong, ImmutableArray<ulong>>.Empty.Add(0xab, [900]).Add(9, [700, 800]);
         var record = IncarnationRecord.Next(_first, new Incarnation(2000), 70, isFirst: false) with { Doubt = "why", Peers = peers };
-        Assert.Equal("""{"runs":[1000,2000],"directory":70,"log":0,"doubt":"why","peers":{"9":[700,800],"ab":[900]}}""", Encoding.UTF8.GetString(record.ToJson()));
+        Assert.Equal(
+            """{"runs":[1000,2000],"directory":70,"log":0,"doubt":"why","peers":{"9":[700,800],"ab":[900]}}""", Encoding.UTF8.GetString(record.ToJson()));
         Assert.Equal(record, IncarnationRecordJson.FromJson(record.ToJson()));
         Assert.Null(IncarnationRecordJson.FromJson(_first.ToJson()).Doubt);
         var file = new FileIdentity(1766577953715878741, 0);
@@ -28,7 +29,8 @@ public sealed class IncarnationRecordTests
             Encoding.UTF8.GetString(record.ToJson(file)));
         Assert.Equal((record, file), (IncarnationRecordJson.FromJson(record.ToJson(file), out var found), found));
         record = _first with { LeastLogForVote = (3, 120), LossyTerm = 4 };
-        Assert.Equal("""{"runs":[1000],"directory":70,"log":0,"least-log-for-vote":[3,120],"lossy-term":4,"peers":{}}""", Encoding.UTF8.GetString(record.ToJson()));
+        Assert.Equal(
+            """{"runs":[1000],"directory":70,"log":0,"least-log-for-vote":[3,120],"lossy-term":4,"peers":{}}""", Encoding.UTF8.GetString(record.ToJson()));
         Assert.Equal(record, IncarnationRecordJson.FromJson(record.ToJson()));
     }
 
@@ -74,7 +76,8 @@ public sealed class IncarnationRecordTests
     [Fact]
     public void The_latest_runs_are_remembered()
     {
-        var record = Enumerable.Range(2, IncarnationRecord.MaxIncarnations + 9).Aggregate(_first, static (last, start) => IncarnationRecord.Next(last, new Incarnation((ulong)start * 1000), 70, isFirst: false));
+        var record = Enumerable.Range(2, IncarnationRecord.MaxIncarnations + 9)
+            .Aggregate(_first, static (last, start) => IncarnationRecord.Next(last, new Incarnation((ulong)start * 1000), 70, isFirst: false));
         Assert.Equal(IncarnationRecord.MaxIncarnations, record.Incarnations.Length);
         Assert.Equal((IncarnationRecord.MaxIncarnations + 10) * 1000UL, record.Current.Value);
     }

@@ -30,7 +30,8 @@ public sealed class InitialClusterTests
     [Theory]
     [InlineData("c", "http://h:1", "couldn't find local name \"c\" in the initial cluster configuration")]
     [InlineData("b", "http://h:9", "--initial-cluster has b=http://h:2 but missing from --initial-advertise-peer-urls=http://h:9")]
-    [InlineData("b", "http://h:9 http://h:2", "--initial-advertise-peer-urls has http://h:9 but missing from --initial-cluster=a=http://h:1,a=http://h:3,b=http://h:2")]
+    [InlineData(
+        "b", "http://h:9 http://h:2", "--initial-advertise-peer-urls has http://h:9 but missing from --initial-cluster=a=http://h:1,a=http://h:3,b=http://h:2")]
     [InlineData("a", "http://h:1", "--initial-cluster has a=http://h:3 but missing from --initial-advertise-peer-urls=http://h:1")]   // two of one name
     [InlineData("b", "http://h:2", null)]
     [InlineData("a", "http://h:3 http://h:1", null)]

@@ -17,7 +17,8 @@ public sealed class LineageConflictTests
     [InlineData("RestoreAtStart", "ABc", 'A', "ABC", 'C', false)]          // a stale member
     [InlineData("Restore", "ABc", 'A', "ABC", 'C', false)]
     [InlineData("Forced", "A", 'A', "ABC", 'B', false)]
-    public void One_side_stops_although_the_newer_one_has_the_earlier_date(string origin, string newMembers, char newSelf, string oldMembers, char oldSelf, bool newerStops)
+    public void One_side_stops_although_the_newer_one_has_the_earlier_date(
+        string origin, string newMembers, char newSelf, string oldMembers, char oldSelf, bool newerStops)
     {
         var lineage = new Lineage(20, Enum.Parse<LineageOrigin>(origin), 5) { CreatedAt = 1000 };
         var (newer, older) = (Side(origin == "Bootstrap" ? lineage : lineage.Replacing(_old), newMembers, newSelf), Side(_old, oldMembers, oldSelf));
@@ -80,7 +81,8 @@ public sealed class LineageConflictTests
         LineageSide Draw(ulong id)
         {
             var self = (char)('A' + random.NextInt(5));
-            var members = string.Concat("ABCDE".Where(name => name == self || random.NextBool(0.5)).Select(name => random.NextBool(0.7) ? name : char.ToLowerInvariant(name)));
+            var members = string.Concat(
+                "ABCDE".Where(name => name == self || random.NextBool(0.5)).Select(name => random.NextBool(0.7) ? name : char.ToLowerInvariant(name)));
             return Side(new Lineage(id, (LineageOrigin)random.NextInt(5), 5) { CreatedAt = random.NextInt(3) }, members, self);
         }
     }
@@ -88,5 +90,7 @@ public sealed class LineageConflictTests
     private static LineageSide Side(Lineage lineage, string members, char self) => new(lineage, Member(self), [.. members.Select(Member)]);
 
     private static ClusterMember Member(char name) =>
-        new(new NodeId(char.ToUpperInvariant(name)), $"{name}", [$"http://{char.ToLowerInvariant(name)}:2380"], char.IsUpper(name) ? ["http://client"] : [], IsLearner: false);
+        new(
+            new NodeId(char.ToUpperInvariant(name)), $"{name}", [$"http://{char.ToLowerInvariant(name)}:2380"],
+            char.IsUpper(name) ? ["http://client"] : [], IsLearner: false);
 }

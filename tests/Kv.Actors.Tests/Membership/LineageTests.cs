@@ -66,7 +66,8 @@ public sealed class LineageTests
     public void Members_of_an_update_match_with_and_without_the_id()
     {
         var updated = Lineage.None with { Id = 0x77 };
-        Assert.All([Lineage.None, updated, Lineage.Empty], own => Assert.All([Lineage.None, updated, Lineage.Empty], other => Assert.True(own.Matches(other.Tag))));
+        Assert.All(
+            [Lineage.None, updated, Lineage.Empty], own => Assert.All([Lineage.None, updated, Lineage.Empty], other => Assert.True(own.Matches(other.Tag))));
     }
 
     [Fact]

@@ -9,18 +9,22 @@ namespace Kv.Actors.Tests.Membership;
 /// <summary>Pins the JSON of members byte for byte: it is in checkpoints and logs, and every member must read it alike.</summary>
 public sealed class MemberJsonTests
 {
-    private static readonly ClusterMember _member = new(new NodeId(ulong.MaxValue), "a\"é&", ["http://a:2380", "http://b:2380"], ["http://a:2379"], IsLearner: false);
+    private static readonly ClusterMember _member = new(
+        new NodeId(ulong.MaxValue), "a\"é&", ["http://a:2380", "http://b:2380"], ["http://a:2379"], IsLearner: false);
 
     public static TheoryData<string> BadRecords => new(
-        "", "null", "7", "[]", "{", "{\"id\":1}x", "{\"id\":1}{}", "{\"id\":\"1\"}", "{\"id\":-1}", "{\"id\":1.5}", "{\"id\":18446744073709551616}", "{\"peerURLs\":{}}",
-        "{\"peerURLs\":[1]}", "{\"peerURLs\":[null]}", "{\"clientURLs\":\"http://a\"}", "{\"name\":1}", "{\"name\":\"\\ud800\"}", "{\"isLearner\":1}", "{\"isPromote\":\"true\"}",
+        "", "null", "7", "[]", "{", "{\"id\":1}x", "{\"id\":1}{}", "{\"id\":\"1\"}", "{\"id\":-1}",
+        "{\"id\":1.5}", "{\"id\":18446744073709551616}", "{\"peerURLs\":{}}",
+        "{\"peerURLs\":[1]}", "{\"peerURLs\":[null]}", "{\"clientURLs\":\"http://a\"}", "{\"name\":1}",
+        "{\"name\":\"\\ud800\"}", "{\"isLearner\":1}", "{\"isPromote\":\"true\"}",
         "{\"maxLearners\":1.5}", "{\"maxLearners\":2147483648}", "{/**/}");
 
     [Fact]
     public void A_member_is_written_with_the_field_names_of_etcd_and_without_default_values()
     {
         Assert.Equal(
-            """{"id":18446744073709551615,"peerURLs":["http://a:2380","http://b:2380"],"name":"a\u0022\u00E9\u0026","clientURLs":["http://a:2379"]}""", Text(_member.ToJson()));
+            """{"id":18446744073709551615,"peerURLs":["http://a:2380","http://b:2380"],"name":"a\u0022\u00E9\u0026","clientURLs":["http://a:2379"]}""",
+            Text(_member.ToJson()));
         Assert.Equal("""{"id":1,"peerURLs":[],"isLearner":true}""", Text(new ClusterMember(new NodeId(1), "", [], [], IsLearner: true).ToJson()));
         Assert.Equal("""{"id":1,"peerURLs":[]}""", Text(new ClusterMember(new NodeId(1), "", default, default, IsLearner: false).ToJson()));
         AssertSame(_member, ClusterMember.FromJson(_member.ToJson()));

@@ -86,7 +86,8 @@ public class MembershipRulesTests
         MemberChange[] changes =
         [
             new MemberChange.Add(Voter(4) with { Name = "" }), new MemberChange.Add(Learner(5), MaxLearners: 7), new MemberChange.Promote(new NodeId(4)),
-            new MemberChange.Remove(new NodeId(4)), new MemberChange.Remove(new NodeId(4)) { StaysOut = true }, new MemberChange.Update(new NodeId(4), ["http://a", "http://b"]),
+            new MemberChange.Remove(new NodeId(4)), new MemberChange.Remove(new NodeId(4)) { StaysOut = true },
+            new MemberChange.Update(new NodeId(4), ["http://a", "http://b"]),
         ];
         var set = _three;
         foreach (var change in changes)

@@ -18,7 +18,8 @@ public class SurplusMembersTests
     [InlineData("kv-1:59 kv-2 kv-3 kv-4", 3, "")]              // only slow, perhaps
     [InlineData("kv-1:4 kv-2 kv-3 kv-4", 3, "kv-4")]
     [InlineData("a b c", 2, "c")]
-    public void Absent_members_leave_first_and_then_the_highest_names(string members, int wanted, string surplus) => Check(members, new WantedMembers(wanted), surplus);
+    public void Absent_members_leave_first_and_then_the_highest_names(string members, int wanted, string surplus) =>
+        Check(members, new WantedMembers(wanted), surplus);
 
     [Theory]
     [InlineData("kv-0 kv-1 kv-2", 3, 0, "")]
@@ -51,6 +52,8 @@ public class SurplusMembersTests
             set = set.With(new ClusterMember(id, name.TrimEnd('*'), [$"http://m{at}:1"], [], name.EndsWith('*')));
         }
 
-        Assert.Equal(surplus, string.Join(' ', SurplusMembers.Find(set, wanted, id => silence[id]).Select(static member => member.IsLearner ? $"{member.Name}*" : member.Name)));
+        Assert.Equal(
+            surplus,
+            string.Join(' ', SurplusMembers.Find(set, wanted, id => silence[id]).Select(static member => member.IsLearner ? $"{member.Name}*" : member.Name)));
     }
 }

@@ -36,7 +36,8 @@ public sealed class KeyRangesTests
                 keys.All(key => parts.Count(part => part.Contains(key)) == (within.Contains(key) && ranges.Any(range => range.Contains(key)) ? 1 : 0)),
                 $"seed {seed}, round {round}: parts of {Text(within)} in {string.Join(' ', ranges.Select(Text))} are {string.Join(' ', parts.Select(Text))}");
 
-            var some = ImmutableSortedSet.CreateRange(KeyComparer.Instance, keys.Where(key => ranges.Any(range => range.Contains(key)) ? random.Next(3) == 0 : random.Next(40) == 0));
+            var some = ImmutableSortedSet.CreateRange(
+                KeyComparer.Instance, keys.Where(key => ranges.Any(range => range.Contains(key)) ? random.Next(3) == 0 : random.Next(40) == 0));
             Assert.True(
                 some.All(key => ranges.Any(range => range.Contains(key))) == union.ContainAll(some),
                 $"seed {seed}, round {round}: {string.Join(' ', some.Select(Encoding.UTF8.GetString))} in {string.Join(' ', ranges.Select(Text))}");

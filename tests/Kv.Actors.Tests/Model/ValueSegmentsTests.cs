@@ -30,7 +30,8 @@ public sealed class ValueSegmentsTests
         }
 
         Assert.All(added, static one => Assert.True(((byte[])one.Place.Holder).AsSpan((int)one.Place.Offset, one.Place.Length).SequenceEqual(one.Value)));
-        var sizes = added.Select(static one => (byte[])one.Place.Holder).Distinct().Select(static segment => segment.Length).Where(static length => length > 0).ToArray();
+        var sizes = added.Select(static one => (byte[])one.Place.Holder).Distinct()
+            .Select(static segment => segment.Length).Where(static length => length > 0).ToArray();
         Assert.Equal(sizes.Order(), sizes);
         Assert.Equal(ValueSegments.SegmentBytes, sizes[^1]);
     }

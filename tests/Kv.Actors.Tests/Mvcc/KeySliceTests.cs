@@ -56,7 +56,9 @@ public sealed class KeySliceTests
             var maxKeys = random.Random.Next(1, 6);
             for (var revision = Math.Max(1, a.CompactRevision); revision <= a.CurrentRevision; revision++)
             {
-                Assert.Equal(Walk(a, revision, maxKeys).Select(slice => (slice.Range, slice.Hash)), Walk(a, revision, maxKeys).Select(slice => (slice.Range, b.Slice(slice.Range, revision).Value!.Hash)));
+                Assert.Equal(
+                    Walk(a, revision, maxKeys).Select(slice => (slice.Range, slice.Hash)),
+                    Walk(a, revision, maxKeys).Select(slice => (slice.Range, b.Slice(slice.Range, revision).Value!.Hash)));
             }
 
             if (Live(a).FirstOrDefault(static live => live.ValueLength > 0) is { } changed)
@@ -77,7 +79,9 @@ public sealed class KeySliceTests
         applier.Apply(new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") });
         applier.Apply(new CompactionRequest { Revision = 2 });
         var root = applier.Store.Publish();
-        Assert.Equal((KvError.Compacted, KvError.None, KvError.FutureRev), (root.Slice(KeyRange.All, 1).Error, root.Slice(KeyRange.All, 2).Error, root.Slice(KeyRange.All, 3).Error));
+        Assert.Equal(
+            (KvError.Compacted, KvError.None, KvError.FutureRev),
+            (root.Slice(KeyRange.All, 1).Error, root.Slice(KeyRange.All, 2).Error, root.Slice(KeyRange.All, 3).Error));
     }
 
     /// <summary>The leader walks through all keys, at revisions that the others have by then.</summary>

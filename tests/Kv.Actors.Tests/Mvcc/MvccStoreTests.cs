@@ -23,7 +23,8 @@ public sealed class MvccStoreTests
         txn.End();
     }
 
-    private string Records() => string.Join(' ', _store.Publish().Records().Select(r => $"{Encoding.UTF8.GetString(r.Key)}{(r.IsTombstone ? "-" : "+")}{r.ModRevision}"));
+    private string Records() =>
+        string.Join(' ', _store.Publish().Records().Select(r => $"{Encoding.UTF8.GetString(r.Key)}{(r.IsTombstone ? "-" : "+")}{r.ModRevision}"));
 
     [Fact]
     public void Nothing_shows_before_it_is_published()

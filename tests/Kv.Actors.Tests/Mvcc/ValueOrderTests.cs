@@ -17,7 +17,8 @@ public sealed class ValueOrderTests
         var file = new TextFile();
         for (var round = 0; round < 200; round++)
         {
-            var kvs = Enumerable.Range(0, random.Next(30)).Select(i => file.Add($"k{random.Next(1000):000}{i}", Text(random), isInFile: random.Next(4) > 0)).ToArray();
+            var kvs = Enumerable.Range(0, random.Next(30))
+                .Select(i => file.Add($"k{random.Next(1000):000}{i}", Text(random), isInFile: random.Next(4) > 0)).ToArray();
             foreach (var descend in new[] { false, true })
             {
                 var byKey = kvs.OrderBy(static kv => Encoding.UTF8.GetString(kv.Key), StringComparer.Ordinal);

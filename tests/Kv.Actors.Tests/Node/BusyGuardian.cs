@@ -43,6 +43,7 @@ public sealed class BusyGuardian : SupervisorStrategyConfigurator
 
     private sealed class Failing : ReceiveActor
     {
-        public Failing() => Receive<Hold>(static hold => throw new InvalidOperationException("for the guardian to decide") { Data = { [nameof(Hold)] = hold } });
+        public Failing() =>
+            Receive<Hold>(static hold => throw new InvalidOperationException("for the guardian to decide") { Data = { [nameof(Hold)] = hold } });
     }
 }

@@ -21,7 +21,9 @@ internal static class ClusterPast
     public static async Task AddAsync(this TestCluster cluster, string name)
     {
         var id = MemberIds.Added([cluster.Url(name)], cluster.Nodes.Values.Max(static node => (long)node.Status.AppliedIndex));
-        await cluster.ChangeAsync(await cluster.LeaderAsync(), Kv.Actors.Apply.ConfChangeMapper.Encode(new MemberChange.Add(new ClusterMember(id, "", [cluster.Url(name)], [], IsLearner: false))));
+        await cluster.ChangeAsync(
+            await cluster.LeaderAsync(),
+            Kv.Actors.Apply.ConfChangeMapper.Encode(new MemberChange.Add(new ClusterMember(id, "", [cluster.Url(name)], [], IsLearner: false))));
     }
 
     /// <summary>Saves a file as <c>etcdctl snapshot save</c> does, and returns its path.</summary>
@@ -40,7 +42,8 @@ internal static class ClusterPast
     }
 
     /// <summary>Does what <c>kvactors recover --restore-from</c> does on a stopped member with these flags.</summary>
-    public static BackupSummary Restore(this TestCluster cluster, string name, IReadOnlyList<string> members, string backup, string state = "new", string more = "")
+    public static BackupSummary Restore(
+        this TestCluster cluster, string name, IReadOnlyList<string> members, string backup, string state = "new", string more = "")
     {
         var recovery = cluster.Recovery(name, members, state, $"{RestoreFrom(backup)}\n{more}");
         var summary = recovery.ReadBackup();
@@ -48,7 +51,8 @@ internal static class ClusterPast
         return summary;
     }
 
-    public static MemberRecovery Recovery(this TestCluster cluster, string name, IReadOnlyList<string>? members = null, string state = "new", string more = "") =>
+    public static MemberRecovery Recovery(
+        this TestCluster cluster, string name, IReadOnlyList<string>? members = null, string state = "new", string more = "") =>
         new(cluster.HoconOf(name, members, state, more), PhysicalDisk.Instance, TimeProvider.System);
 
     public static string RestoreFrom(string backup) => $"kv.cluster.restore-from = \"{backup}\"";

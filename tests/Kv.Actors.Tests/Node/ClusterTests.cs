@@ -138,7 +138,9 @@ public sealed class ClusterTests
             var told = (await cluster[name].ProposeAsync<LeaseGrantResponse>(Grant(id, 1))).Value!.TTL;
             Assert.Equal(name == "a" ? 6 : 1, told);
             await TestCluster.UntilAsync(() => cluster.Nodes.Values.Select(static node => node.Status.AppliedIndex).Distinct().Count() == 1);
-            Assert.All(cluster.Nodes.Values, node => Assert.Equal(told, Assert.Single(node.PublishedState.Current.Leases.InOrder(), lease => lease.Id.Value == id).TtlSeconds));
+            Assert.All(
+                cluster.Nodes.Values,
+                node => Assert.Equal(told, Assert.Single(node.PublishedState.Current.Leases.InOrder(), lease => lease.Id.Value == id).TtlSeconds));
         }
     }
 
@@ -169,14 +171,17 @@ public sealed class ClusterTests
     public async Task The_remaining_ttl_of_a_lease_survives_a_leader_change_only_with_checkpoints(bool checkpoints)
     {
         const int ElectionSeconds = 1;
-        await using var cluster = await TestCluster.BootstrapAsync(hocon: checkpoints ? "kv.lease { checkpoint = true, checkpoint-interval = 1s }" : "", names: ["a", "b", "c"]);
+        await using var cluster = await TestCluster.BootstrapAsync(
+            hocon: checkpoints ? "kv.lease { checkpoint = true, checkpoint-interval = 1s }" : "", names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(8, 60));
-        await TestCluster.UntilAsync(() => cluster[leader].Leases.Lessor.TryRemaining(new LeaseId(7), out var left, out _) && left < TimeSpan.FromSeconds(57.5));
+        await TestCluster.UntilAsync(() =>
+            cluster[leader].Leases.Lessor.TryRemaining(new LeaseId(7), out var left, out _) && left < TimeSpan.FromSeconds(57.5));
         if (checkpoints)
         {
-            await TestCluster.UntilAsync(() => cluster.Nodes.Values.All(static node => Checkpointed(node, 7) is > 0 and <= 58 && Checkpointed(node, 8) is > 0 and <= 58));
+            await TestCluster.UntilAsync(() =>
+                cluster.Nodes.Values.All(static node => Checkpointed(node, 7) is > 0 and <= 58 && Checkpointed(node, 8) is > 0 and <= 58));
         }
 
         Assert.Equal(60, (await cluster[leader].Leases.KeepAliveAsync(new LeaseId(8))).TtlSeconds);
@@ -191,7 +196,8 @@ public sealed class ClusterTests
         Assert.True(checkpoints == idle < TimeSpan.FromSeconds(58 + ElectionSeconds + 0.1), $"{idle} left of an idle lease");
         Assert.InRange(kept.TotalSeconds, 59, 60 + ElectionSeconds);
 
-        static long Checkpointed(KvNode node, long lease) => node.PublishedState.Current.Leases.InOrder().Single(held => held.Id.Value == lease).RemainingSeconds;
+        static long Checkpointed(KvNode node, long lease) =>
+            node.PublishedState.Current.Leases.InOrder().Single(held => held.Id.Value == lease).RemainingSeconds;
     }
 
     [Fact]
@@ -285,7 +291,9 @@ public sealed class ClusterTests
         var put = cluster[leader].ProposeAsync<PutResponse>(Put("k", "1"));
         var read = cluster[leader].Reads.LinearizableAsync(CancellationToken.None).AsTask();
         var kept = cluster[cluster.Follower(leader)].Leases.KeepAliveAsync(new LeaseId(1)).AsTask();
-        Assert.Contains((await put.WaitAsync(TestCluster.Patience)).Error, (KvError[])[KvError.Timeout, KvError.TimeoutDueToConnectionLost, KvError.TimeoutDueToLeaderFail]);
+        Assert.Contains(
+            (await put.WaitAsync(TestCluster.Patience)).Error,
+            (KvError[])[KvError.Timeout, KvError.TimeoutDueToConnectionLost, KvError.TimeoutDueToLeaderFail]);
         Assert.Contains((await read.WaitAsync(TestCluster.Patience)).Error, (KvError[])[KvError.Timeout, KvError.LeaderChanged]);
         Assert.Equal(KvError.NoLeader, (await kept.WaitAsync(TestCluster.Patience)).Error);
         Assert.Null(Value(cluster[leader].PublishedState.Current, "k"));

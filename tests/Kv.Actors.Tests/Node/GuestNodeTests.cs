@@ -41,7 +41,8 @@ public sealed class GuestNodeTests : IDisposable
     public async Task A_system_without_the_node_configuration_is_refused_with_a_remedy()
     {
         using var system = ActorSystem.Create("bare");
-        var refused = await Assert.ThrowsAsync<InvalidDataException>(() => KvNode.StartAsync(system, new NodeMetrics(new MetricsRegistry()), HostServices.Real));
+        var refused = await Assert.ThrowsAsync<InvalidDataException>(() =>
+            KvNode.StartAsync(system, new NodeMetrics(new MetricsRegistry()), HostServices.Real));
         Assert.Equal("the actor system bare is not configured for a node: add KvNode.ConfigFor(...) to its configuration", refused.Message);
     }
 

@@ -24,7 +24,10 @@ public sealed class KvNodeTests : IDisposable
     private string WalDir => Path.Combine(_dir, "member", "wal");
 
     private static Task<KvNode> OpenAsync(string dataDir, string more = "", IDisk? disk = null) => KvNode.StartAsync(
-        [more, $"kv.data-dir = \"{dataDir}\", kv.peer.listen-urls = [], akka.loglevel = OFF, kv.persistence.journal.segment-bytes = 64 KiB, kv.persistence.journal.first-segment-bytes = 64 KiB"],
+        [
+            more, $"kv.data-dir = \"{dataDir}\", kv.peer.listen-urls = [], akka.loglevel = OFF, kv.persistence.journal.segment-bytes = 64 KiB, "
+                + "kv.persistence.journal.first-segment-bytes = 64 KiB",
+        ],
         new NodeMetrics(new MetricsRegistry()), HostServices.Real with { Disk = disk ?? HostServices.Real.Disk });
 
     internal static async Task<KvNode> StartAsync(string dataDir, string more = "", IDisk? disk = null)
@@ -115,7 +118,9 @@ public sealed class KvNodeTests : IDisposable
             }
 
             Assert.True((await node.ProposeAsync<AuthUserAddResponse>(new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "root" } })).Ok);
-            Assert.True((await node.ProposeAsync<AuthUserGrantRoleResponse>(new InternalRaftRequest { AuthUserGrantRole = new AuthUserGrantRoleRequest { User = "root", Role = "root" } })).Ok);
+            Assert.True(
+                (await node.ProposeAsync<AuthUserGrantRoleResponse>(
+                    new InternalRaftRequest { AuthUserGrantRole = new AuthUserGrantRoleRequest { User = "root", Role = "root" } })).Ok);
             Assert.True((await node.ProposeAsync<AuthEnableResponse>(new InternalRaftRequest { AuthEnable = new AuthEnableRequest() })).Ok);
             token = $"secret.{(await LoginAsync(node, "secret")).Token}";
             await LoginAsync(node, "another");
@@ -237,7 +242,8 @@ public sealed class KvNodeTests : IDisposable
     [Fact]
     public async Task A_release_that_does_not_know_the_data_version_stops_and_names_the_release_to_start()
     {
-        var reason = $"the cluster's data has version {DataVersion.Latest + 1}, but this program supports only versions up to {DataVersion.Latest}: start the release that this member ran before, or a later one";
+        var reason = $"the cluster's data has version {DataVersion.Latest + 1}, but this program supports only versions up to {DataVersion.Latest}: "
+            + "start the release that this member ran before, or a later one";
         await using (var node = await StartAsync(_dir))
         {
             var later = new MemberAttributes { MemberId = node.Status.Self.Value, Name = node.Settings.Name, DataVersion = DataVersion.Latest + 1 };

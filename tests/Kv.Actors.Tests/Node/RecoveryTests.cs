@@ -28,7 +28,8 @@ public sealed class RecoveryTests
         var (id, seen) = (cluster["a"].Status.Cluster, await cluster.PutAsync("a", "k", "saved"));
         var backup = await cluster.BackUpAsync("a");
         await cluster.StopAllAsync();
-        (string Name, string[] Members, string State, string More)[] flags = [("a", ["a"], "new", Token), ("b", ["a", "b"], "existing", ""), ("c", _names, "existing", "")];
+        (string Name, string[] Members, string State, string More)[] flags =
+            [("a", ["a"], "new", Token), ("b", ["a", "b"], "existing", ""), ("c", _names, "existing", "")];
         if (byCommand)
         {
             var printed = flags.Select(each => cluster.Restore(each.Name, each.Members, backup, each.State, each.More)).ToList();
@@ -40,7 +41,9 @@ public sealed class RecoveryTests
             Array.ForEach(_names, cluster.LoseData);
         }
 
-        await Task.WhenAll(flags.Select(each => cluster.StartAsync(each.Name, each.Members, each.State, more: $"{each.More}\n{(byCommand ? "" : ClusterPast.RestoreFrom(backup))}")));
+        await Task.WhenAll(
+            flags.Select(each =>
+                cluster.StartAsync(each.Name, each.Members, each.State, more: $"{each.More}\n{(byCommand ? "" : ClusterPast.RestoreFrom(backup))}")));
         await cluster.PutAsync("a", "more", "1");
         Assert.Equal(("saved", "1"), (await cluster.GetAsync("b", "k"), await cluster.GetAsync("c", "more")));
         var keys = cluster["a"].PublishedState.Current.Kv;
@@ -119,7 +122,9 @@ public sealed class RecoveryTests
         await TestCluster.UntilAsync(() => Directory.GetFiles(directory, "*Z-2-*.db").Length > 0);
         await cluster.StopAllAsync();
         cluster.LoseData("a");
-        Assert.Contains($"but there is a newer backup: {directory}/kvactors-", await cluster.RefusalAsync("a", ["a"], $"{backups}\n{ClusterPast.RestoreFrom(old)}"), StringComparison.Ordinal);
+        Assert.Contains(
+            $"but there is a newer backup: {directory}/kvactors-",
+            await cluster.RefusalAsync("a", ["a"], $"{backups}\n{ClusterPast.RestoreFrom(old)}"), StringComparison.Ordinal);
 
         Directory.Move(directory, unmounted);
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -135,7 +140,8 @@ public sealed class RecoveryTests
     {
         await using var origin = await TestCluster.BootstrapAsync(names: ["a"]);
         var backup = await File.ReadAllBytesAsync(await origin.BackUpAsync("a"), TestContext.Current.CancellationToken);
-        string[] files = ["/data/member/snap/1.db", "/data/member/wal/0000000000000001.kvwal", "/data/member/wal/0000000000000002.kvwal", "/data/member/kvactors-run"];
+        string[] files =
+            ["/data/member/snap/1.db", "/data/member/wal/0000000000000001.kvwal", "/data/member/wal/0000000000000002.kvwal", "/data/member/kvactors-run"];
         var hocon = origin.HoconOf("a", ["a"], more: $"kv.data-dir = \"/data\"\n{ClusterPast.RestoreFrom("/data/backup.db")}");
         for (var at = 1; ; at++)
         {
@@ -158,7 +164,9 @@ public sealed class RecoveryTests
             {
                 using (var directory = DataDirectory.Open(disk, "/data"))
                 {
-                    Assert.True(Record.Exception(() => SetAsideData.RefuseInterrupted(disk, directory)) is InvalidDataException || IdentityFile.Read(disk, "/data") is not null);
+                    Assert.True(
+                        Record.Exception(() => SetAsideData.RefuseInterrupted(disk, directory)) is InvalidDataException
+                            || IdentityFile.Read(disk, "/data") is not null);
                 }
 
                 Assert.True(recovery.PutBack(1));

@@ -68,7 +68,8 @@ public sealed class RemoteClusterTests
         foreach (var leads in (string[])["b", "a"])
         {
             var (value, leader) = (leads + new string('x', 6_000_000), await cluster.LeaderAsync());
-            Assert.Equal(KvError.None, await cluster[leader].TransferLeaderAsync(cluster[leads].Status.Self, CancellationToken.None).WaitAsync(TestCluster.Patience));
+            Assert.Equal(
+                KvError.None, await cluster[leader].TransferLeaderAsync(cluster[leads].Status.Self, CancellationToken.None).WaitAsync(TestCluster.Patience));
             await cluster.PutAsync("a", "large", value).WaitAsync(TestCluster.Patience);
             await cluster.PutAsync("b", "after", leads).WaitAsync(TestCluster.Patience);
             Assert.Equal(value, await cluster.GetAsync("c", "large"));
@@ -92,7 +93,8 @@ public sealed class RemoteClusterTests
     public async Task The_actor_systems_of_the_members_form_one_cluster_and_exchange_heartbeats()
     {
         await using var cluster = await TestCluster.BootstrapAsync(
-            remote: true, hocon: "akka { loggers = [], loglevel = DEBUG, actor.provider = cluster, cluster.debug.verbose-heartbeat-logging = on }", names: ["a", "b", "c"]);
+            remote: true, hocon: "akka { loggers = [], loglevel = DEBUG, actor.provider = cluster, cluster.debug.verbose-heartbeat-logging = on }",
+            names: ["a", "b", "c"]);
         var heard = cluster.Nodes.Values.Select(static node =>
         {
             var first = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -101,7 +103,9 @@ public sealed class RemoteClusterTests
         }).ToList();
         await TestCluster.UntilAsync(() => cluster.Nodes.Values.All(static node =>
             Akka.Cluster.Cluster.Get(node.System).State.Members.Count(static member => member.Status == Akka.Cluster.MemberStatus.Up) == 3));
-        Assert.All(await Task.WhenAll(heard).WaitAsync(TestCluster.Patience), static said => Assert.Contains("Heartbeat response from", said, StringComparison.Ordinal));
+        Assert.All(
+            await Task.WhenAll(heard).WaitAsync(TestCluster.Patience),
+            static said => Assert.Contains("Heartbeat response from", said, StringComparison.Ordinal));
     }
 
     [Fact]

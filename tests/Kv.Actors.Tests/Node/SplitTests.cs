@@ -176,7 +176,8 @@ public sealed class SplitTests
         await cluster.AddAsync("c");
         await cluster.ConvergedAsync();
         await cluster.StopAsync("b");
-        cluster["a"].Actors.Peers.Tell(new PeerCommand.Disconnected(cluster["a"].PublishedState.Current.Members.All.Single(static member => member.Name == "b").Id), null);
+        cluster["a"].Actors.Peers.Tell(
+            new PeerCommand.Disconnected(cluster["a"].PublishedState.Current.Members.All.Single(static member => member.Name == "b").Id), null);
         await cluster.StartAsync("c", _names, state: "existing");
         await cluster.PutAsync("a", "k", "acknowledged");
         await cluster.StopAllAsync();
@@ -184,7 +185,7 @@ public sealed class SplitTests
 
         await cluster.StartAsync("b", publish: false);
         var empty = await cluster.StartAsync("c", _names, state: "existing", publish: false);
-        Assert.NotEqual(KvError.None, (await cluster["b"].Reads.LinearizableAsync(CancellationToken.None)).Error);     // waits much longer than an election takes
+        Assert.NotEqual(KvError.None, (await cluster["b"].Reads.LinearizableAsync(CancellationToken.None)).Error);   // waits much longer than an election takes
         Assert.False(empty.HasCurrentData);
         await cluster.StartAsync("a");
         Assert.Equal("acknowledged", await cluster.GetAsync("b", "k"));

@@ -77,7 +77,12 @@ internal sealed class TestCluster : IAsyncDisposable
         var hocon = HoconOf(name, members, state, more);
         var environment = _remote
             ? HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls) }
-            : HostServices.Real with { Transport = Network.From(Url(name)), Disk = Disks.GetValueOrDefault(name, HostServices.Real.Disk), ReadStatefulSet = ReadStatefulSet };
+            : HostServices.Real with
+            {
+                Transport = Network.From(Url(name)),
+                Disk = Disks.GetValueOrDefault(name, HostServices.Real.Disk),
+                ReadStatefulSet = ReadStatefulSet,
+            };
         var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), environment);
         lock (_urls)
         {

@@ -18,7 +18,8 @@ public sealed class IncomingSnapshotTests
         Assert.Same(_transfer.Message, arrived!.Message);
         using var reader = _transfer.Receiver.Open(_transfer.Source.Meta);
         Assert.NotNull(arrived.Loader!.TakeStore(reader));
-        Assert.DoesNotContain(_transfer.Receiver.Disk.List(_transfer.Receiver.Directory), static name => name.EndsWith(SnapshotFile.PartSuffix, StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            _transfer.Receiver.Disk.List(_transfer.Receiver.Directory), static name => name.EndsWith(SnapshotFile.PartSuffix, StringComparison.Ordinal));
     }
 
     [Fact]

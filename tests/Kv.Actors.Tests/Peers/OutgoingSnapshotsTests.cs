@@ -12,7 +12,8 @@ public sealed class OutgoingSnapshotsTests : IDisposable
     private readonly PeerMetrics _metrics = new(new MetricsRegistry());
     private readonly OutgoingSnapshots _snapshots;
 
-    public OutgoingSnapshotsTests() => _snapshots = new OutgoingSnapshots(new PeerLimits { SnapshotTimeout = TimeSpan.FromSeconds(30) }, _metrics, new NodeId(1), new Incarnation(7));
+    public OutgoingSnapshotsTests() =>
+        _snapshots = new OutgoingSnapshots(new PeerLimits { SnapshotTimeout = TimeSpan.FromSeconds(30) }, _metrics, new NodeId(1), new Incarnation(7));
 
     public void Dispose() => _snapshots.Dispose();
 
@@ -114,7 +115,8 @@ public sealed class OutgoingSnapshotsTests : IDisposable
 
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 
-    private static RaftMessage.InstallSnapshot Wanted(ulong member, ulong index) => new(new SnapshotMeta(index, 1, ConfState.Empty)) { From = 1, To = member, Term = 1 };
+    private static RaftMessage.InstallSnapshot Wanted(ulong member, ulong index) =>
+        new(new SnapshotMeta(index, 1, ConfState.Empty)) { From = 1, To = member, Term = 1 };
 
     private static PeerMessage.SnapshotAck Ack(SnapshotSource source, SnapshotState state) => new(source.Id, 0, state) { From = new NodeId(2) };
 

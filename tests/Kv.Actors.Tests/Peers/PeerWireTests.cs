@@ -17,7 +17,9 @@ public sealed class PeerWireTests
     [
         new PeerMessage.Consensus(new RaftMessage.Heartbeat(5, 9) { From = 2, To = 3, Term = 4 }),
         new PeerMessage.Consensus(
-            new RaftMessage.Append(5, 4, new LogSlice([new Entry(4, 6, EntryType.Normal, new byte[] { 1, 2 }), new Entry(4, 7, EntryType.Normal, new byte[300])]), 5) { From = 2, To = 3, Term = 4 }),
+            new RaftMessage.Append(
+                5, 4, new LogSlice([new Entry(4, 6, EntryType.Normal, new byte[] { 1, 2 }), new Entry(4, 7, EntryType.Normal, new byte[300])]),
+                5) { From = 2, To = 3, Term = 4 }),
         new PeerMessage.Consensus(new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, new byte[9])]) { From = 2, To = 3 }, Incarnation: 77, Number: 5),
         new PeerMessage.Ping(new MonotonicTime(123456789), ["http://127.0.0.1:1", "http://127.0.0.1:2"]),
         new PeerMessage.Pong(new MonotonicTime(-5)),

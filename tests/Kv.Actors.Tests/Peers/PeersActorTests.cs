@@ -36,7 +36,8 @@ public sealed class PeersActorTests : PatientTestKit
         : base("""akka { loglevel = OFF, scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit" }""")
     {
         var machine = new StateMachine(_self, 0);
-        var member = new MemberState(_status, new PublishedState(machine.Root), new ProposalTable(_self, 0, limit: 10), _table, new ReceivedSnapshots(new SimDisk(1), "/snap"));
+        var member = new MemberState(
+            _status, new PublishedState(machine.Root), new ProposalTable(_self, 0, limit: 10), _table, new ReceivedSnapshots(new SimDisk(1), "/snap"));
         _setup = new PeersSetup(member, new SharedServices(_clock, BackgroundExecutor.Threads, _metrics), new PeerLimits { MaxUnknownMembers = 1 })
         {
             Forwards = new ForwardSequence(new Incarnation(7)),
@@ -73,13 +74,15 @@ public sealed class PeersActorTests : PatientTestKit
         Receive(new PeerMessage.Ping(default, ["http://m2:1"]), _two);
         await Wire("http://m2:1").NextAsync<PeerMessage.Pong>();           // behind all of those
         Assert.Empty((await _raft.TakeAsync()).OfType<RaftCommand.Receive>());
-        Assert.Equal((3L, 3L), (_metrics.Peers.ReceivedFailures.With("2").Value, _metrics.Peers.ReceivedFailures.With("0").Value));      // strangers have no series of their own
+        // Strangers have no series of their own.
+        Assert.Equal((3L, 3L), (_metrics.Peers.ReceivedFailures.With("2").Value, _metrics.Peers.ReceivedFailures.With("0").Value));
     }
 
     [Fact]
     public async Task A_forwarded_proposal_that_arrives_twice_is_accepted_once()
     {
-        var forward = new PeerMessage.Consensus(new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, new byte[1])]) { From = 2, To = 1 }, Incarnation: 5, Number: 1);
+        var forward = new PeerMessage.Consensus(
+            new RaftMessage.Propose([new Entry(0, 0, EntryType.Normal, new byte[1])]) { From = 2, To = 1 }, Incarnation: 5, Number: 1);
         Receive(forward, _two);
         Receive(forward, _two);
         Receive(new PeerMessage.Ping(default, ["http://m2:1"]), _two);

@@ -14,7 +14,8 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Peers;
 
-public sealed class SnapshotReceiveActorTests() : PatientTestKit("""akka { loglevel = OFF, scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit" }""")
+public sealed class SnapshotReceiveActorTests()
+    : PatientTestKit("""akka { loglevel = OFF, scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit" }""")
 {
     /// <summary>Regression: when the leader disappeared half-way, the loaded part of the state stayed in memory until the process ended.</summary>
     [Fact]
@@ -24,8 +25,12 @@ public sealed class SnapshotReceiveActorTests() : PatientTestKit("""akka { logle
         var (limits, metrics) = (new PeerLimits(), new NodeMetrics(new MetricsRegistry()));
         var self = new NodeId(1);
         var member = new MemberState(
-            new NodeStatus(self, new ClusterId(9)), new PublishedState(new StateMachine(self, 0).Root), new ProposalTable(self, 0, limit: 10), new PeerConnectivity(), transfer.Receiver);
-        var setup = new PeersSetup(member, new SharedServices(new FakeTimeProvider(), BackgroundExecutor.Threads, metrics), limits) { Forwards = new ForwardSequence(new Incarnation(7)) };
+            new NodeStatus(self, new ClusterId(9)), new PublishedState(new StateMachine(self, 0).Root),
+            new ProposalTable(self, 0, limit: 10), new PeerConnectivity(), transfer.Receiver);
+        var setup = new PeersSetup(member, new SharedServices(new FakeTimeProvider(), BackgroundExecutor.Threads, metrics), limits)
+        {
+            Forwards = new ForwardSequence(new Incarnation(7)),
+        };
         var parent = new Recorder(Sys, Props.Create(() => new SnapshotReceiveActor(setup)));
 
         async Task<long> TellAsync(PeerMessage message)

@@ -28,8 +28,13 @@ public sealed class SnapshotSendActorTests : PatientTestKit
         : base("""akka { loglevel = OFF, scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit" }""")
     {
         _disk.CreateDirectory("/snap");
-        var member = new MemberState(new NodeStatus(_self, new ClusterId(9)), _state, new ProposalTable(_self, 0, limit: 10), new PeerConnectivity(), new ReceivedSnapshots(_disk, "/snap"));
-        var setup = new PeersSetup(member, new SharedServices(new FakeTimeProvider(), BackgroundExecutor.Threads, _metrics), new PeerLimits()) { Forwards = new ForwardSequence(new Incarnation(7)) };
+        var member = new MemberState(
+            new NodeStatus(_self, new ClusterId(9)), _state, new ProposalTable(_self, 0, limit: 10),
+            new PeerConnectivity(), new ReceivedSnapshots(_disk, "/snap"));
+        var setup = new PeersSetup(member, new SharedServices(new FakeTimeProvider(), BackgroundExecutor.Threads, _metrics), new PeerLimits())
+        {
+            Forwards = new ForwardSequence(new Incarnation(7)),
+        };
         _peers = new Recorder(Sys, Props.Create(() => new SnapshotSendActor(setup)));
     }
 

@@ -48,7 +48,9 @@ internal sealed class SnapshotTransferFixture
         var machine = new StateMachine(new NodeId(2), 0);
         foreach (var member in members)
         {
-            machine.Apply(new ConfChange(ConfChangeType.AddNode, member, new ClusterMember(new NodeId(member), "", [$"http://m{member}:1"], [], IsLearner: false).ToJson()).AsV2());
+            machine.Apply(
+                new ConfChange(
+                    ConfChangeType.AddNode, member, new ClusterMember(new NodeId(member), "", [$"http://m{member}:1"], [], IsLearner: false).ToJson()).AsV2());
         }
 
         machine.Apply(TestRequests.Put("k", new string('v', 20_000)));

@@ -90,7 +90,8 @@ public sealed class CommitMessageTests
         follower.Advance(ready);
         follower.CallForCommits();
         ready = follower.TakeReady();
-        Assert.Equal((10UL, false), Assert.IsType<RaftMessage.AppendAccepted>(Assert.Single(ready.Late)) is var called ? (called.Index, called.CommitCanWait) : default);
+        Assert.Equal(
+            (10UL, false), Assert.IsType<RaftMessage.AppendAccepted>(Assert.Single(ready.Late)) is var called ? (called.Index, called.CommitCanWait) : default);
         follower.Advance(ready);
         follower.CallForCommits();
         Assert.False(follower.HasReady);

@@ -430,7 +430,9 @@ internal sealed class RaftScript
 
     private static string Text(Entry entry)
     {
-        var data = entry.IsConfChange ? Text(RaftWire.DecodeConfChange(entry)) : entry.Type == EntryType.TermStart ? "" : Encoding.UTF8.GetString(entry.Data.Span);
+        var data = entry.IsConfChange
+            ? Text(RaftWire.DecodeConfChange(entry))
+            : entry.Type == EntryType.TermStart ? "" : Encoding.UTF8.GetString(entry.Data.Span);
         return data.Length == 0 ? $"{entry.Term}/{entry.Index}" : $"{entry.Term}/{entry.Index}:{data}";
     }
 

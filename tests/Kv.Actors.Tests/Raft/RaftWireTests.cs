@@ -146,7 +146,15 @@ public sealed class RaftWireTests
             new RaftMessage.Propose([new Entry(0, 0, EntryType.ConfChange, new byte[] { 1 }), new Entry(0, 0, EntryType.Normal, default)]) { From = 1, To = 2 },
             new RaftMessage.Append(1, 2, Entries(random, 3), 4) { From = 1, To = 2, Term = 3 },
             new RaftMessage.Append(0, 0, default, 0) { From = 1, To = 2, Term = 3 },
-            new RaftMessage.Append(9, 2, default, 4) { From = 1, To = 2, Term = 3, Incarnation = 1_797_000_000_000, ToIncarnation = 1_797_000_000_001, PrevElection = ulong.MaxValue },
+            new RaftMessage.Append(9, 2, default, 4)
+            {
+                From = 1,
+                To = 2,
+                Term = 3,
+                Incarnation = 1_797_000_000_000,
+                ToIncarnation = 1_797_000_000_001,
+                PrevElection = ulong.MaxValue,
+            },
             new RaftMessage.Handshake(0, 0, 0, 0, InDoubt: false, [], 0, TermHistory.Empty) { From = 1, To = 2, Term = 3, Incarnation = 5 },
             new RaftMessage.Handshake(4, 12, 2, 11, InDoubt: true, [1, 2, 3], 10, new TermHistory([new(1, 1, 7), new(2, 8, ulong.MaxValue)]))
             {

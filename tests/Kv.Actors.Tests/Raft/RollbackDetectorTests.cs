@@ -11,7 +11,8 @@ public sealed class RollbackDetectorTests
     private static readonly ConfState _three = new([1, 2, 3]);
 
     // Entries 1 to 10 of term 2, then 11 to last of term 3; a term is won by member 1 unless said otherwise.
-    private static Node Member(ulong id, ulong last = 20, ulong commit = 20, ulong election = 3, ulong term = 3, IncarnationRecord? evidence = null, ConfState? conf = null) =>
+    private static Node Member(
+        ulong id, ulong last = 20, ulong commit = 20, ulong election = 3, ulong term = 3, IncarnationRecord? evidence = null, ConfState? conf = null) =>
         new(id, last, commit, election, term, evidence ?? IncarnationRecord.First(new Incarnation(id * 100)), conf ?? _three);
 
     [Fact]
@@ -109,7 +110,9 @@ public sealed class RollbackDetectorTests
         var b = Member(2);
         ShakeHands(Member(1, evidence: Incarnations(100, 101)), b);
         var restarted = Enumerable.Range(0, 40).Aggregate(
-            Incarnations(100), static (record, start) => IncarnationRecord.Next(record, new Incarnation(10_000_000UL * (ulong)(start + 1)), record.DirectoryMadeAt, isFirst: false));
+            Incarnations(100),
+            static (record, start) =>
+                IncarnationRecord.Next(record, new Incarnation(10_000_000UL * (ulong)(start + 1)), record.DirectoryMadeAt, isFirst: false));
         var old = Member(1, last: 12, commit: 12, evidence: restarted);
         ShakeHands(old, b);
         Assert.True(old.Peers.IsInDoubt);
@@ -257,7 +260,8 @@ public sealed class RollbackDetectorTests
     {
         var (b, c) = (Member(2, last: 12, commit: 12, evidence: Incarnations(200, 202)), Member(3, last: 12, commit: 12, evidence: Doubtful(3)));
         ShakeHands(b, c);
-        var a = Member(1, evidence: IncarnationRecord.First(new Incarnation(100)) with { Peers = IncarnationRecord.First(new Incarnation(1)).Peers.Add(2, [200, 201]) });
+        var a = Member(
+            1, evidence: IncarnationRecord.First(new Incarnation(100)) with { Peers = IncarnationRecord.First(new Incarnation(1)).Peers.Add(2, [200, 201]) });
         ShakeHands(b, a);
         Assert.True(b.Peers.IsInDoubt);
         Wait(c, Grace);
@@ -454,9 +458,11 @@ public sealed class RollbackDetectorTests
         Assert.True(a.Peers.TryEndDoubt(a.Core, out _));
     }
 
-    private static Node InitialNode(ulong id, bool needsAll = false) => new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart }, needsAll);
+    private static Node InitialNode(ulong id, bool needsAll = false) =>
+        new(id, IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = IncarnationRecord.FirstStart }, needsAll);
 
-    private static IncarnationRecord Incarnations(params ulong[] incarnations) => IncarnationRecord.First(new Incarnation(1)) with { Incarnations = [.. incarnations] };
+    private static IncarnationRecord Incarnations(params ulong[] incarnations) =>
+        IncarnationRecord.First(new Incarnation(1)) with { Incarnations = [.. incarnations] };
 
     private static IncarnationRecord Doubtful(ulong id) => IncarnationRecord.First(new Incarnation(id * 100)) with { Doubt = "it was copied" };
 
@@ -524,7 +530,8 @@ public sealed class RollbackDetectorTests
             Core = new RaftCore(new RaftConfig { Id = id, Incarnation = evidence.Current.Value }, new Prng(id));
             var meta = new SnapshotMeta(10, 2, conf) { Terms = new TermHistory([new(2, 1, 2)]) };
             var entries = Enumerable.Range(11, (int)last - 10)
-                .Select(index => new Entry(3, (ulong)index, index == 11 ? EntryType.TermStart : EntryType.Normal, index == 11 ? TermHistory.ToData(election) : default));
+                .Select(index =>
+                    new Entry(3, (ulong)index, index == 11 ? EntryType.TermStart : EntryType.Normal, index == 11 ? TermHistory.ToData(election) : default));
             Core.Restore(meta, new HardState(term, 0, commit), new LogSlice([.. entries]));
             Core.Start();
             Core.ResumeCatchingUp(evidence.LeastLogForVote);

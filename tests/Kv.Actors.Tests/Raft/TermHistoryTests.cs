@@ -25,7 +25,8 @@ public sealed class TermHistoryTests
         Assert.False(_history.AgreesWith(other, 8));
         Assert.False(_history.AgreesWith(TermHistory.Empty, 4));
         Assert.True(TermHistory.Empty.AgreesWith(TermHistory.Empty, 4));
-        Assert.Equal((8UL, 1UL, 5UL), (_history.FirstDifference(other, 20), _history.FirstDifference(TermHistory.Empty, 20), _history.FirstDifference(_history, 5)));
+        Assert.Equal(
+            (8UL, 1UL, 5UL), (_history.FirstDifference(other, 20), _history.FirstDifference(TermHistory.Empty, 20), _history.FirstDifference(_history, 5)));
     }
 
     [Fact]
@@ -39,7 +40,8 @@ public sealed class TermHistoryTests
     [Fact]
     public void Forgotten_history_is_assumed_to_match_the_other_log()
     {
-        var many = Enumerable.Range(1, TermHistory.MaxTerms + 10).Aggregate(TermHistory.Empty, static (sum, term) => sum.With(new((ulong)term, (ulong)term * 10, (ulong)term)));
+        var many = Enumerable.Range(1, TermHistory.MaxTerms + 10)
+            .Aggregate(TermHistory.Empty, static (sum, term) => sum.With(new((ulong)term, (ulong)term * 10, (ulong)term)));
         Assert.Equal(TermHistory.MaxTerms, many.Starts.Length);
         Assert.Null(many.At(50));
         Assert.True(many.AgreesWith(_history, 50));
@@ -50,7 +52,8 @@ public sealed class TermHistoryTests
     [Fact]
     public void Forgotten_history_stays_forgotten_when_later_terms_are_truncated()
     {
-        var many = Enumerable.Range(1, TermHistory.MaxTerms + 10).Aggregate(TermHistory.Empty, static (sum, term) => sum.With(new((ulong)term, (ulong)term * 10, (ulong)term)));
+        var many = Enumerable.Range(1, TermHistory.MaxTerms + 10)
+            .Aggregate(TermHistory.Empty, static (sum, term) => sum.With(new((ulong)term, (ulong)term * 10, (ulong)term)));
         Assert.True(many.Before(many.Starts[^3].FirstIndex).AgreesWith(_history, 5));
     }
 
@@ -60,7 +63,8 @@ public sealed class TermHistoryTests
     [Fact]
     public void Elections_of_other_members_runs_and_terms_have_other_numbers()
     {
-        var numbers = from member in (ulong[])[1, 2, 3] from run in (ulong[])[1, 2, 3] from term in (ulong[])[1, 2, 3] select TermHistory.NumberOf(member, run, term);
+        var numbers =
+            from member in (ulong[])[1, 2, 3] from run in (ulong[])[1, 2, 3] from term in (ulong[])[1, 2, 3] select TermHistory.NumberOf(member, run, term);
         Assert.Equal(27, numbers.Distinct().Count());
     }
 }

@@ -58,7 +58,9 @@ public sealed class PeerStreamTests : IPeerStreamObserver
     {
         var attempts = 0;
         var stream = new PeerStream(
-            _ => Interlocked.Increment(ref attempts) > 1 ? Task.FromResult<Stream>(new SilentStream()) : Task.FromException<Stream>(new HttpRequestException("broken off")),
+            _ => Interlocked.Increment(ref attempts) > 1
+                ? Task.FromResult<Stream>(new SilentStream())
+                : Task.FromException<Stream>(new HttpRequestException("broken off")),
             this, 1 << 20, 4096, TimeProvider.System);
         stream.TrySend(new PeerMessage.Removed());
         Assert.Equal("unreachable", await NextAsync());

@@ -7,7 +7,8 @@ namespace Kv.Actors.Tests.Remoting;
 /// <summary>Tests which senders a node of an Akka cluster accepts connections from.</summary>
 public sealed class TrustedSendersTests
 {
-    private readonly TrustedSenders _trusted = new([IPNetwork.Parse("10.1.0.0/16"), IPNetwork.Parse("::1/128")], static address => address.Equals(IPAddress.Parse("10.9.0.3")));
+    private readonly TrustedSenders _trusted = new(
+        [IPNetwork.Parse("10.1.0.0/16"), IPNetwork.Parse("::1/128")], static address => address.Equals(IPAddress.Parse("10.9.0.3")));
 
     [Theory]
     [InlineData("10.1.2.3", false, true)]
@@ -19,7 +20,8 @@ public sealed class TrustedSendersTests
     [InlineData("10.9.0.4", true, true)]                        // with a certificate
     public void A_sender_is_admitted_by_certificate_member_address_or_listed_address(string from, bool hasCertificate, bool isIn)
     {
-        var refusal = _trusted.WhyNot(new PeerStreamHead(PeerStreamKind.Akka, default, default, default) { Remote = IPAddress.Parse(from), HasCertificate = hasCertificate });
+        var refusal = _trusted.WhyNot(
+            new PeerStreamHead(PeerStreamKind.Akka, default, default, default) { Remote = IPAddress.Parse(from), HasCertificate = hasCertificate });
         Assert.Equal(isIn, refusal is null);
         Assert.True(isIn || refusal!.Contains("kv.akka.nodes", StringComparison.Ordinal));
     }

@@ -14,7 +14,8 @@ public sealed class LogRetentionTests
     [InlineData(1, 22, 12)]
     [InlineData(13, 33, 0)]
     [InlineData(13, 100, 90)]
-    public void Entries_are_dropped_in_batches_and_the_latest_stay(ulong first, ulong applied, ulong last) => Assert.Equal(last, _retention.LastObsolete(first, applied, isAlone: false));
+    public void Entries_are_dropped_in_batches_and_the_latest_stay(ulong first, ulong applied, ulong last) =>
+        Assert.Equal(last, _retention.LastObsolete(first, applied, isAlone: false));
 
     [Fact]
     public void At_most_a_thousand_stay_beyond_those_wanted()

@@ -420,7 +420,8 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     private void Applied(ulong index, ulong term) => _raft.Tell(
-        new RaftCommand.Applied(new StateMachine(new NodeId(Self), 0).Root with { AppliedIndex = index, AppliedTerm = term, ConfState = new ConfState([1, 2, 3]) }), _store.Ref);
+        new RaftCommand.Applied(
+            new StateMachine(new NodeId(Self), 0).Root with { AppliedIndex = index, AppliedTerm = term, ConfState = new ConfState([1, 2, 3]) }), _store.Ref);
 
     private void ReceiveHandshake(ulong from, ulong term) =>
         Receive(new RaftMessage.Handshake(7, 3, 1, 3, InDoubt: false, [], 0, TermHistory.Empty) { From = from, To = Self, Term = term });

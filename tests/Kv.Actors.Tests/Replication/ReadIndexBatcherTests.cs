@@ -8,7 +8,8 @@ public sealed class ReadIndexBatcherTests
 {
     private readonly ReadIndexBatcher _reads = new(new Incarnation(8), Complete);
 
-    private static void Complete(List<TaskCompletionSource<ReadIndexAnswer>> waiters, ReadIndexAnswer answer) => waiters.ForEach(waiter => waiter.TrySetResult(answer));
+    private static void Complete(List<TaskCompletionSource<ReadIndexAnswer>> waiters, ReadIndexAnswer answer) =>
+        waiters.ForEach(waiter => waiter.TrySetResult(answer));
 
     private static MonotonicTime At(double seconds) => default(MonotonicTime).Plus(TimeSpan.FromSeconds(seconds));
 

@@ -43,7 +43,10 @@ public sealed class RequestEncoderTests
         var request = new InternalRaftRequest
         {
             Header = new RequestHeader { Id = 1 },
-            Txn = new TxnRequest { Success = { new RequestOp { RequestPut = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(value) } } } },
+            Txn = new TxnRequest
+            {
+                Success = { new RequestOp { RequestPut = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(value) } } },
+            },
         };
         var bytes = RequestEncoder.Encode(request, _memory);
         Assert.True(RequestMemory.TryFind(bytes, out var encoded));
@@ -58,7 +61,11 @@ public sealed class RequestEncoderTests
     [Fact]
     public void Small_values_are_copied_so_that_their_requests_can_be_freed()
     {
-        var request = new InternalRaftRequest { Header = new RequestHeader { Id = 1 }, Put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") } };
+        var request = new InternalRaftRequest
+        {
+            Header = new RequestHeader { Id = 1 },
+            Put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") },
+        };
         Assert.False(RequestMemory.TryFind(RequestEncoder.Encode(request, _memory), out _));
     }
 
@@ -66,12 +73,29 @@ public sealed class RequestEncoderTests
     {
         var value = new byte[random.Next(4) == 0 ? random.Next(3) : random.Next(2000)];
         random.NextBytes(value);
-        return new PutRequest { Key = ByteString.CopyFromUtf8($"key{random.Next(100)}"), Value = ByteString.CopyFrom(value), Lease = random.Next(3), PrevKv = random.Next(2) == 0 };
+        return new PutRequest
+        {
+            Key = ByteString.CopyFromUtf8($"key{random.Next(100)}"),
+            Value = ByteString.CopyFrom(value),
+            Lease = random.Next(3),
+            PrevKv = random.Next(2) == 0,
+        };
     }
 
     private static TxnRequest Txn(Random random, int depth)
     {
-        var txn = new TxnRequest { Compare = { new Compare { Key = ByteString.CopyFromUtf8("c"), Value = ByteString.CopyFrom(new byte[random.Next(300)]), Target = Compare.Types.CompareTarget.Value } } };
+        var txn = new TxnRequest
+        {
+            Compare =
+            {
+                new Compare
+                {
+                    Key = ByteString.CopyFromUtf8("c"),
+                    Value = ByteString.CopyFrom(new byte[random.Next(300)]),
+                    Target = Compare.Types.CompareTarget.Value,
+                },
+            },
+        };
         for (var i = random.Next(4); i > 0; i--)
         {
             (random.Next(2) == 0 ? txn.Success : txn.Failure).Add(random.Next(4) switch

@@ -38,7 +38,8 @@ public class RequestIdsTests
     public void Fields_of_every_wire_type_are_skipped()
     {
         var header = new InternalRaftRequest { Header = new RequestHeader { Id = 5 } }.ToByteArray();
-        byte[] unknown = [0xa1, 0x06, 1, 2, 3, 4, 5, 6, 7, 8, 0xad, 0x06, 1, 2, 3, 4, 0xb0, 0x06, 0x96, 0x01];   // fields 100..102 shapes: fixed64, fixed32, varint
+        // Fields 100..102 shapes: fixed64, fixed32, varint.
+        byte[] unknown = [0xa1, 0x06, 1, 2, 3, 4, 5, 6, 7, 8, 0xad, 0x06, 1, 2, 3, 4, 0xb0, 0x06, 0x96, 0x01];
         unknown[0] = 0xf9; unknown[10] = 0xfd; unknown[16] = 0xf8;                                              // field 111
         Assert.Equal(new RequestId(5), RequestIds.Read((byte[])[.. unknown, .. header]));
     }

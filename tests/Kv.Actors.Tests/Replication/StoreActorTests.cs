@@ -58,7 +58,8 @@ public sealed class StoreActorTests : PatientTestKit
         var (self, lessor) = (new NodeId(1), CreateTestProbe());
         var machine = new StateMachine(self, quotaBytes: 0);
         var member = new MemberState(
-            new NodeStatus(self, new ClusterId(1)), new PublishedState(machine.Root), new ProposalTable(self, 0, limit: 10), new PeerConnectivity(), new ReceivedSnapshots(new SimDisk(1), "/snap"));
+            new NodeStatus(self, new ClusterId(1)), new PublishedState(machine.Root), new ProposalTable(self, 0, limit: 10),
+            new PeerConnectivity(), new ReceivedSnapshots(new SimDisk(1), "/snap"));
         var shared = new SharedServices(TimeProvider.System, BackgroundExecutor.Threads, new NodeMetrics(new MetricsRegistry()));
         var setup = new StoreActorSetup(member, shared, new StoreLimits(100, TimeSpan.Zero, TimeSpan.FromMinutes(1), ApplyTurn: TimeSpan.FromMinutes(1)))
         {

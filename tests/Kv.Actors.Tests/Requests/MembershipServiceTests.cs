@@ -21,7 +21,8 @@ public sealed class MembershipServiceTests
         var (added, id) = await cluster[follower].Membership.AddAsync([cluster.Url("d")], isLearner: true);
         Assert.Equal((KvError.None, true), (added.Error, added.Value!.Find(id)!.IsLearner));
         Assert.Equal(KvError.TooManyLearners, (await cluster[leader].Membership.AddAsync(["http://127.0.0.1:1"], isLearner: true)).Members.Error);
-        Assert.Equal(KvError.PeerURLExist, (await cluster[leader].Membership.AddAsync([cluster.Url("d"), "http://127.0.0.1:2"], isLearner: false)).Members.Error);
+        Assert.Equal(
+            KvError.PeerURLExist, (await cluster[leader].Membership.AddAsync([cluster.Url("d"), "http://127.0.0.1:2"], isLearner: false)).Members.Error);
         Assert.Equal(KvError.LearnerNotReady, (await cluster[follower].Membership.PromoteAsync(id)).Error);
         Assert.Equal(KvError.BadLeaderTransferee, await cluster[leader].TransferLeaderAsync(id, CancellationToken.None));
 
@@ -136,7 +137,9 @@ public sealed class MembershipServiceTests
         cluster.LoseData(lost);
         Assert.Equal(KvError.None, (await cluster[leader].Membership.RemoveAsync(id)).Error);
         var removed = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], publish: false));
-        Assert.Contains($"etcdctl member add {lost} --peer-urls={cluster.Url(lost)}; and start it with the flags that this prints, including --initial-cluster-state=existing", removed.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"etcdctl member add {lost} --peer-urls={cluster.Url(lost)}; and start it with the flags that this prints, "
+                + "including --initial-cluster-state=existing", removed.Message, StringComparison.Ordinal);
 
         var added = (await cluster[leader].Membership.AddAsync([cluster.Url(lost)], isLearner: true)).Added;
         var again = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], publish: false));

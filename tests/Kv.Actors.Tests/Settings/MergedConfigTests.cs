@@ -6,7 +6,8 @@ namespace Kv.Actors.Tests.Settings;
 
 public sealed class MergedConfigTests
 {
-    private static readonly Config s_chained = Parse("a { b = 1 }").WithFallback(Parse("a { b = 2, c = 3 }")).WithFallback(Parse("a { c = 4, d = [5, 6] }\nf = 7"));
+    private static readonly Config s_chained = Parse("a { b = 1 }").WithFallback(Parse("a { b = 2, c = 3 }"))
+        .WithFallback(Parse("a { c = 4, d = [5, 6] }\nf = 7"));
 
     [Fact]
     public void A_section_merges_all_sources_and_the_highest_priority_wins()

@@ -29,7 +29,9 @@ public sealed class CheckpointPreloadTests
         var root = store.EndRestore(-1);
         Assert.Equal(_machine.Store.Stats, root.Stats);
         Assert.Equal(memoryBytes == 0, root.Get(Key(7))!.InFile is not null);
-        Assert.All(_machine.Store.Root.Records().Zip(root.Records()), static pair => Assert.True(pair.First.ReadValue().Span.SequenceEqual(pair.Second.ReadValue().Span)));
+        Assert.All(
+            _machine.Store.Root.Records().Zip(root.Records()),
+            static pair => Assert.True(pair.First.ReadValue().Span.SequenceEqual(pair.Second.ReadValue().Span)));
         Assert.Null(preload.TakeStore(checkpoint));            // it is handed out only once
     }
 

@@ -12,7 +12,8 @@ public sealed class ReceivedSnapshotsTests
     [Fact]
     public void A_start_that_needs_a_missing_snapshot_names_it_and_the_remedy()
     {
-        var lost = Assert.Throws<LostStateException>(() => new ReceivedSnapshots(new SimDisk(1), "/snap").MembersOf(new SnapshotMeta(0x54, 2, new ConfState([1, 2, 3]))));
+        var lost = Assert.Throws<LostStateException>(() =>
+            new ReceivedSnapshots(new SimDisk(1), "/snap").MembersOf(new SnapshotMeta(0x54, 2, new ConfState([1, 2, 3]))));
         Assert.Contains("/snap/0000000000000054-0000000000000002.kvsnap", lost.Message, StringComparison.Ordinal);
         Assert.Contains("member remove", lost.Message, StringComparison.Ordinal);
     }

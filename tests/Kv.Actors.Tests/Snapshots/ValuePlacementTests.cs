@@ -134,7 +134,9 @@ public sealed class ValuePlacementTests
 
         await log.AppendAsync(JournalRecordType.Events, Record([(Key(0), wanted)]));
         var change = new KeyVersion(Key(0), wanted, new Revision(2, 0), 2, 1, LeaseId.None);
-        var moved = Task.Run(() => new LoggedValues("/wal", log, "raft").Move([change], path => new CheckpointValues(_disk.Open(path, DiskOpen.Read), _failures.Add)), TestContext.Current.CancellationToken);
+        var moved = Task.Run(
+            () => new LoggedValues("/wal", log, "raft").Move([change], path => new CheckpointValues(_disk.Open(path, DiskOpen.Read), _failures.Add)),
+            TestContext.Current.CancellationToken);
         Assert.Empty(await moved.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken));
         Assert.NotNull(change.InFile);
         Assert.True(change.ReadValue().Span.SequenceEqual(wanted));
@@ -233,7 +235,13 @@ public sealed class ValuePlacementTests
     }
 
     private static WalOptions Log(int segmentBytes) =>
-        new() { SegmentBytes = segmentBytes, FirstSegmentBytes = segmentBytes, PrepareAhead = false, NewLogId = new Guid("00112233-4455-6677-8899-aabbccddeeff") };
+        new()
+        {
+            SegmentBytes = segmentBytes,
+            FirstSegmentBytes = segmentBytes,
+            PrepareAhead = false,
+            NewLogId = new Guid("00112233-4455-6677-8899-aabbccddeeff"),
+        };
 
     /// <summary>A record of the log with one Raft event, in which each put is an entry.</summary>
     private static byte[] Record(IEnumerable<(byte[] Key, byte[] Value)> puts)

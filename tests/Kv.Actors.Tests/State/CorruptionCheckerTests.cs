@@ -38,7 +38,8 @@ public sealed class CorruptionCheckerTests
     public void The_majority_hash_of_a_compaction_is_correct(string hashes, string deviating, bool isComplete)
     {
         var members = hashes.Split(' ');
-        var answered = members.Select(static (hash, i) => (Hash: hash, Id: i + 1)).Where(static member => member.Hash != "-").Select(static member => Member(member.Id, uint.Parse(member.Hash))).ToList();
+        var answered = members.Select(static (hash, i) => (Hash: hash, Id: i + 1)).Where(static member => member.Hash != "-")
+            .Select(static member => Member(member.Id, uint.Parse(member.Hash))).ToList();
         var found = CorruptionChecker.FindDeviating(answered[0], answered.Skip(1), members.Length, out var complete);
         Assert.Equal((deviating, isComplete), (string.Join(',', found.Select(static id => $"{id.Value}").Order()), complete));
     }
@@ -60,7 +61,8 @@ public sealed class CorruptionCheckerTests
     {
         var compared = hashes.Split(' ').Select(static (hash, i) => (Hash: hash, Id: (ulong)i + 1)).Where(static member => member.Hash != "-")
             .Select(static member => (new NodeId(member.Id), uint.Parse(member.Hash), member.Id < 4)).ToList();
-        Assert.Equal(outvoted, CorruptionChecker.FindOutvoted(compared, voters) is { } found ? string.Join(',', found.Select(static id => $"{id.Value}")) : null);
+        Assert.Equal(
+            outvoted, CorruptionChecker.FindOutvoted(compared, voters) is { } found ? string.Join(',', found.Select(static id => $"{id.Value}")) : null);
     }
 
     private static MemberHash Member(int id, uint hash, long compacted = 5, long revision = 10, long current = 10) =>

@@ -25,7 +25,9 @@ public sealed class RevisionTimesTests
     public void A_clock_that_was_wrong_for_a_while_confuses_nothing()
     {
         var right = Enumerable.Range(0, 300).Select(static i => (Revision: 100L + i, At: 100_000L + (10 * i)));
-        var times = Of([.. right.Select(static note => note.Revision switch { > 200 and < 220 => (note.Revision, note.At + 3600), 300 => (300L, note.At - 86400), _ => note })]);
+        var times = Of(
+            [.. right.Select(static note =>
+                note.Revision switch { > 200 and < 220 => (note.Revision, note.At + 3600), 300 => (300L, note.At - 86400), _ => note })]);
         Assert.Equal(101_000 - 10, times.TimeOf(200));
         Assert.Equal(350, times.At(100_000 + 2500)?.Revision);
         Assert.Equal(102_990 - 10, times.TimeOf(399));
@@ -59,10 +61,12 @@ public sealed class RevisionTimesTests
             var notes = Enumerable.Range(0, random.NextInt(1, 12)).Select(i => ((long)i, (long)random.NextInt(10))).ToArray();
             var times = Of(notes);
             var agreed = times.Agreed();
-            var most = Enumerable.Range(0, 1 << (notes.Length - 1)).Select(chosen => notes.Where((_, i) => i == notes.Length - 1 || (chosen >> i & 1) == 1).Select(static note => note.Item2).ToList())
+            var most = Enumerable.Range(0, 1 << (notes.Length - 1))
+                .Select(chosen => notes.Where((_, i) => i == notes.Length - 1 || (chosen >> i & 1) == 1).Select(static note => note.Item2).ToList())
                 .Where(static some => some.SequenceEqual(some.Order())).Max(static some => some.Count);
             Assert.True(
-                agreed.Length == most && agreed.SequenceEqual(agreed.OrderBy(static note => note.At).ThenBy(static note => note.Revision)) && agreed[^1] == times.Last,
+                agreed.Length == most && agreed.SequenceEqual(agreed.OrderBy(static note => note.At).ThenBy(static note => note.Revision))
+                    && agreed[^1] == times.Last,
                 $"seed {seed}, round {round}: {string.Join(' ', notes)}");
         }
     }

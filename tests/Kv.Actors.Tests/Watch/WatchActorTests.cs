@@ -177,7 +177,8 @@ public sealed class WatchActorTests : PatientTestKit
         var found = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
         var writer = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var busy = await BusyGuardian.HoldAsync(Sys);
-        var hub = ((ExtendedActorSystem)Sys).SystemActorOf(WatchHubActor.Props(new WatchLimits(), Published, dispatcher: "one-thread").WithDispatcher("one-thread"), "hub");
+        var hub = ((ExtendedActorSystem)Sys)
+            .SystemActorOf(WatchHubActor.Props(new WatchLimits(), Published, dispatcher: "one-thread").WithDispatcher("one-thread"), "hub");
         dispatcher.Schedule(() => found.SetResult(System.Threading.Thread.CurrentThread));
         var stream = await WatchHubActor.OpenAsync(hub, _ => Task.FromResult(writer.TrySetResult(System.Threading.Thread.CurrentThread))).WaitAsync(Patience);
         var thread = await found.Task.WaitAsync(Patience);

@@ -59,7 +59,9 @@ public sealed class WatchRulesTests
             Assert.InRange(_store.Root.Looks - before, 1, Scan * 10);      // each change is looked at a few times
         }
         while (isMore);
-        Assert.Equal(Enumerable.Range(0, Watchers).Select(static id => $"{id} @202 202:a=1"), core.Take(long.MaxValue)!.Responses.OrderBy(static one => one.WatchId).Text());
+        Assert.Equal(
+            Enumerable.Range(0, Watchers).Select(static id => $"{id} @202 202:a=1"),
+            core.Take(long.MaxValue)!.Responses.OrderBy(static one => one.WatchId).Text());
     }
 
     [Fact]
@@ -133,7 +135,8 @@ public sealed class WatchRulesTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Watchers * 1000);
         Assert.Equal(0, core.WatcherCount);
         var ids = Enumerable.Range(0, Watchers);
-        Assert.Equal([.. ids.Select(static id => $"{id} created @1"), .. ids.Select(static id => $"{id} canceled @1")], core.Take(long.MaxValue)!.Responses.Text());
+        Assert.Equal(
+            [.. ids.Select(static id => $"{id} created @1"), .. ids.Select(static id => $"{id} canceled @1")], core.Take(long.MaxValue)!.Responses.Text());
     }
 
     [Fact]
@@ -209,7 +212,9 @@ public sealed class WatchRulesTests
         var stream = new Harness(_store).Create(Spec("a") with { PrevKv = true }).Create(Spec("a"))
             .Write("a=1").Write("a=2").Write("a").Write("a=3");
         var responses = stream.ReadAll().Where(r => r is { WatchId: 0, Count: > 0 }).ToList();
-        Assert.Equal([null, "1", "2", null], responses.Select(r => r[0].Batch.Previous(0)?.ReadValue()).Select(v => v is null ? null : System.Text.Encoding.UTF8.GetString(v.Value.Span)));
+        Assert.Equal(
+            [null, "1", "2", null],
+            responses.Select(r => r[0].Batch.Previous(0)?.ReadValue()).Select(v => v is null ? null : System.Text.Encoding.UTF8.GetString(v.Value.Span)));
         Assert.All(responses, r => Assert.True(r.PrevKv));
     }
 
@@ -315,7 +320,8 @@ public sealed class WatchRulesTests
         stream.WriteAtOnce(Enumerable.Range(0, Puts).Select(static i => new[] { $"a={i}" })).StepHub();
         Assert.Equal(0, stream.Hub.SyncedCount);
         Assert.InRange(stream.MostPushed, 1, Responses + (2 * Watchers));
-        var seen = stream.ReadAll().ToLookup(static response => response.WatchId, static response => response.Events().Select(static one => one.Batch.Revision));
+        var seen = stream.ReadAll()
+            .ToLookup(static response => response.WatchId, static response => response.Events().Select(static one => one.Batch.Revision));
         var all = Enumerable.Range(2, Puts).Select(static revision => (long)revision).ToArray();
         Assert.All(Enumerable.Range(0, Watchers), id => Assert.Equal(all, seen[id].SelectMany(static revisions => revisions)));
         Assert.Equal((Watchers, Watchers), (stream.Hub.SyncedCount, stream.Hub.WatcherCount));
@@ -350,7 +356,8 @@ public sealed class WatchRulesTests
             seen.AddRange(read);
         }
 
-        Assert.Equal(Enumerable.Range(0, Watchers).Where(static id => id != 7).Select(static id => (long)id), seen.Select(static response => response.WatchId).Order());
+        Assert.Equal(
+            Enumerable.Range(0, Watchers).Where(static id => id != 7).Select(static id => (long)id), seen.Select(static response => response.WatchId).Order());
         Assert.All(seen, response => Assert.Equal(keys.Select(static key => "3:" + key), response.Events().Select(Shown.Text)));
         Assert.Equal(Watchers, stream.Settle().Hub.SyncedCount);
     }

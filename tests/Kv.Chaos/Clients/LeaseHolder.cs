@@ -96,7 +96,8 @@ internal sealed class LeaseHolder(ClientContext context, string name, int seed)
 
         try
         {
-            var granted = await member.Lease.LeaseGrantAsync(new LeaseGrantRequest { ID = id, TTL = TtlSeconds }, new CallOptions(deadline: DateTime.UtcNow + ClientContext.Patience));
+            var granted = await member.Lease.LeaseGrantAsync(
+                new LeaseGrantRequest { ID = id, TTL = TtlSeconds }, new CallOptions(deadline: DateTime.UtcNow + ClientContext.Patience));
             return Log(LeaseAnswer.Alive, granted.TTL, context.History.Mark());
         }
         catch (RpcException error)

@@ -24,7 +24,8 @@ internal sealed class MemberClient : IDisposable
             DisposeHttpClient = true,
             MaxReceiveMessageSize = 64 * 1024 * 1024,
         });
-        (Kv, Watch, Lease, Maintenance) = (new KV.KVClient(_channel), new Watch.WatchClient(_channel), new Lease.LeaseClient(_channel), new Maintenance.MaintenanceClient(_channel));
+        (Kv, Watch, Lease, Maintenance) =
+            (new KV.KVClient(_channel), new Watch.WatchClient(_channel), new Lease.LeaseClient(_channel), new Maintenance.MaintenanceClient(_channel));
     }
 
     /// <summary>The member at the other end.</summary>

@@ -25,7 +25,8 @@ internal sealed class MemberReader(ClientContext context, HistoryRecorder histor
 
             try
             {
-                var hash = await client.Maintenance.HashKVAsync(new HashKVRequest { Revision = revision }, new CallOptions(deadline: DateTime.UtcNow + s_patience));
+                var hash = await client.Maintenance.HashKVAsync(
+                    new HashKVRequest { Revision = revision }, new CallOptions(deadline: DateTime.UtcNow + s_patience));
                 found.Add(new MemberState(member.Name, revision, keys, revision, hash.CompactRevision, hash.Hash));
             }
             catch (RpcException)

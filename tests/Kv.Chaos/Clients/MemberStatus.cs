@@ -48,7 +48,8 @@ internal sealed record MemberStatus(MemberProcess Member, ulong Id, ulong Leader
     {
         var since = Stopwatch.StartNew();
         while (await AskAllAsync(cluster.Members) is var all
-            && (all.Count < cluster.Members.Count || all.Any(static s => s.Leader == 0) || all.First(s => s.Member == member).Revision + MaxBehind < all.Max(static s => s.Revision)))
+            && (all.Count < cluster.Members.Count || all.Any(static s => s.Leader == 0)
+                || all.First(s => s.Member == member).Revision + MaxBehind < all.Max(static s => s.Revision)))
         {
             if (since.Elapsed > patience)
             {

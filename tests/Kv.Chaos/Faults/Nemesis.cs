@@ -116,7 +116,8 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         {
             Fault.Isolate { Reset: true } => cluster.Links.Of(victim!.Name).Select(static l => l.Refuse()),
             Fault.Isolate => cluster.Links.Of(victim!.Name).Select(static l => l.Hold()),
-            Fault.CutLink when others[_random.Next(others.Length)] is var other => [cluster.Links[victim!.Name, other].Hold(), cluster.Links[other, victim.Name].Hold()],
+            Fault.CutLink when others[_random.Next(others.Length)] is var other =>
+                [cluster.Links[victim!.Name, other].Hold(), cluster.Links[other, victim.Name].Hold()],
             Fault.Mute => others.Select(o => cluster.Links[victim!.Name, o].Hold()),
             Fault.Deafen => others.Select(o => cluster.Links[o, victim!.Name].Hold()),
             Fault.SlowLinks slow => cluster.Links.All.Select(l => l.Slow(TimeSpan.FromMilliseconds(slow.Milliseconds))),
@@ -195,7 +196,8 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         try
         {
             await client.Maintenance.MoveLeaderAsync(
-                new MoveLeaderRequest { TargetID = others[_random.Next(others.Length)].Id }, new CallOptions(deadline: DateTime.UtcNow + ClientContext.Patience));
+                new MoveLeaderRequest { TargetID = others[_random.Next(others.Length)].Id },
+                new CallOptions(deadline: DateTime.UtcNow + ClientContext.Patience));
         }
         catch (RpcException refused)
         {

@@ -20,7 +20,9 @@ internal static class SocketOwner
         return processes.FirstOrDefault(id => id != 0 && Holds(id, name));
     }
 
-    /// <summary>Lines of /proc/net/tcp: number, local address, remote address, state, queues, timer, retransmits, user, timeout, inode …; ports in hex.</summary>
+    /// <summary>
+    /// Lines of /proc/net/tcp: number, local address, remote address, state, queues, timer, retransmits, user, timeout, inode …; ports in hex.
+    /// </summary>
     private static string? Inode(int fromPort, int toPort)
     {
         var (from, to) = (Ending(fromPort), Ending(toPort));
@@ -34,7 +36,8 @@ internal static class SocketOwner
             foreach (var line in File.ReadLines(table))
             {
                 var fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-                if (fields.Length > 9 && fields[1].EndsWith(from, StringComparison.Ordinal) && fields[2].EndsWith(to, StringComparison.Ordinal) && fields[9] != "0")
+                if (fields.Length > 9 && fields[1].EndsWith(from, StringComparison.Ordinal)
+                    && fields[2].EndsWith(to, StringComparison.Ordinal) && fields[9] != "0")
                 {
                     return fields[9];
                 }

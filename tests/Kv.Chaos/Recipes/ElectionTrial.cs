@@ -18,7 +18,8 @@ internal sealed class ElectionTrial(string[] endpoints, int seed) : ExclusionTri
 
     private async Task RunHostAsync(CancellationToken stop)
     {
-        await using var host = new ServiceCollection().AddLogging().AddSingleton(this).AddKvClient(options => options.Endpoints = _endpoints).AddLeaderElected<Clerk>(Name, Ttl).BuildServiceProvider();
+        await using var host = new ServiceCollection().AddLogging().AddSingleton(this).AddKvClient(options => options.Endpoints = _endpoints)
+            .AddLeaderElected<Clerk>(Name, Ttl).BuildServiceProvider();
         var service = host.GetRequiredService<IHostedService>();
         await service.StartAsync(default);
         await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

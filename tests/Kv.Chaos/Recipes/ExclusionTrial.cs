@@ -37,7 +37,8 @@ internal abstract class ExclusionTrial(string name, string[] endpoints, int seed
 
             try
             {
-                var outcome = await kv.Transaction().If(held.StillHeld).Then(KvOperation.Put($"{Name}-count", $"{seen + 1}")).CommitOnceAsync(CancellationToken.None);
+                var outcome = await kv.Transaction().If(held.StillHeld).Then(KvOperation.Put($"{Name}-count", $"{seen + 1}"))
+                    .CommitOnceAsync(CancellationToken.None);
                 _written += outcome.Succeeded ? 1 : 0;
             }
             catch (KvUnavailableException lost) when (lost.MayBeApplied)

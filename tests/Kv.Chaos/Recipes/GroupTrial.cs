@@ -58,7 +58,8 @@ internal sealed class GroupTrial(string[] endpoints, int seed) : Trial("group", 
                 Report($"a member has number {self.Number}, and one that came before it {newest}");
             }
 
-            for (var seen = newest; seen < self.Number && Interlocked.CompareExchange(ref _newest, self.Number, seen) != seen; seen = Volatile.Read(ref _newest))
+            for (var seen = newest; seen < self.Number && Interlocked.CompareExchange(ref _newest, self.Number, seen) != seen;
+                seen = Volatile.Read(ref _newest))
             {
                 // Another member has raised it.
             }

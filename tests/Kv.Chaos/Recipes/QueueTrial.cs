@@ -108,7 +108,8 @@ internal sealed class QueueTrial(string[] endpoints, int seed) : Trial("queue", 
             Report($"{string.Join(", ", missing)} were added and never taken");
         }
 
-        foreach (var (first, firstTaken) in _added.Values.Join(taken.Values, static added => added.Item, static taken => taken.Item, static (added, taken) => (added, taken)))
+        foreach (var (first, firstTaken) in _added.Values.Join(
+            taken.Values, static added => added.Item, static taken => taken.Item, static (added, taken) => (added, taken)))
         {
             Show();
             foreach (var late in taken.Values.Where(other => other.End < firstTaken.Begin && IsBefore(first, _added[other.Item], other)))

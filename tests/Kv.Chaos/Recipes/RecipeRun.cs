@@ -16,7 +16,8 @@ internal static class RecipeRun
 
     /// <summary>Runs to the end.</summary>
     /// <returns>The trials, with their findings and counts.</returns>
-    public static async Task<(IReadOnlyList<Trial> Trials, IReadOnlyList<Violation> Violations)> RunAsync(ChaosOptions options, CancellationToken cancellation = default)
+    public static async Task<(IReadOnlyList<Trial> Trials, IReadOnlyList<Violation> Violations)> RunAsync(
+        ChaosOptions options, CancellationToken cancellation = default)
     {
         await using var cluster = await ChaosCluster.StartAsync(options.Kind, proxies: true, smallDisk: false, peerTls: false, options.Build);
         await MemberStatus.WholeAsync(cluster);                     // a fault may need the members' files
@@ -24,10 +25,15 @@ internal static class RecipeRun
         var (endpoints, seed) = (cluster.Members.Select(static member => member.ClientUrl).ToArray(), options.Seed);
         IReadOnlyList<Trial> trials =
         [
-            new VisitorsTrial("lock", endpoints, seed, places: 1, canShare: false, static (locks, _, stop) => locks.CreateLock("lock").AcquireAsync(cancellationToken: stop)),
-            new VisitorsTrial("semaphore", endpoints, seed, places: 2, canShare: false, static (locks, _, stop) => locks.CreateSemaphore("semaphore", 2).AcquireAsync(cancellationToken: stop)),
-            new VisitorsTrial("reader-writer lock", endpoints, seed, places: 1, canShare: true, static (locks, shares, stop) => locks.CreateReaderWriterLock("book") is var book && shares
-                ? book.AcquireReadLockAsync(cancellationToken: stop) : book.AcquireWriteLockAsync(cancellationToken: stop)),
+            new VisitorsTrial(
+                "lock", endpoints, seed, places: 1, canShare: false, static (locks, _, stop) => locks.CreateLock("lock").AcquireAsync(cancellationToken: stop)),
+            new VisitorsTrial(
+                "semaphore", endpoints, seed, places: 2, canShare: false,
+                static (locks, _, stop) => locks.CreateSemaphore("semaphore", 2).AcquireAsync(cancellationToken: stop)),
+            new VisitorsTrial(
+                "reader-writer lock", endpoints, seed, places: 1, canShare: true,
+                static (locks, shares, stop) => locks.CreateReaderWriterLock("book") is var book && shares
+                    ? book.AcquireReadLockAsync(cancellationToken: stop) : book.AcquireWriteLockAsync(cancellationToken: stop)),
             new ElectionTrial(endpoints, seed),
             new QueueTrial(endpoints, seed),
             new BarrierTrial(endpoints, seed),
@@ -36,7 +42,9 @@ internal static class RecipeRun
         ];
         using var faults = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var isOurs = options.Kind == ServerKind.KvActors;
-        var nemesis = new Nemesis(cluster, new FaultPlan(ClientSeed.Of(seed, "faults"), canFillDisk: false, canGoBack: isOurs, canRenew: false, canPause: isOurs), ClientSeed.Of(seed, "nemesis"), options.Log);
+        var nemesis = new Nemesis(
+            cluster, new FaultPlan(ClientSeed.Of(seed, "faults"), canFillDisk: false, canGoBack: isOurs, canRenew: false, canPause: isOurs),
+            ClientSeed.Of(seed, "nemesis"), options.Log);
         var breaking = nemesis.RunAsync(faults.Token);
         var running = trials.ToDictionary(static trial => trial, trial => trial.RunAsync(faults.Token));
         await Task.WhenAny([UntilShownAsync(trials, options.Time, faults.Token), breaking, .. running.Values]);        // a trial that ends early has failed
@@ -55,7 +63,8 @@ internal static class RecipeRun
     private static async Task UntilShownAsync(IReadOnlyList<Trial> trials, TimeSpan time, CancellationToken stop)
     {
         await Task.Delay(time, stop);
-        for (var began = TimeProvider.System.GetTimestamp(); trials.Any(static trial => trial.Shown == 0) && TimeProvider.System.GetElapsedTime(began) < _extension;)
+        for (var began = TimeProvider.System.GetTimestamp();
+            trials.Any(static trial => trial.Shown == 0) && TimeProvider.System.GetElapsedTime(began) < _extension;)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(100), stop);
         }

@@ -11,7 +11,8 @@ namespace Kv.Chaos.Recipes;
 /// <param name="canShare">Whether some participants take it in shared mode.</param>
 /// <param name="acquire">Takes the lock; the flag selects shared mode.</param>
 internal sealed class VisitorsTrial(
-    string name, string[] endpoints, int seed, int places, bool canShare, Func<KvLockProvider, bool, CancellationToken, ValueTask<KvLockHandle>> acquire) : ExclusionTrial(name, endpoints, seed, places)
+    string name, string[] endpoints, int seed, int places, bool canShare, Func<KvLockProvider, bool, CancellationToken, ValueTask<KvLockHandle>> acquire)
+        : ExclusionTrial(name, endpoints, seed, places)
 {
     private const int Visitors = 4;
 

@@ -59,7 +59,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
                 $"--listen-peer-urls={scheme}://127.0.0.1:{ports[name].Peer}", $"--initial-advertise-peer-urls={PeerUrl(name)}",
                 $"--initial-cluster={initial}", "--initial-cluster-token=chaos", "--initial-cluster-state=new",
                 $"--heartbeat-interval={(ElectionTimeout.TotalMilliseconds / 10).ToString(CultureInfo.InvariantCulture)}",
-                $"--election-timeout={ElectionTimeout.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}", .. certificates?.FlagsOf(name) ?? [], .. flags,
+                $"--election-timeout={ElectionTimeout.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}",
+                .. certificates?.FlagsOf(name) ?? [], .. flags,
             ])
             {
                 ClientUrl = $"http://127.0.0.1:{ports[name].Client}",

@@ -28,7 +28,10 @@ internal sealed class PeerCertificates : IDisposable
 
     /// <summary>The flags with which a member uses its files.</summary>
     public IEnumerable<string> FlagsOf(string member) =>
-        [$"--peer-cert-file={In(member, Cert)}", $"--peer-key-file={In(member, Key)}", $"--peer-trusted-ca-file={In(member, Authority)}", "--peer-client-cert-auth"];
+        [
+            $"--peer-cert-file={In(member, Cert)}", $"--peer-key-file={In(member, Key)}",
+            $"--peer-trusted-ca-file={In(member, Authority)}", "--peer-client-cert-auth",
+        ];
 
     /// <summary>Creates a new CA, which issues all later certificates.</summary>
     public void ChangeAuthority()

@@ -14,7 +14,8 @@ public sealed class FateTests
     [InlineData(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded")]
     [InlineData(StatusCode.Unknown, "etcdserver: too many requests")]
     [InlineData(StatusCode.Unavailable, "etcdserver: no leader")]
-    public void Refusals_of_the_store_are_final(StatusCode code, string text) => Assert.True(MemberClient.CertainlyFailed(new RpcException(new Status(code, text))));
+    public void Refusals_of_the_store_are_final(StatusCode code, string text) =>
+        Assert.True(MemberClient.CertainlyFailed(new RpcException(new Status(code, text))));
 
     [Theory]
     [InlineData(StatusCode.Unavailable, "etcdserver: request timed out")]

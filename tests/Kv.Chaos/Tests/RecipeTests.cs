@@ -25,7 +25,9 @@ public sealed class RecipeTests(ITestOutputHelper output)
             Prerequisites.Require("etcd");
         }
 
-        var seed = Environment.GetEnvironmentVariable("KV_CHAOS_SEED") is { Length: > 0 } given ? int.Parse(given, CultureInfo.InvariantCulture) : Random.Shared.Next(1_000_000);
+        var seed = Environment.GetEnvironmentVariable("KV_CHAOS_SEED") is { Length: > 0 } given
+            ? int.Parse(given, CultureInfo.InvariantCulture)
+            : Random.Shared.Next(1_000_000);
         var options = new ChaosOptions { Kind = ServerKinds.Parse(server), Time = TimeSpan.FromSeconds(_seconds), Seed = seed, Log = output.WriteLine };
         var (trials, violations) = await RecipeRun.RunAsync(options, TestContext.Current.CancellationToken);
         Assert.True(violations.Count == 0, $"seed {seed}\n{string.Join('\n', violations)}");

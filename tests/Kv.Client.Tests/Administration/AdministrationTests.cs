@@ -58,8 +58,10 @@ public sealed class AdministrationTests
         Assert.Equal(["http://127.0.0.1:1", "http://127.0.0.1:2"], learner.PeerUrls);
         await kv.Cluster.UpdateMemberAsync(learner.Id, "http://127.0.0.1:3");
         Assert.Equal(["http://127.0.0.1:3"], (await kv.Cluster.ListMembersAsync()).Single(member => member.Id == learner.Id).PeerUrls);
-        Assert.Contains("try again later", (await Assert.ThrowsAsync<KvException>(() => kv.Cluster.PromoteLearnerAsync(learner.Id))).Message, StringComparison.Ordinal);
-        Assert.Contains("bad leader transferee", (await Assert.ThrowsAsync<KvException>(() => kv.Cluster.MoveLeaderAsync(1))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "try again later", (await Assert.ThrowsAsync<KvException>(() => kv.Cluster.PromoteLearnerAsync(learner.Id))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "bad leader transferee", (await Assert.ThrowsAsync<KvException>(() => kv.Cluster.MoveLeaderAsync(1))).Message, StringComparison.Ordinal);
         await kv.Cluster.RemoveMemberAsync(learner.Id);
         Assert.Single(await kv.Cluster.ListMembersAsync());
     }

@@ -57,7 +57,8 @@ public sealed class KvAkkaTests(SharedServers servers)
         var url = await servers.UrlAsync(kind);
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddAkka("test", akka => akka.WithKvLease(url).WithKvDiscovery(url)
-            .AddHocon(ConfigurationFactory.ParseString("akka.coordination.lease.kv { heartbeat-timeout = 3s, heartbeat-interval = 1s }"), HoconAddMode.Prepend));
+            .AddHocon(
+                ConfigurationFactory.ParseString("akka.coordination.lease.kv { heartbeat-timeout = 3s, heartbeat-interval = 1s }"), HoconAddMode.Prepend));
         var host = builder.Build();
         await host.StartAsync();
         return host;

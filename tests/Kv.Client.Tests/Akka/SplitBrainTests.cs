@@ -59,8 +59,9 @@ public sealed class SplitBrainTests(SharedServers servers)
     private static int UpIn(ActorSystem node) => AkkaCluster.Get(node).State.Members.Count(static member => member.Status == MemberStatus.Up);
 
     /// <summary>Drops all messages between two nodes, in both directions.</summary>
-    private static async Task CutAsync(ActorSystem node, ActorSystem other) => Assert.True(await ((IRemoteActorRefProvider)((ExtendedActorSystem)node).Provider).Transport.ManagementCommand(
-        new SetThrottle(AkkaCluster.Get(other).SelfAddress, ThrottleTransportAdapter.Direction.Both, Blackhole.Instance)));
+    private static async Task CutAsync(ActorSystem node, ActorSystem other) =>
+        Assert.True(await ((IRemoteActorRefProvider)((ExtendedActorSystem)node).Provider).Transport.ManagementCommand(
+            new SetThrottle(AkkaCluster.Get(other).SelfAddress, ThrottleTransportAdapter.Direction.Both, Blackhole.Instance)));
 
     private static async Task UntilAsync(Func<bool> isSo)
     {

@@ -15,11 +15,15 @@ public sealed class KvActorsResourceTests
         var builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { DisableDashboard = true });
         var data = Directory.CreateTempSubdirectory("kv-aspire-test-");
         var kv = builder.AddKvActors("kv", dataDirectory: data.FullName).WithEndpoint("client", Allocate).WithEndpoint("peer", Allocate);
-        var configured = await ExecutionConfigurationBuilder.Create(kv.Resource).WithArgumentsConfig().BuildAsync(builder.ExecutionContext, NullLogger.Instance, CancellationToken.None);
+        var configured = await ExecutionConfigurationBuilder.Create(kv.Resource).WithArgumentsConfig()
+            .BuildAsync(builder.ExecutionContext, NullLogger.Instance, CancellationToken.None);
         IResourceWithConnectionString connection = kv.Resource;
-        await using (BackgroundProcess.Start(kv.Resource.Command, configured.Arguments.Select(static argument => argument.Value), static line => TestContext.Current.TestOutputHelper?.WriteLine(line)))
+        await using (BackgroundProcess.Start(
+            kv.Resource.Command, configured.Arguments.Select(static argument => argument.Value),
+            static line => TestContext.Current.TestOutputHelper?.WriteLine(line)))
         {
-            await using var client = new KvClient(new KvClientOptions { Endpoints = [(await connection.GetConnectionStringAsync())!], Timeout = TimeSpan.FromMinutes(1) });
+            await using var client = new KvClient(
+                new KvClientOptions { Endpoints = [(await connection.GetConnectionStringAsync())!], Timeout = TimeSpan.FromMinutes(1) });
             await client.PutAsync("aspire", "works");            // retried until the server is up
         }
 

@@ -16,7 +16,8 @@ public sealed class KvConfigurationTests(SharedServers servers)
         settings["Kv:Client:Endpoints"] = await servers.UrlAsync(kind);          // a single string instead of a list
         settings.AddKv("config/");
         Assert.Equal("Info", settings["logging:level"]);
-        using var cannotTakeIt = ChangeToken.OnChange(((IConfiguration)settings).GetReloadToken, static () => throw new InvalidOperationException("a bad setting"));
+        using var cannotTakeIt = ChangeToken.OnChange(
+            ((IConfiguration)settings).GetReloadToken, static () => throw new InvalidOperationException("a bad setting"));
 
         var level = ChangeAsync(settings, "Logging:Level", "Debug");
         await kv.PutAsync("config/Logging/Level", "Debug");

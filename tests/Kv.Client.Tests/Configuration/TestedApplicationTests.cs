@@ -53,7 +53,8 @@ public sealed class TestedApplicationTests(SharedServers servers)
     {
         await using var kv = await servers.ConnectAsync(ServerKind.KvActors);
         await kv.PutAsync("plain/a", "1");
-        var settings = new ConfigurationBuilder().AddKv("plain/").AddInMemoryCollection([new("ConnectionStrings:kv", await servers.UrlAsync(ServerKind.KvActors))]).Build();
+        var settings = new ConfigurationBuilder().AddKv("plain/")
+            .AddInMemoryCollection([new("ConnectionStrings:kv", await servers.UrlAsync(ServerKind.KvActors))]).Build();
         using var end = (IDisposable)settings;
         Assert.Equal("1", settings["a"]);
     }

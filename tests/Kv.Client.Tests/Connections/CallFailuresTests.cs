@@ -30,7 +30,9 @@ public sealed class CallFailuresTests
     [Fact]
     public void A_request_counts_as_unsent_after_a_connection_timeout()
     {
-        Assert.Equal(CallFailure.NotSent, CallFailures.Classify(CallFailures.Translate(new TaskCanceledException("", new TimeoutException("connect")), CancellationToken.None)!));
+        Assert.Equal(
+            CallFailure.NotSent,
+            CallFailures.Classify(CallFailures.Translate(new TaskCanceledException("", new TimeoutException("connect")), CancellationToken.None)!));
         Assert.Equal(CallFailure.Lost, CallFailures.Classify(CallFailures.Translate(new TaskCanceledException(), CancellationToken.None)!));
         Assert.Null(CallFailures.Translate(new TaskCanceledException(), new CancellationToken(canceled: true)));
     }

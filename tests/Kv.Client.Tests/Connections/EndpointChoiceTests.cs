@@ -39,7 +39,8 @@ public sealed class EndpointChoiceTests
     {
         var options = new KvClientOptions();
         options.Read(
-            new ConfigurationBuilder().AddInMemoryCollection([new("Kv:Client:Endpoints", text), new("ConnectionStrings:kv", "http://connection:1")]).Build(), KvClientOptions.Section, "kv");
+            new ConfigurationBuilder().AddInMemoryCollection([new("Kv:Client:Endpoints", text), new("ConnectionStrings:kv", "http://connection:1")]).Build(),
+            KvClientOptions.Section, "kv");
         Assert.Equal([expected], options.Endpoints);
     }
 
@@ -64,18 +65,30 @@ public sealed class EndpointChoiceTests
     {
         var options = new KvClientOptions();
         options.Read(
-            new ConfigurationBuilder().AddInMemoryCollection([new("Kv:Client:Endpoint", "http://a:1"), new("Kv:Client:Urls:0", "http://a:1"), new("Kv:Client:away:Timeout", "00:00:01"), new("Kv:Client:Timeout", "5")]).Build(),
+            new ConfigurationBuilder()
+                .AddInMemoryCollection(
+                    [
+                        new("Kv:Client:Endpoint", "http://a:1"), new("Kv:Client:Urls:0", "http://a:1"),
+                        new("Kv:Client:away:Timeout", "00:00:01"), new("Kv:Client:Timeout", "5"),
+                    ]).Build(),
             KvClientOptions.Section, "kv");
         var log = new LogOfATest();
         using var kv = new KvClient(options, log);
-        Assert.Equal("Warning: No endpoint is configured; trying http://localhost:2379/. Set Kv:Client:Endpoints, or the connection string kv, to use other endpoints", log.Lines.First());
+        Assert.Equal(
+            "Warning: No endpoint is configured; trying http://localhost:2379/. Set Kv:Client:Endpoints, or the connection string kv, to use other endpoints",
+            log.Lines.First());
         Assert.Equal(4, log.Lines.Count);
         Assert.Contains("Warning: The call timeout is 5.00:00:00. In configuration, a plain number means days: write 00:00:05 for 5 s", log.Lines);
-        Assert.All(log.Lines.Skip(2), static line => Assert.Matches("^Warning: Kv:Client:(Endpoint|Urls) is not a client setting. The settings are Endpoints, User,", line));
+        Assert.All(
+            log.Lines.Skip(2),
+            static line => Assert.Matches("^Warning: Kv:Client:(Endpoint|Urls) is not a client setting. The settings are Endpoints, User,", line));
     }
 
     [Fact]
-    public void The_call_timeout_must_be_positive() => Assert.Contains("but must be positive", Assert.Throws<ArgumentException>(static () => new KvClient(new KvClientOptions { Timeout = TimeSpan.Zero })).Message, StringComparison.Ordinal);
+    public void The_call_timeout_must_be_positive() =>
+        Assert.Contains(
+            "but must be positive", Assert.Throws<ArgumentException>(static () => new KvClient(new KvClientOptions { Timeout = TimeSpan.Zero })).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void An_invalid_endpoint_is_refused_immediately()

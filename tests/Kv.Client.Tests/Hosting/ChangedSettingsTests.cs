@@ -20,7 +20,9 @@ public sealed class ChangedSettingsTests
         var kv = provider.GetRequiredService<KvClient>();
         await kv.PutAsync("own/1", "1");
 
-        await EtcdctlAsync("user add root:root", "user grant-role root root", "user add shop:old", "role add r", "role grant-permission r readwrite --prefix=true own/", "user grant-role shop r", "auth enable");
+        await EtcdctlAsync(
+            "user add root:root", "user grant-role root root", "user add shop:old", "role add r",
+            "role grant-permission r readwrite --prefix=true own/", "user grant-role shop r", "auth enable");
         Assert.Contains("authentication on", await ReasonAsync(), StringComparison.Ordinal);
         Set(("User", "shop"), ("Password", "old"));
         await kv.PutAsync("own/1", "2");
@@ -53,7 +55,9 @@ public sealed class ChangedSettingsTests
         {
             foreach (var command in commands)
             {
-                (await Command.RunAsync("etcdctl", ["--endpoints", server.Url, .. command.Split(' ')], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
+                (await Command.RunAsync(
+                    "etcdctl", ["--endpoints", server.Url, .. command.Split(' ')],
+                    variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
             }
         }
     }

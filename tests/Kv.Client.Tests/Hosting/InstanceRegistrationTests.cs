@@ -46,7 +46,8 @@ public sealed class InstanceRegistrationTests(SharedServers servers)
         var builder = Host.CreateEmptyApplicationBuilder(null);
         var lines = new Lines();
         builder.Logging.AddProvider(lines).AddFilter("Kv.Client", LogLevel.Information);
-        builder.Services.AddKvClient(static options => (options.Endpoints, options.Timeout) = ([$"http://127.0.0.1:{FreePorts.Next()}"], TimeSpan.FromMilliseconds(100)))
+        builder.Services.AddKvClient(static options =>
+            (options.Endpoints, options.Timeout) = ([$"http://127.0.0.1:{FreePorts.Next()}"], TimeSpan.FromMilliseconds(100)))
             .AddKvRegistration("lonely", "http://+:8080");
         using var host = builder.Build();
         await host.StartAsync();
@@ -59,7 +60,9 @@ public sealed class InstanceRegistrationTests(SharedServers servers)
 
     [Fact]
     public void An_instance_needs_an_address() =>
-        Assert.Contains("FindAddress", Assert.Throws<ArgumentException>(static () => new ServiceCollection().AddKvRegistration("orders", static _ => { })).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "FindAddress", Assert.Throws<ArgumentException>(static () => new ServiceCollection().AddKvRegistration("orders", static _ => { })).Message,
+            StringComparison.Ordinal);
 
     /// <summary>Stands in for a web server: it counts the instances that callers see while its port is closed.</summary>
     private sealed class Port(KvGroup instances) : IHostedService

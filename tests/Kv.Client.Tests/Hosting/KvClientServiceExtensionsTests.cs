@@ -60,7 +60,8 @@ public sealed class KvClientServiceExtensionsTests(SharedServers servers)
     public async Task Locks_elections_registration_and_discovery_take_the_name_of_a_client()
     {
         var services = new ServiceCollection().AddLogging().AddSingleton<IConfiguration>(new ConfigurationBuilder().Build());
-        services.AddKeyedKvClient("east", static options => options.Endpoints = ["http://10.1.0.1:2379"]).AddKeyedKvClient("west", static options => options.Endpoints = ["http://10.2.0.1:2379"]);
+        services.AddKeyedKvClient("east", static options => options.Endpoints = ["http://10.1.0.1:2379"])
+            .AddKeyedKvClient("west", static options => options.Endpoints = ["http://10.2.0.1:2379"]);
         services.AddKvLocks("east").AddKvLocks("west").AddLeaderElected<Idle>("idle", "west").AddKvEndpoints(clientName: "east");
         services.AddKvRegistration("orders", static options => (options.Address, options.ClientName) = ("http://10.0.0.1:8080", "west"));
         await using var provider = services.BuildServiceProvider();           // there is no unnamed client that could be used by mistake

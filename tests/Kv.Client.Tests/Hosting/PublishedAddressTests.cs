@@ -21,11 +21,14 @@ public sealed class PublishedAddressTests
         Assert.Equal(published, PublishedAddress.Of(listened, static () => IPAddress.Parse("10.1.2.3")));
 
     [Fact]
-    public void A_local_IPv6_address_gets_brackets() => Assert.Equal("http://[fd00::1]:80", PublishedAddress.Of("http://+:80", static () => IPAddress.Parse("fd00::1")));
+    public void A_local_IPv6_address_gets_brackets() =>
+        Assert.Equal("http://[fd00::1]:80", PublishedAddress.Of("http://+:80", static () => IPAddress.Parse("fd00::1")));
 
     [Fact]
     public void Port_0_is_refused_with_advice() =>
-        Assert.Contains("FindAddress", Assert.Throws<InvalidOperationException>(() => PublishedAddress.Of("http://+:0", static () => IPAddress.Loopback)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "FindAddress", Assert.Throws<InvalidOperationException>(() => PublishedAddress.Of("http://+:0", static () => IPAddress.Loopback)).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void The_machine_s_own_address_is_a_valid_address()

@@ -38,7 +38,8 @@ public sealed class RepeatingServiceTests
         private readonly GrowingPause _pause = new(TimeSpan.FromMinutes(1));
         private int _runs;
 
-        protected override Task RunOnceAsync(CancellationToken stopping) => _runs++ % 2 == 0 ? Task.CompletedTask : throw new InvalidOperationException("the work fails");
+        protected override Task RunOnceAsync(CancellationToken stopping) =>
+            _runs++ % 2 == 0 ? Task.CompletedTask : throw new InvalidOperationException("the work fails");
 
         protected override TimeSpan Ended(Exception? failure, TimeSpan lasted) => _pause.After(lasted);
     }

@@ -104,7 +104,8 @@ public sealed class KvLockTests(SharedServers servers)
         await using var kv = await servers.ConnectAsync(kind);
         var held = await new KvLockProvider(kv).CreateLock("lock/f").AcquireAsync();
         var other = Command.RunAsync(
-            "etcdctl", ["--endpoints", await servers.UrlAsync(kind), "lock", "lock/f", "echo", "mine"], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
+            "etcdctl", ["--endpoints", await servers.UrlAsync(kind), "lock", "lock/f", "echo", "mine"],
+            variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" });
         await foreach (var _ in kv.WatchAsync(KvRange.Prefix("lock/f/"), new KvWatchOptions { FromRevision = held.FencingToken + 1 }))
         {
             break;                                               // it is in the queue now

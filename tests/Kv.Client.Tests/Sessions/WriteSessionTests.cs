@@ -61,15 +61,19 @@ public sealed class WriteSessionTests(SharedServers servers)
     public async Task A_transaction_may_have_as_many_operations_as_without_a_marker(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
-        KvTransaction Of(int count) => kv.Transaction().If(KvCondition.Missing("nothing")).Then([.. Enumerable.Range(0, count).Select(static i => KvOperation.Put($"full/{i}", "v"))]);
+        KvTransaction Of(int count) =>
+            kv.Transaction().If(KvCondition.Missing("nothing")).Then([.. Enumerable.Range(0, count).Select(static i => KvOperation.Put($"full/{i}", "v"))]);
         foreach (var count in new[] { 126, 127, 128 })
         {
             Assert.True((await Of(count).CommitOnceAsync()).Succeeded);
             Assert.Equal(count, await kv.DeleteAsync(KvRange.Prefix("full/")));
         }
 
-        Assert.Contains("1 conditions and 129 operations", (await Assert.ThrowsAsync<KvException>(() => Of(129).CommitAsync())).Message, StringComparison.Ordinal);
-        Assert.Contains(", with one that CommitOnceAsync adds; the server accepts 128", (await Assert.ThrowsAsync<KvException>(() => Of(1000).CommitOnceAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "1 conditions and 129 operations", (await Assert.ThrowsAsync<KvException>(() => Of(129).CommitAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            ", with one that CommitOnceAsync adds; the server accepts 128",
+            (await Assert.ThrowsAsync<KvException>(() => Of(1000).CommitOnceAsync())).Message, StringComparison.Ordinal);
     }
 
     [Theory, EachServer]

@@ -30,7 +30,8 @@ public sealed class WatchPositionTests
     {
         Assert.Equal(WatchStep.Compacted, new WatchPosition(2).Take(Responses.Cancelled(compacted: 9, "")));
         Assert.Equal(WatchStep.Compacted, new WatchPosition(-1).Take(Responses.Cancelled(0, "etcdserver: mvcc: required revision has been compacted")));
-        Assert.Equal(WatchStep.Refused, new WatchPosition(2).Take(Responses.Cancelled(0, "rpc error: code = PermissionDenied desc = etcdserver: permission denied")));
+        Assert.Equal(
+            WatchStep.Refused, new WatchPosition(2).Take(Responses.Cancelled(0, "rpc error: code = PermissionDenied desc = etcdserver: permission denied")));
     }
 
     [Fact]

@@ -88,7 +88,9 @@ public class ConfigSourcesTests
     [InlineData("--initial-cluster=a=http://a:1 --discovery-srv=example.com", 1, "multiple discovery or bootstrap flags are set. Choose one of")]
     [InlineData("--discovery=http://d/t --discovery-srv=example.com", 1, "multiple discovery or bootstrap flags are set. Choose one of")]
     [InlineData("--discovery=d", 1, "take URLs, as http://HOST:PORT")]
-    [InlineData("--discovery-proxy=p --discovery-token=t --discovery-endpoints=e", 1, "both v2 discovery settings (discovery, discovery-proxy) and v3 discovery settings")]
+    [InlineData(
+        "--discovery-proxy=p --discovery-token=t --discovery-endpoints=e", 1,
+        "both v2 discovery settings (discovery, discovery-proxy) and v3 discovery settings")]
     [InlineData("--discovery-endpoints=http://d", 1, "both --discovery-token and --discovery-endpoints must be set")]
     [InlineData("--enable-distributed-tracing --distributed-tracing-sampling-rate=1000001", 1, "tracing sampling rate must be less than 1000000")]
     [InlineData("--enable-distributed-tracing --distributed-tracing-address=http://c:1/x", 1, "--distributed-tracing-address must be HOST:PORT")]
@@ -127,8 +129,10 @@ public class ConfigSourcesTests
         var (taken, meant) = (Configured.Options(odd), Configured.Options(usual));
         Assert.Equal(meant.HoconOverlay, taken.HoconOverlay);
         Assert.Equal(
-            (meant.ExtensiveMetrics, meant.LogLevel, meant.AutoCompactionMode, meant.AutoCompactionRetention, meant.MaxConcurrentStreams, meant.MaxRequestBytes),
-            (taken.ExtensiveMetrics, taken.LogLevel, taken.AutoCompactionMode, taken.AutoCompactionRetention, taken.MaxConcurrentStreams, taken.MaxRequestBytes));
+            (meant.ExtensiveMetrics, meant.LogLevel, meant.AutoCompactionMode, meant.AutoCompactionRetention,
+                meant.MaxConcurrentStreams, meant.MaxRequestBytes),
+            (taken.ExtensiveMetrics, taken.LogLevel, taken.AutoCompactionMode, taken.AutoCompactionRetention,
+                taken.MaxConcurrentStreams, taken.MaxRequestBytes));
         Assert.Equal(meant.AdvertiseClientUrls, taken.AdvertiseClientUrls);
     }
 
@@ -154,7 +158,9 @@ public class ConfigSourcesTests
 
     [Fact]
     public void A_flag_without_effect_may_have_its_default_value() =>
-        Configured.Options("--max-wals=5 --raft-read-timeout=5000ms --strict-reconfig-check --compact-hash-check-time=60s --auto-tls=false --cors=* --feature-gates=LeaseCheckpoint=false,TxnModeWriteWithSharedBuffer=true");
+        Configured.Options(
+            "--max-wals=5 --raft-read-timeout=5000ms --strict-reconfig-check --compact-hash-check-time=60s --auto-tls=false --cors=* "
+                + "--feature-gates=LeaseCheckpoint=false,TxnModeWriteWithSharedBuffer=true");
 
     [Fact]
     public void A_flag_overrides_a_variable_and_a_variable_overrides_the_hocon_file()
@@ -229,7 +235,8 @@ public class ConfigSourcesTests
     public void Flags_that_only_tune_etcd_internals_are_accepted_with_one_warning()
     {
         // One of them is refused alone: Flags_that_exclude_each_other_are_refused_as_by_etcd.
-        var never = EtcdFlags.All.Where(static flag => flag.Support == FlagSupport.Never && flag.Name != "experimental-enable-lease-checkpoint-persist").ToList();
+        var never = EtcdFlags.All.Where(static flag =>
+            flag.Support == FlagSupport.Never && flag.Name != "experimental-enable-lease-checkpoint-persist").ToList();
         Assert.Contains("max-wals", never.Select(static flag => flag.Name));
         static string Other(EtcdFlag flag) => flag.Kind switch
         {
@@ -254,19 +261,30 @@ public class ConfigSourcesTests
     [Fact]
     public void An_old_flag_name_works_and_the_new_name_overrides_it()
     {
-        Assert.Contains("kv.compaction.batch-limit = 5\n", Configured.Options("--experimental-compaction-batch-limit=5").HoconOverlay, StringComparison.Ordinal);
-        Assert.Contains("kv.compaction.batch-limit = 6\n", Configured.Options("--compaction-batch-limit=6 --experimental-compaction-batch-limit=6").HoconOverlay, StringComparison.Ordinal);
+        Assert.Contains(
+            "kv.compaction.batch-limit = 5\n", Configured.Options("--experimental-compaction-batch-limit=5").HoconOverlay, StringComparison.Ordinal);
+        Assert.Contains(
+            "kv.compaction.batch-limit = 6\n", Configured.Options("--compaction-batch-limit=6 --experimental-compaction-batch-limit=6").HoconOverlay,
+            StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("--compaction-batch-limit=6 --experimental-compaction-batch-limit=5", "cannot set --experimental-compaction-batch-limit and --compaction-batch-limit at the same time, please use --compaction-batch-limit only")]
-    [InlineData("--manage-members --cluster-size=three", "invalid value \"three\" for --cluster-size: it must be a number of members (0 leaves it to operators), or statefulset/NAME in Kubernetes")]
-    [InlineData("--manage-members --cluster-size=statefulset/../x", "invalid value \"statefulset/../x\" for --cluster-size: it must be a number of members (0 leaves it to operators), or statefulset/NAME in Kubernetes")]
+    [InlineData(
+        "--compaction-batch-limit=6 --experimental-compaction-batch-limit=5",
+        "cannot set --experimental-compaction-batch-limit and --compaction-batch-limit at the same time, please use --compaction-batch-limit only")]
+    [InlineData(
+        "--manage-members --cluster-size=three",
+        "invalid value \"three\" for --cluster-size: it must be a number of members (0 leaves it to operators), or statefulset/NAME in Kubernetes")]
+    [InlineData(
+        "--manage-members --cluster-size=statefulset/../x",
+        "invalid value \"statefulset/../x\" for --cluster-size: it must be a number of members (0 leaves it to operators), or statefulset/NAME in Kubernetes")]
     [InlineData("--cluster-size=statefulset/kv", "--cluster-size=statefulset/kv needs --manage-members")]
     [InlineData("--enable-v2 --v2-deprecation=write-only", "--enable-v2 and --v2-deprecation=write-only are mutually exclusive")]
-    [InlineData("--experimental-enable-lease-checkpoint-persist", "setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint")]
+    [InlineData(
+        "--experimental-enable-lease-checkpoint-persist", "setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint")]
     [InlineData("--feature-gates=LeaseCheckpointPersist=true", "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint")]
-    public void Flags_that_exclude_each_other_are_refused_as_by_etcd(string flags, string text) => Assert.Contains(text, Configured.Refused(flags).Text, StringComparison.Ordinal);
+    public void Flags_that_exclude_each_other_are_refused_as_by_etcd(string flags, string text) =>
+        Assert.Contains(text, Configured.Refused(flags).Text, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("--enable-v2")]
@@ -278,7 +296,8 @@ public class ConfigSourcesTests
     [Fact]
     public void Addresses_may_be_ipv6_several_and_socket_files()
     {
-        var options = Configured.Options("--listen-client-urls=http://[::1]:2379,http://127.0.0.1:2379,unix://kv.sock,http://:99 --advertise-client-urls=http://kv.example:2379");
+        var options = Configured.Options(
+            "--listen-client-urls=http://[::1]:2379,http://127.0.0.1:2379,unix://kv.sock,http://:99 --advertise-client-urls=http://kv.example:2379");
         Assert.Equal(["http://127.0.0.1:2379", "http://:99", "http://[::1]:2379", "unix://kv.sock"], options.ListenClientUrls.Select(u => u.ToString()));
         Assert.Equal("::1", options.ListenClientUrls[2].Host);
         Assert.True(options.ListenClientUrls[3].IsUnix);
@@ -336,7 +355,8 @@ public class ConfigSourcesTests
     [InlineData("http://0x7f000001:1", "expected IP in URL for binding (http://0x7f000001:1)")]
     [InlineData("http://LOCALHOST:1", "expected IP in URL for binding (http://LOCALHOST:1)")]
     [InlineData("http://node-1:1", "expected IP in URL for binding (http://node-1:1)")]
-    [InlineData("unix://xyz0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789/a.sock", "more than the 107 bytes")]
+    [InlineData(
+        "unix://xyz0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789/a.sock", "more than the 107 bytes")]
     public void Invalid_listen_addresses_are_refused_while_flags_are_read(string url, string text)
     {
         foreach (var flag in (string[])["--advertise-client-urls=http://a:1 --listen-client-urls", "--listen-client-http-urls", "--listen-metrics-urls"])
@@ -348,7 +368,8 @@ public class ConfigSourcesTests
     [Fact]
     public void Zero_has_the_same_meaning_as_in_etcd()
     {
-        var options = Configured.Options("--quota-backend-bytes=-1 --grpc-keepalive-interval=0s --grpc-keepalive-timeout=0 --snapshot-count=0 --warning-apply-duration=0s");
+        var options = Configured.Options(
+            "--quota-backend-bytes=-1 --grpc-keepalive-interval=0s --grpc-keepalive-timeout=0 --snapshot-count=0 --warning-apply-duration=0s");
         Assert.Equal(long.MaxValue, options.QuotaBytes);
         Assert.Equal(Timeout.InfiniteTimeSpan, options.KeepAliveInterval);
         Assert.Equal(Timeout.InfiniteTimeSpan, options.KeepAliveTimeout);
@@ -400,28 +421,35 @@ public class ConfigSourcesTests
     [Fact]
     public void One_flag_plans_a_trial_cluster()
     {
-        var plan = Assert.IsType<ConfigResult.TryCluster>(Configured.From("--try-cluster 3 --try-cluster-port=5000 --election-timeout=500 --data-dir=there")).Plan;
+        var plan = Assert.IsType<ConfigResult.TryCluster>(
+            Configured.From("--try-cluster 3 --try-cluster-port=5000 --election-timeout=500 --data-dir=there")).Plan;
         Assert.Equal(["a 5000 5001", "b 5010 5011", "c 5020 5021"], plan.Members.Select(static m => $"{m.Name} {m.ClientPort} {m.PeerPort}"));
         foreach (var member in plan.Members)
         {
             var options = Configured.Options(string.Join(' ', member.Flags));
-            Assert.Equal((member.Name, Path.Combine("there", member.Name), TimeSpan.FromMilliseconds(500)), (options.Name, options.DataDir, options.ElectionTimeout));
+            Assert.Equal(
+                (member.Name, Path.Combine("there", member.Name), TimeSpan.FromMilliseconds(500)), (options.Name, options.DataDir, options.ElectionTimeout));
             Assert.Equal(member.Endpoint, options.ListenClientUrls.Single().HostPort);
             Assert.Equal(3, options.InitialCluster.Count);
-            Assert.Null(InitialCluster.CheckFounding(options.InitialCluster, options.Name, [.. options.AdvertisePeerUrls.Select(static url => url.ToString())]));
+            Assert.Null(
+                InitialCluster.CheckFounding(options.InitialCluster, options.Name, [.. options.AdvertisePeerUrls.Select(static url => url.ToString())]));
         }
     }
 
     [Fact]
     public void Peer_certificates_reach_the_actors_and_cause_a_warning_without_TLS_urls()
     {
-        const string Files = "--peer-cert-file=c.pem --peer-key-file=k.pem --peer-trusted-ca-file=ca.pem --peer-client-cert-auth --peer-cert-allowed-cn=a,b --listen-peer-urls=";
+        const string Files =
+            "--peer-cert-file=c.pem --peer-key-file=k.pem --peer-trusted-ca-file=ca.pem --peer-client-cert-auth --peer-cert-allowed-cn=a,b --listen-peer-urls=";
         var over = Configured.Run(Files + "https://127.0.0.1:2380");
         Assert.Empty(over.Warnings);
         Assert.Contains("kv.peer.tls.allowed-cn = [\"a\", \"b\"]\n", over.Options.HoconOverlay, StringComparison.Ordinal);
         Assert.Contains("kv.peer.tls.cert-file = \"c.pem\"\n", over.Options.HoconOverlay, StringComparison.Ordinal);
         Assert.Equal(
-            ["scheme is HTTP while key and cert files are present; ignoring key and cert files", "scheme is HTTP while --peer-client-cert-auth is enabled; ignoring client cert auth for this URL"],
+            [
+                "scheme is HTTP while key and cert files are present; ignoring key and cert files",
+                "scheme is HTTP while --peer-client-cert-auth is enabled; ignoring client cert auth for this URL",
+            ],
             Configured.Run(Files + "http://127.0.0.1:2380").Warnings.Select(static warning => warning.Message));
         var yaml = new Dictionary<string, string> { ["c.yml"] = "peer-transport-security:\n  cert-file: c.pem\n  allowed-cn: x\n" };
         Assert.Contains("kv.peer.tls.allowed-cn = [\"x\"]\n", Configured.Options("--config-file=c.yml", files: yaml).HoconOverlay, StringComparison.Ordinal);
@@ -430,8 +458,9 @@ public class ConfigSourcesTests
     [Fact]
     public void Client_certificates_are_read_and_cause_a_warning_without_TLS_urls()
     {
-        const string Files = "--cert-file=c.pem --key-file=k.pem --trusted-ca-file=ca.pem --client-cert-auth --client-crl-file=crl.pem --client-cert-allowed-hostname=a,b "
-            + "--tls-min-version=TLS1.2 --cipher-suites=TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305 --advertise-client-urls=https://h:1 --listen-client-urls=";
+        const string Files =
+            "--cert-file=c.pem --key-file=k.pem --trusted-ca-file=ca.pem --client-cert-auth --client-crl-file=crl.pem --client-cert-allowed-hostname=a,b "
+                + "--tls-min-version=TLS1.2 --cipher-suites=TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305 --advertise-client-urls=https://h:1 --listen-client-urls=";
         var over = Configured.Run(Files + "https://127.0.0.1:1");
         var tls = over.Options.ClientTls;
         Assert.Empty(over.Warnings);
@@ -439,7 +468,10 @@ public class ConfigSourcesTests
         Assert.Equal(["a", "b"], tls.AllowedHostNames.ToArray());
         Assert.Contains(TlsCipherSuite.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256, tls.CipherSuites);
         Assert.Equal(
-            ["scheme is http or unix while key and cert files are present; ignoring key and cert files", "scheme is http or unix while --client-cert-auth is enabled; ignoring client cert auth for this URL"],
+            [
+                "scheme is http or unix while key and cert files are present; ignoring key and cert files",
+                "scheme is http or unix while --client-cert-auth is enabled; ignoring client cert auth for this URL",
+            ],
             Configured.Run(Files + "http://127.0.0.1:1").Warnings.Select(static warning => warning.Message));
         var yaml = new Dictionary<string, string> { ["c.yml"] = "client-transport-security:\n  cert-file: c.pem\n  allowed-cn: [\"x\", \"y\"]\n" };
         Assert.Equal(["x", "y"], Configured.Options("--config-file=c.yml", files: yaml).ClientTls.AllowedCommonNames.ToArray());
@@ -465,9 +497,13 @@ public class ConfigSourcesTests
     [InlineData("--auto-tls --cipher-suites=NOPE", "unexpected TLS cipher suite \"NOPE\"")]
     [InlineData("--auto-tls --tls-min-version=TLS1.1", "unexpected TLS version \"TLS1.1\" (must be one of: TLS1.2, TLS1.3)")]
     [InlineData("--auto-tls --tls-min-version=TLS1.3 --tls-max-version=TLS1.2", "min version (TLS1.3) is greater than max version (TLS1.2)")]
-    [InlineData("--auto-tls --tls-min-version=TLS1.3 --cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "cipher suites cannot be configured when only TLS1.3 is enabled")]
+    [InlineData(
+        "--auto-tls --tls-min-version=TLS1.3 --cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+        "cipher suites cannot be configured when only TLS1.3 is enabled")]
     public void An_https_url_for_clients_needs_certificates_that_fit(string flags, string text) =>
-        Assert.Contains(text, Configured.Refused($"--listen-client-urls=https://127.0.0.1:1 --advertise-client-urls=https://127.0.0.1:1 {flags}").Text, StringComparison.Ordinal);
+        Assert.Contains(
+            text, Configured.Refused($"--listen-client-urls=https://127.0.0.1:1 --advertise-client-urls=https://127.0.0.1:1 {flags}").Text,
+            StringComparison.Ordinal);
 
     [Theory]
     [InlineData("--try-cluster=3 --name=x", 1, "--name cannot be used with --try-cluster, which sets it for each member")]

@@ -9,7 +9,11 @@ public class EtcdFlagsTests
     [Fact]
     public void Passwords_are_left_out_of_a_command_line_that_is_shown()
     {
-        string[] given = ["kv", "--discovery-user=p:secret", "-discovery-password", "--secret", "--name", "a", "--discovery-proxy", "http://p:secret@h", "--enable-v2", "--discovery-password"];
+        string[] given =
+        [
+            "kv", "--discovery-user=p:secret", "-discovery-password", "--secret", "--name", "a",
+            "--discovery-proxy", "http://p:secret@h", "--enable-v2", "--discovery-password",
+        ];
         Assert.Equal(
             ["kv", "--discovery-user=***", "-discovery-password", "***", "--name", "a", "--discovery-proxy", "***", "--enable-v2", "--discovery-password"],
             CommandLine.Conceal(given));

@@ -29,7 +29,8 @@ public sealed class FeatureGatesTests
     [Fact]
     public void A_gate_without_effect_is_accepted_with_a_warning()
     {
-        var warning = Assert.Single(Configured.Run("--feature-gates=StopGRPCServiceOnDefrag=true,LeaseCheckpointPersist=false --raft-read-timeout=6s").Warnings);
+        var warning = Assert.Single(
+            Configured.Run("--feature-gates=StopGRPCServiceOnDefrag=true,LeaseCheckpointPersist=false --raft-read-timeout=6s").Warnings);
         Assert.Equal("--feature-gates=StopGRPCServiceOnDefrag --raft-read-timeout=6s", warning.Value);
     }
 }

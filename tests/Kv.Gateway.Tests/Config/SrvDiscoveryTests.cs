@@ -36,7 +36,8 @@ public class SrvDiscoveryTests
     {
         await using var dns = new DnsResponder()
             .Service("_etcd-server._tcp.etcd.default.svc.test", "a.etcd.default.svc.test", 2380).Host("a.etcd.default.svc.test", "10.0.0.1").Start();
-        var search = DnsSearch.Parse("# a comment\nsearch other.test\nnameserver 10.96.0.10\nsearch default.svc.test svc.test. test\noptions trust-ad ndots:5\n");
+        var search = DnsSearch.Parse(
+            "# a comment\nsearch other.test\nnameserver 10.96.0.10\nsearch default.svc.test svc.test. test\noptions trust-ad ndots:5\n");
         Assert.Null(KvUrl.TryParseList("http://a.etcd:2380", out var urls));
         var found = await SrvDiscovery.FindAsync(new DnsSrvResolver(dns.EndPoint, search), "etcd.default", "", "me", urls);
         Assert.Equal("me=http://a.etcd.default.svc.test:2380", InitialCluster.Text(found.Cluster));
@@ -46,9 +47,13 @@ public class SrvDiscoveryTests
     }
 
     [Theory]
-    [InlineData("none.test", "me", "http://10.0.0.1:2380", "error querying DNS SRV records for _etcd-server-ssl no such host; error querying DNS SRV records for _etcd-server no such host")]
+    [InlineData(
+        "none.test", "me", "http://10.0.0.1:2380",
+        "error querying DNS SRV records for _etcd-server-ssl no such host; error querying DNS SRV records for _etcd-server no such host")]
     [InlineData("example.test", "me", "http://10.0.0.9:2380", "cannot find local etcd member \"me\" in SRV records")]
-    [InlineData("example.test", "me", "http://10.0.0.1:2380", "bootstrap at https://a.example.test:2380 from DNS for etcd-server-ssl has scheme mismatch with expected peer http://10.0.0.1:2380")]
+    [InlineData(
+        "example.test", "me", "http://10.0.0.1:2380",
+        "bootstrap at https://a.example.test:2380 from DNS for etcd-server-ssl has scheme mismatch with expected peer http://10.0.0.1:2380")]
     public async Task Missing_records_are_reported_with_the_messages_of_etcd(string domain, string name, string advertised, string expected)
     {
         await using var dns = new DnsResponder()

@@ -42,7 +42,8 @@ public sealed class YamlConfigReaderTests
         var discovery = found.Options.Discovery!;
         Assert.Equal(("abc", "https://10.0.0.1:2379/"), (discovery.Token, Assert.Single(discovery.Endpoints).ToString()));
         Assert.Equal(("ca.pem", "c.pem", "k.pem", "kv", "secret", TimeSpan.FromSeconds(3)), (
-            discovery.Client.CaFile, discovery.Client.CertFile, discovery.Client.KeyFile, discovery.Client.User, discovery.Client.Password, discovery.Client.DialTimeout));
+            discovery.Client.CaFile, discovery.Client.CertFile, discovery.Client.KeyFile, discovery.Client.User,
+            discovery.Client.Password, discovery.Client.DialTimeout));
         Assert.Contains("kv.raft.catch-up-entries = 7\n", found.Options.HoconOverlay, StringComparison.Ordinal);
     }
 

@@ -48,7 +48,9 @@ public class KvLoggerActorTests
             .Where(l => l.GetProperty("actor").GetString() == "/user/talker")
             .ToList();
         Assert.All(lines, l => Assert.Matches(@"^KvLoggerActorTests\.cs:\d+$", l.GetProperty("caller").GetString()));
-        Assert.Equal("""slow fdatasync 2s 1s ["a","b"]""", string.Join(' ', ((string[])["msg", "took", "expected-duration", "urls"]).Select(name => lines[1].GetProperty(name))));
+        Assert.Equal(
+            """slow fdatasync 2s 1s ["a","b"]""",
+            string.Join(' ', ((string[])["msg", "took", "expected-duration", "urls"]).Select(name => lines[1].GetProperty(name))));
         lines.RemoveAt(1);
         Assert.Equal(["info", "error", "warn", "error"], lines.Select(l => l.GetProperty("level").GetString()));
         Assert.Equal("became leader at term 7", lines[0].GetProperty("msg").GetString());
@@ -75,7 +77,9 @@ public class KvLoggerActorTests
             for (var i = 0; i < 5; i++)
             {
                 log.Warning("Association with remote system {0} has failed; address is now gated for {1} ms. Reason is: [{2}]", b, 300, "refused");
-                log.Warning("Tried to associate with unreachable remote address [{0}]. Address is now gated for {1} ms, all messages to this address will be delivered to dead letters. Reason: [{2}]", c, 300, "refused");
+                log.Warning(
+                    "Tried to associate with unreachable remote address [{0}]. Address is now gated for {1} ms, "
+                        + "all messages to this address will be delivered to dead letters. Reason: [{2}]", c, 300, "refused");
             }
 
             log.Warning("another warning about [{0}]", b);
@@ -97,7 +101,8 @@ public class KvLoggerActorTests
         Assert.Equal(
             [
                 $"warn Association with remote system {b} has failed; address is now gated for 300 ms. Reason is: [refused]",
-                $"warn Tried to associate with unreachable remote address [{c}]. Address is now gated for 300 ms, all messages to this address will be delivered to dead letters. Reason: [refused]",
+                $"warn Tried to associate with unreachable remote address [{c}]. Address is now gated for 300 ms, "
+                + "all messages to this address will be delivered to dead letters. Reason: [refused]",
                 $"warn another warning about [{b}]",
                 $"info Association with remote system [{b}] is up again",
                 $"warn Association with remote system {b} has failed; address is now gated for 300 ms. Reason is: [gone]",

@@ -159,7 +159,8 @@ public class LogSinkTests
         log.HealthFalseNoLeader();
         log.NodeFailed(new InvalidOperationException("broken"));
         var lines = text().Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Matches("""^\{"level":"info","ts":"2026-01-02T03:04:05.678000Z","caller":"Log\.cs:\d+","msg":"ready to serve client requests","took":"1s"}$""", lines[0]);
+        Assert.Matches(
+            """^\{"level":"info","ts":"2026-01-02T03:04:05.678000Z","caller":"Log\.cs:\d+","msg":"ready to serve client requests","took":"1s"}$""", lines[0]);
         Assert.Contains("\"level\":\"warn\"", lines[1], StringComparison.Ordinal);
         Assert.Contains("\"level\":\"fatal\"", lines[2], StringComparison.Ordinal);
         Assert.Contains("\"error\":\"broken\"", lines[2], StringComparison.Ordinal);

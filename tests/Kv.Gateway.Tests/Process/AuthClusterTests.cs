@@ -33,7 +33,9 @@ public sealed class AuthClusterTests
             for (var i = 0; i < 30; i++)
             {
                 var (one, another) = (i % 3, (i + 1) % 3);
-                await auth[one].RoleGrantPermissionAsync(new AuthRoleGrantPermissionRequest { Name = "r", Perm = new Permission { Key = B("k"), PermType = Permission.Types.Type.Readwrite } }, root);
+                await auth[one].RoleGrantPermissionAsync(
+                    new AuthRoleGrantPermissionRequest { Name = "r", Perm = new Permission { Key = B("k"), PermType = Permission.Types.Type.Readwrite } },
+                    root);
                 var user = await LoginAsync(auth[one], "user");
                 await kv[another].PutAsync(new PutRequest { Key = B("k") }, user);                     // which may not have heard of the login yet
                 Assert.Single((await kv[one].RangeAsync(new RangeRequest { Key = B("k") }, user)).Kvs);
@@ -55,7 +57,9 @@ public sealed class AuthClusterTests
             await servers[goes].LaunchAsync();
             await FailsAsync("etcdserver: invalid auth token", kv[goes].RangeAsync(new RangeRequest { Key = B("k"), Serializable = true }, last));
             await FailsAsync("etcdserver: invalid auth token", kv[stays].RangeAsync(new RangeRequest { Key = B("k") }, last));
-            await FailsAsync("etcdserver: authentication failed, invalid user ID or password", auth[goes].AuthenticateAsync(new AuthenticateRequest { Name = "user", Password = "user" }));
+            await FailsAsync(
+                "etcdserver: authentication failed, invalid user ID or password",
+                auth[goes].AuthenticateAsync(new AuthenticateRequest { Name = "user", Password = "user" }));
         }
         finally
         {
@@ -119,7 +123,9 @@ public sealed class AuthClusterTests
                     await auth[one].AuthEnableAsync(new AuthEnableRequest());
                     tries =
                     [
-                        FailureOfAsync(new Api.Cluster.ClusterClient(channels[late]).MemberAddAsync(new MemberAddRequest { PeerURLs = { "http://127.0.0.1:1" }, IsLearner = true })),
+                        FailureOfAsync(
+                            new Api.Cluster.ClusterClient(channels[late])
+                                .MemberAddAsync(new MemberAddRequest { PeerURLs = { "http://127.0.0.1:1" }, IsLearner = true })),
                         FailureOfAsync(new Api.Lease.LeaseClient(channels[late]).LeaseTimeToLiveAsync(new LeaseTimeToLiveRequest { ID = 7, Keys = true })),
                         FailureOfAsync(kv[late].RangeAsync(new RangeRequest { Key = B("secret") })),
                         FailureOfAsync(kv[late].PutAsync(new PutRequest { Key = B("secret") })),
@@ -136,7 +142,8 @@ public sealed class AuthClusterTests
                     var root = await LoginAsync(auth[member], "root");
                     for (var i = 0; i < 10; i++)
                     {
-                        await auth[member].RoleGrantPermissionAsync(new AuthRoleGrantPermissionRequest { Name = "r", Perm = new Permission { Key = B($"{round}/{member}/{i}") } }, root);
+                        await auth[member].RoleGrantPermissionAsync(
+                            new AuthRoleGrantPermissionRequest { Name = "r", Perm = new Permission { Key = B($"{round}/{member}/{i}") } }, root);
                     }
                 }));
                 await auth[one].AuthDisableAsync(new AuthDisableRequest(), await LoginAsync(auth[one], "root"));

@@ -33,7 +33,10 @@ public sealed class CheckpointStallTests(ITestOutputHelper output)
             shares.Add(await CheckpointAsync(kv, maintenance));
         }
 
-        Assert.True(shares[^1] <= MaxShare, $"the longest put beside each checkpoint took these shares of its time: {string.Join(", ", shares.Select(static share => $"{share:P0}"))}\n{server.Log}");
+        Assert.True(
+            shares[^1] <= MaxShare,
+            $"the longest put beside each checkpoint took these shares of its time: "
+                + $"{string.Join(", ", shares.Select(static share => $"{share:P0}"))}\n{server.Log}");
     }
 
     /// <summary>Triggers a checkpoint, and sends puts until it is durable.</summary>

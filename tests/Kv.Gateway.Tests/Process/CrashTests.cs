@@ -22,8 +22,10 @@ public sealed class CrashTests
     [Fact]
     public async Task No_acknowledged_write_is_lost_and_none_is_applied_twice()
     {
-        var cycles = int.Parse(Environment.GetEnvironmentVariable("KV_CRASH_CYCLES") ?? $"{TestLength.Of(5, 50)}", System.Globalization.CultureInfo.InvariantCulture);
-        var seed = int.Parse(Environment.GetEnvironmentVariable("KV_CRASH_SEED") ?? $"{Environment.TickCount}", System.Globalization.CultureInfo.InvariantCulture);
+        var cycles = int.Parse(
+            Environment.GetEnvironmentVariable("KV_CRASH_CYCLES") ?? $"{TestLength.Of(5, 50)}", System.Globalization.CultureInfo.InvariantCulture);
+        var seed = int.Parse(
+            Environment.GetEnvironmentVariable("KV_CRASH_SEED") ?? $"{Environment.TickCount}", System.Globalization.CultureInfo.InvariantCulture);
         var random = new Random(seed);
         // Small segments and frequent checkpoints, so that crashes hit rolls and checkpoints too.
         await using var server = await KvServer.StartAsync("--snapshot-count=500");
@@ -39,7 +41,9 @@ public sealed class CrashTests
             for (var writer = 0; writer < Writers; writer++)
             {
                 var read = await kv.RangeAsync(new RangeRequest { Key = Key(writer) });
-                var (ordinal, version) = read.Kvs.Count == 0 ? (0L, 0L) : (long.Parse(read.Kvs[0].Value.ToStringUtf8(), System.Globalization.CultureInfo.InvariantCulture), read.Kvs[0].Version);
+                var (ordinal, version) = read.Kvs.Count == 0
+                    ? (0L, 0L)
+                    : (long.Parse(read.Kvs[0].Value.ToStringUtf8(), System.Globalization.CultureInfo.InvariantCulture), read.Kvs[0].Version);
                 Assert.True(
                     ordinal >= acknowledged[writer] && ordinal <= acknowledged[writer] + 1 && version == ordinal,
                     $"seed {seed} cycle {cycle} writer {writer}: acknowledged {acknowledged[writer]}, found {ordinal} as version {version}\n{server.Log}");

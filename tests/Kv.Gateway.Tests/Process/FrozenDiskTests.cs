@@ -37,7 +37,9 @@ public sealed class FrozenDiskTests
                     Assert.Equal("etcdserver: request timed out", late.Status.Detail);
                 }
 
-                Assert.Contains("the disk has not answered for", await (await http.GetAsync(new Uri("/health", UriKind.Relative))).Content.ReadAsStringAsync(), StringComparison.Ordinal);
+                Assert.Contains(
+                    "the disk has not answered for", await (await http.GetAsync(new Uri("/health", UriKind.Relative))).Content.ReadAsStringAsync(),
+                    StringComparison.Ordinal);
                 Assert.True((await http.GetAsync(new Uri("/livez", UriKind.Relative))).IsSuccessStatusCode);
             }
             finally

@@ -38,7 +38,10 @@ public sealed class HandshakeFloodTests
         HttpHandler = new SocketsHttpHandler
         {
             // This machine does not trust the test's CA; all other checks must pass.
-            SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, errors) => errors == SslPolicyErrors.RemoteCertificateChainErrors },
+            SslOptions = new SslClientAuthenticationOptions
+            {
+                RemoteCertificateValidationCallback = static (_, _, _, errors) => errors == SslPolicyErrors.RemoteCertificateChainErrors,
+            },
         },
         DisposeHttpClient = true,
     });

@@ -46,7 +46,8 @@ public sealed class IdleStreamTests
             Assert.True(each < MaxKilobytesEach, $"{each:0.0} KiB a stream");
 
             var told = calls.Select(static call => call.ResponseStream.MoveNext(CancellationToken.None)).ToList();
-            var put = await new KV.KVClient(channels[0]).PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("idle"), Value = ByteString.CopyFromUtf8("v") });
+            var put = await new KV.KVClient(channels[0])
+                .PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("idle"), Value = ByteString.CopyFromUtf8("v") });
             Assert.All(await Task.WhenAll(told).WaitAsync(TimeSpan.FromMinutes(1)), Assert.True);
             Assert.All(calls, call => Assert.Equal(put.Header.Revision, call.ResponseStream.Current.Events.Single().Kv.ModRevision));
         }

@@ -82,7 +82,9 @@ public sealed partial class LocalClusterRunnerTests : IDisposable
         var folder = Path.Combine(_scratch, "kv-cluster");
         var result = await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "--try-cluster=3", $"--try-cluster-port={port}", "--data-dir", folder]);
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains($"127.0.0.1:{port + 11} is in use, perhaps by another trial cluster: choose other ports with --try-cluster-port", result.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            $"127.0.0.1:{port + 11} is in use, perhaps by another trial cluster: choose other ports with --try-cluster-port",
+            result.Output, StringComparison.Ordinal);
         Assert.False(Directory.Exists(folder));
     }
 

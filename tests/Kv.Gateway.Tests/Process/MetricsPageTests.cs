@@ -120,7 +120,8 @@ public sealed partial class MetricsPageTests : IDisposable
             }
             else if (line.Length > 0 && line[0] != '#')
             {
-                var labels = Label.Matches(line).Select(static label => label.Groups[1].Value).Where(static label => label is not ("le" or "quantile")).Order(StringComparer.Ordinal);
+                var labels = Label.Matches(line).Select(static label => label.Groups[1].Value)
+                    .Where(static label => label is not ("le" or "quantile")).Order(StringComparer.Ordinal);
                 described.Add(string.Join(' ', [type, .. labels]));
             }
         }

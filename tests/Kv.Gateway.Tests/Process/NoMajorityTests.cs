@@ -16,7 +16,8 @@ public sealed class NoMajorityTests
         var (metrics, absent) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
         await using var server = KvServer.Prepare("a");
         server.UseFlags(
-            $"--initial-cluster=a={server.PeerUrl},b={absent},c=http://none.invalid:2380", $"--listen-metrics-urls={metrics}", "--experimental-wait-cluster-ready-timeout=10ms");
+            $"--initial-cluster=a={server.PeerUrl},b={absent},c=http://none.invalid:2380",
+            $"--listen-metrics-urls={metrics}", "--experimental-wait-cluster-ready-timeout=10ms");
         await server.LaunchAsync();                            // it reports ready, so a service manager does not time it out
         using var http = new HttpClient();
         foreach (var pages in (string[])[metrics, server.Url])

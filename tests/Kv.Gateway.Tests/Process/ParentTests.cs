@@ -83,7 +83,8 @@ public sealed class ParentTests : IDisposable
         using var process = Command.Start(KvServer.Host,
         [
             KvServer.Assembly(), "--data-dir", Path.Combine(_scratch, "data"), $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
-            $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster=default={peer},b=http://127.0.0.1:1,c=http://127.0.0.1:2",
+            $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}",
+            $"--initial-cluster=default={peer},b=http://127.0.0.1:1,c=http://127.0.0.1:2",
         ]);
         var log = new StringBuilder();
         using var patience = new CancellationTokenSource(PatientTestKit.Patience);

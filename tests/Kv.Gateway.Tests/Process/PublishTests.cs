@@ -25,7 +25,8 @@ public sealed class PublishTests : IDisposable
             """);
         await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), "System.Console.WriteLine(\"hello\");");
         var published = Path.Combine(_folder, "out");
-        var result = await Command.RunAsync("dotnet", ["publish", _folder, "-c", "Release", "-o", published, "-nodeReuse:false"], limit: TimeSpan.FromMinutes(3));
+        var result = await Command.RunAsync(
+            "dotnet", ["publish", _folder, "-c", "Release", "-o", published, "-nodeReuse:false"], limit: TimeSpan.FromMinutes(3));
         result.Succeeded();
         await using var file = File.OpenRead(Path.Combine(published, "small.dll"));
         using var image = new PEReader(file);

@@ -36,7 +36,8 @@ public sealed class QuotaTests
 
         await kv.CompactAsync(new CompactionRequest { Revision = revision, Physical = true });
         await maintenance.DefragmentAsync(new DefragmentRequest());
-        await maintenance.AlarmAsync(new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Nospace, MemberID = alarms.Alarms[0].MemberID });
+        await maintenance.AlarmAsync(
+            new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Nospace, MemberID = alarms.Alarms[0].MemberID });
         Assert.Equal(revision + 1, (await kv.PutAsync(put)).Header.Revision);
     }
 }

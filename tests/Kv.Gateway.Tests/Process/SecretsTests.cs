@@ -16,7 +16,8 @@ public sealed class SecretsTests
     [Fact]
     public async Task Passwords_and_tokens_are_written_nowhere()
     {
-        await using var server = await KvServer.StartAsync("--log-level=debug", "--metrics=extensive", "--warning-unary-request-duration=1ns", "--bcrypt-cost=4",
+        await using var server = await KvServer.StartAsync(
+            "--log-level=debug", "--metrics=extensive", "--warning-unary-request-duration=1ns", "--bcrypt-cost=4",
             "--discovery-user=peter:discoverysPassword", "--discovery-password", "discoverysOther");
         using var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}");
         var (auth, kv) = (new Api.Auth.AuthClient(channel), new Api.KV.KVClient(channel));
@@ -32,7 +33,8 @@ public sealed class SecretsTests
         await Assert.ThrowsAsync<RpcException>(() => kv.PutAsync(new PutRequest(), new Metadata { { "token", "aFalseTokenOfSomebody.1" } }).ResponseAsync);
         await kv.PutAsync(new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("k") }, root);
         using var http = new HttpClient();
-        var pages = await http.GetStringAsync(new Uri($"http://{server.Endpoint}/metrics")) + await http.GetStringAsync(new Uri($"http://{server.Endpoint}/debug/vars"));
+        var pages = await http.GetStringAsync(new Uri($"http://{server.Endpoint}/metrics"))
+            + await http.GetStringAsync(new Uri($"http://{server.Endpoint}/debug/vars"));
         Assert.Equal(KvServer.EndedByTerm, await server.TerminateAsync());
 
         Assert.Contains("invalid authentication request", server.Log, StringComparison.Ordinal);

@@ -26,7 +26,9 @@ public sealed class StartTests : IDisposable
         await using var first = await KvServer.StartAsync();
         var impatient = Path.Combine(_scratch, "impatient.conf");
         await File.WriteAllTextAsync(impatient, "kv.data-dir-wait = 0s");
-        Assert.Contains($"another process is using this directory (process {first.Id})", await RefusedAsync("--data-dir", first.DataDir, "--hocon", impatient), StringComparison.Ordinal);
+        Assert.Contains(
+            $"another process is using this directory (process {first.Id})",
+            await RefusedAsync("--data-dir", first.DataDir, "--hocon", impatient), StringComparison.Ordinal);
         await PutAsync(first.Endpoint, "still", "here");
 
         await using var next = KvServer.Prepare("default", "--data-dir", first.DataDir);
@@ -45,7 +47,8 @@ public sealed class StartTests : IDisposable
         var url = $"http://127.0.0.1:{((IPEndPoint)taken.LocalEndpoint).Port}";
         var text = await RefusedAsync($"--listen-client-urls={url}", $"--advertise-client-urls={url}");
         Assert.Contains($"listen tcp {url[7..]}: bind: address already in use (choose another with --listen-client-urls)", text, StringComparison.Ordinal);
-        Assert.Contains("already in use (choose another with --listen-metrics-urls)", await RefusedAsync($"--listen-metrics-urls={url}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "already in use (choose another with --listen-metrics-urls)", await RefusedAsync($"--listen-metrics-urls={url}"), StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(_scratch, "data", "member", "kvactors-member")), "it has an identity, which the next start would keep");
     }
 
@@ -63,7 +66,8 @@ public sealed class StartTests : IDisposable
     {
         var file = Path.Combine(_scratch, "file");
         await File.WriteAllTextAsync(file, "");
-        Assert.Contains($"{file} is a file, and a directory is needed: choose another with --data-dir", await RefusedAsync("--data-dir", file), StringComparison.Ordinal);
+        Assert.Contains(
+            $"{file} is a file, and a directory is needed: choose another with --data-dir", await RefusedAsync("--data-dir", file), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,7 +96,9 @@ public sealed class StartTests : IDisposable
         var peer = $"https://127.0.0.1:{FreePorts.Next()}";
         string[] urls = [$"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster=default={peer}"];
         Assert.Contains($"cannot listen on TLS for {peer}: KeyFile and CertFile are not presented", await RefusedAsync(urls), StringComparison.Ordinal);
-        Assert.Contains("cannot read the certificate none.pem", await RefusedAsync([.. urls, "--peer-cert-file=none.pem", "--peer-key-file=none-key.pem"]), StringComparison.Ordinal);
+        Assert.Contains(
+            "cannot read the certificate none.pem", await RefusedAsync([.. urls, "--peer-cert-file=none.pem", "--peer-key-file=none-key.pem"]),
+            StringComparison.Ordinal);
     }
 
     /// <summary>Starts with the flags of kubeadm's control plane manifests, for etcd 3.5 and 3.6, and answers their probes.</summary>
@@ -137,9 +143,14 @@ public sealed class StartTests : IDisposable
     /// <summary>The member list is checked at the first start only: see the next test.</summary>
     [Theory]
     [InlineData("--initial-cluster=x=http://127.0.0.1:1", "couldn't find local name \\\"default\\\" in the initial cluster configuration")]
-    [InlineData("--initial-cluster=default=http://127.0.0.1:1", "--initial-cluster has default=http://127.0.0.1:1 but missing from --initial-advertise-peer-urls=")]
-    [InlineData("--initial-cluster=default=http://127.0.0.1:1,x=http://127.0.0.1:1 --initial-advertise-peer-urls=http://127.0.0.1:1", "initial cluster default=http://127.0.0.1:1,x=http://127.0.0.1:1 has duplicate url")]
-    [InlineData("--initial-cluster=default=http://127.0.0.1:1,default=http://127.0.0.1:2 --initial-advertise-peer-urls=http://127.0.0.1:1", "--initial-cluster has default=http://127.0.0.1:2 but missing from --initial-advertise-peer-urls=http://127.0.0.1:1")]
+    [InlineData(
+        "--initial-cluster=default=http://127.0.0.1:1", "--initial-cluster has default=http://127.0.0.1:1 but missing from --initial-advertise-peer-urls=")]
+    [InlineData(
+        "--initial-cluster=default=http://127.0.0.1:1,x=http://127.0.0.1:1 --initial-advertise-peer-urls=http://127.0.0.1:1",
+        "initial cluster default=http://127.0.0.1:1,x=http://127.0.0.1:1 has duplicate url")]
+    [InlineData(
+        "--initial-cluster=default=http://127.0.0.1:1,default=http://127.0.0.1:2 --initial-advertise-peer-urls=http://127.0.0.1:1",
+        "--initial-cluster has default=http://127.0.0.1:2 but missing from --initial-advertise-peer-urls=http://127.0.0.1:1")]
     public async Task A_first_start_with_a_mismatched_member_list_is_refused_as_in_etcd(string flags, string text)
     {
         Assert.Contains(text, await RefusedAsync(flags.Split(' ')), StringComparison.Ordinal);
@@ -172,7 +183,9 @@ public sealed class StartTests : IDisposable
             await PutAsync(server.Endpoint, "found", "by name");
         }
 
-        Assert.Contains("error querying DNS SRV records for _etcd-server no such host", await RefusedAsync("--initial-cluster=", "--discovery-srv=none.test", $"--hocon={hocon}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "error querying DNS SRV records for _etcd-server no such host",
+            await RefusedAsync("--initial-cluster=", "--discovery-srv=none.test", $"--hocon={hocon}"), StringComparison.Ordinal);
     }
 
     /// <summary>etcd's force-new-cluster keeps the data and removes all other members.</summary>
@@ -186,7 +199,8 @@ public sealed class StartTests : IDisposable
         {
             await new Protos.Etcdserverpb.Cluster.ClusterClient(channel).MemberAddAsync(new MemberAddRequest { PeerURLs = { lost } });
             var without = await Assert.ThrowsAsync<RpcException>(() => new Protos.Etcdserverpb.KV.KVClient(channel).PutAsync(
-                new PutRequest { Key = ByteString.CopyFromUtf8("no"), Value = ByteString.CopyFromUtf8("quorum") }, deadline: DateTime.UtcNow.AddSeconds(2)).ResponseAsync);
+                new PutRequest { Key = ByteString.CopyFromUtf8("no"), Value = ByteString.CopyFromUtf8("quorum") },
+                deadline: DateTime.UtcNow.AddSeconds(2)).ResponseAsync);
             Assert.Equal(StatusCode.DeadlineExceeded, without.StatusCode);
         }
 
@@ -284,7 +298,9 @@ public sealed class StartTests : IDisposable
         await File.WriteAllTextAsync(hocon, "kv.extensions = [\"No.Such, Thing\"]");
         var refusal = await RefusedAsync("--hocon", hocon);
         Assert.Contains("A setting cannot be used: kv.extensions ", refusal, StringComparison.Ordinal);
-        Assert.Contains(KvServer.Host == "dotnet" ? "there is no Thing.dll" : "use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)", refusal, StringComparison.Ordinal);
+        Assert.Contains(
+            KvServer.Host == "dotnet" ? "there is no Thing.dll" : "use the build for the .NET runtime (`dotnet publish -c Release Kv.Gateway`)",
+            refusal, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -320,7 +336,8 @@ public sealed class StartTests : IDisposable
     {
         var socket = Path.Combine(_scratch, "kv.sock");
         var port = FreePorts.Next();
-        await using var server = await KvServer.StartAsync($"--listen-client-urls=unix://{socket},http://[::1]:{port}", $"--advertise-client-urls=http://[::1]:{port}");
+        await using var server = await KvServer.StartAsync(
+            $"--listen-client-urls=unix://{socket},http://[::1]:{port}", $"--advertise-client-urls=http://[::1]:{port}");
         using var overUnix = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
         {
             HttpHandler = new SocketsHttpHandler
@@ -356,7 +373,9 @@ public sealed class StartTests : IDisposable
             // .NET's client drops data received on a closed connection if its reader wakes up after the close. The test then retries.
             if (attempt == 5 || !ends.Exists(static end => end.Status.Detail.Contains("NO_ERROR", StringComparison.Ordinal)))
             {
-                Assert.All(ends, static end => Assert.True(end is { StatusCode: StatusCode.Unavailable, Status.Detail: "etcdserver: server stopped" }, end.ToString()));
+                Assert.All(
+                    ends, static end =>
+                        Assert.True(end is { StatusCode: StatusCode.Unavailable, Status.Detail: "etcdserver: server stopped" }, end.ToString()));
                 return;
             }
         }

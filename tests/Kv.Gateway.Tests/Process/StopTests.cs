@@ -83,7 +83,11 @@ public sealed class StopTests
                     await NextAsync(Data);
                     break;
                 case "a watch" or "a watch, half-closed":
-                    await SendAsync([.. Call("/etcdserverpb.Watch/Watch"), .. Frame(Data, what == "a watch" ? (byte)0 : EndStream, 1, 0, 0, 0, 0, 5, 0x0a, 3, 0x0a, 1, (byte)'k')]);
+                    await SendAsync(
+                        [
+                            .. Call("/etcdserverpb.Watch/Watch"),
+                            .. Frame(Data, what == "a watch" ? (byte)0 : EndStream, 1, 0, 0, 0, 0, 5, 0x0a, 3, 0x0a, 1, (byte)'k'),
+                        ]);
                     await NextAsync(Data);
                     break;
             }
@@ -113,7 +117,8 @@ public sealed class StopTests
         }
 
         private static byte[] Call(string path) => Frame(
-            Headers, EndHeaders, 1, [0x83, 0x86, 0x44, .. Text(path), 0x41, .. Text("x"), 0x5f, .. Text("application/grpc"), 0x40, .. Text("te"), .. Text("trailers")]);
+            Headers, EndHeaders, 1,
+            [0x83, 0x86, 0x44, .. Text(path), 0x41, .. Text("x"), 0x5f, .. Text("application/grpc"), 0x40, .. Text("te"), .. Text("trailers")]);
 
         private static byte[] Text(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];
 

@@ -27,13 +27,15 @@ public sealed class TracingTests
         await using var collector = Collector(port, exports.Writer);
         await collector.StartAsync(TestContext.Current.CancellationToken);
         await using var server = await KvServer.StartAsync(
-            "--experimental-enable-distributed-tracing", $"--distributed-tracing-address=127.0.0.1:{port}", "--distributed-tracing-service-name=our-store", "--distributed-tracing-instance-id=m1");
+            "--experimental-enable-distributed-tracing", $"--distributed-tracing-address=127.0.0.1:{port}",
+            "--distributed-tracing-service-name=our-store", "--distributed-tracing-instance-id=m1");
 
         using var channel = GrpcChannel.ForAddress(server.Url);
         var kv = new Api.KV.KVClient(channel);
         await kv.PutAsync(new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("untraced") });           // a rate of 0 leaves it to clients
         const string trace = "0af7651916cd43dd8448eb211c80319c";
-        await kv.RangeAsync(new RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("k") }, new Metadata { { "traceparent", $"00-{trace}-b7ad6b7169203331-01" } });
+        await kv.RangeAsync(
+            new RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("k") }, new Metadata { { "traceparent", $"00-{trace}-b7ad6b7169203331-01" } });
         await server.TerminateAsync();                         // the last ones are sent at the end
 
         var sent = await exports.Reader.ReadAsync(TestContext.Current.CancellationToken);

@@ -17,7 +17,8 @@ public sealed class UiClusterTests
         {
             using var first = new UiClient(servers[0].Endpoint);
             var overview = await NodeHost.UntilAsync(() => first.GetAsync("api/overview"), static overview =>
-                Members(overview).All(static member => member["version"] is not null && member["lag"] is not null) && Members(overview).Count(static member => member["roundTripMs"] is not null) >= 2);
+                Members(overview).All(static member => member["version"] is not null && member["lag"] is not null)
+                    && Members(overview).Count(static member => member["roundTripMs"] is not null) >= 2);
             Assert.Equal(["a", "b", "c"], Members(overview).Select(static member => (string)member["name"]!).Order(StringComparer.Ordinal));
 
             var leader = Leader(overview);
@@ -29,7 +30,8 @@ public sealed class UiClusterTests
             await NodeHost.UntilAsync(() => page.GetAsync("api/overview"), overview => Leader(overview) == heir.Name);
 
             await heir.KillAsync();
-            var lost = await NodeHost.UntilAsync(() => page.GetAsync("api/overview"), overview => Members(overview).Any(static member => (string)member["state"]! == "unreachable"));
+            var lost = await NodeHost.UntilAsync(
+                () => page.GetAsync("api/overview"), overview => Members(overview).Any(static member => (string)member["state"]! == "unreachable"));
             Assert.Null(Members(lost).Single(member => (string)member["name"]! == heir.Name)["version"]);
         }
         finally
@@ -43,5 +45,6 @@ public sealed class UiClusterTests
 
     private static IEnumerable<JsonNode> Members(JsonNode overview) => overview["members"]!.AsArray().Select(static member => member!);
 
-    private static string? Leader(JsonNode overview) => (string?)Members(overview).FirstOrDefault(static member => (string)member["state"]! == "leader")?["name"];
+    private static string? Leader(JsonNode overview) =>
+        (string?)Members(overview).FirstOrDefault(static member => (string)member["state"]! == "leader")?["name"];
 }

@@ -44,7 +44,9 @@ public sealed class FolderListingTests
             var (prefix, page) = (AnyText(random, 0), random.NextInt(1, 5));
             var expected = Model(live.Where(key => access.CanRead(Bytes(key))), prefix);
             var found = Pages(store.Root, access, prefix, page);
-            Assert.True(expected.SequenceEqual(found), $"seed {seed}, round {round}, {prefix}: {string.Join(' ', expected)} are {string.Join(' ', found)}; keys {string.Join(' ', live)}");
+            Assert.True(
+                expected.SequenceEqual(found),
+                $"seed {seed}, round {round}, {prefix}: {string.Join(' ', expected)} are {string.Join(' ', found)}; keys {string.Join(' ', live)}");
         }
     }
 

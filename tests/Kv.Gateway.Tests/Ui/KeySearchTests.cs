@@ -36,9 +36,11 @@ public sealed class KeySearchTests
         txn.End();
         store.Publish();
         var expected = store.Root.Range(new RangeQuery(KeyRange.All)).Value!.Kvs.ToArray()
-            .Where(static kv => Encoding.ASCII.GetString(kv.ReadValue().Span).Contains("ab", StringComparison.OrdinalIgnoreCase)).Select(static kv => Encoding.ASCII.GetString(kv.Key)).ToList();
+            .Where(static kv => Encoding.ASCII.GetString(kv.ReadValue().Span).Contains("ab", StringComparison.OrdinalIgnoreCase))
+            .Select(static kv => Encoding.ASCII.GetString(kv.Key)).ToList();
 
-        var (search, found, range, parts) = (new KeySearch(new AsciiText("AB"u8), InKeys: false, InValues: true, Limit: 100), new List<string>(), KeyRange.All, 0);
+        var (search, found, range, parts) =
+            (new KeySearch(new AsciiText("AB"u8), InKeys: false, InValues: true, Limit: 100), new List<string>(), KeyRange.All, 0);
         while (true)
         {
             var part = search.Run(store.Root, KeyAccess.All, range, static () => true);

@@ -13,7 +13,8 @@ public sealed class PrefixSumsTests
         var sums = new PrefixSums();
         foreach (var (key, weight) in new[]
         {
-            ("/registry/events/a", 10), ("/registry/events/b", 10), ("/registry/leases/a", 5), ("/registry/pods/default/a", 30), ("/registry/pods/system/a", 5), ("config", 1),
+            ("/registry/events/a", 10), ("/registry/events/b", 10), ("/registry/leases/a", 5),
+            ("/registry/pods/default/a", 30), ("/registry/pods/system/a", 5), ("config", 1),
         })
         {
             sums.Add(Encoding.ASCII.GetBytes(key), weight);
@@ -29,13 +30,16 @@ public sealed class PrefixSumsTests
     public void Many_small_folders_displace_no_heavy_folder()
     {
         var (sums, random) = (new PrefixSums(), new Prng(5));
-        var keys = Enumerable.Range(0, 20_000).Select(i => $"{i:00000}/x").Concat(Enumerable.Range(0, 9000).Select(i => $"{random.NextInt(3) * 7000:00000}/heavy/{i}")).Order(StringComparer.Ordinal).ToList();
+        var keys = Enumerable.Range(0, 20_000).Select(i => $"{i:00000}/x")
+            .Concat(Enumerable.Range(0, 9000).Select(i => $"{random.NextInt(3) * 7000:00000}/heavy/{i}")).Order(StringComparer.Ordinal).ToList();
         keys.ForEach(key => sums.Add(Encoding.ASCII.GetBytes(key), 1));
-        Assert.Equal("", Assert.Single(sums.Heaviest(10).Select(static folder => Encoding.ASCII.GetString(folder.Prefix))));        // most of it is in none of them
+        Assert.Equal("", Assert.Single(sums.Heaviest(10).Select(static folder => Encoding.ASCII.GetString(folder.Prefix))));   // most of it is in none of them
 
         var heavy = new PrefixSums();
         keys.ForEach(key => heavy.Add(Encoding.ASCII.GetBytes(key), key.Contains("heavy", StringComparison.Ordinal) ? 100 : 1));
-        Assert.Equal(["00000/heavy/", "07000/heavy/", "14000/heavy/"], heavy.Heaviest(10).Select(static folder => Encoding.ASCII.GetString(folder.Prefix)).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["00000/heavy/", "07000/heavy/", "14000/heavy/"],
+            heavy.Heaviest(10).Select(static folder => Encoding.ASCII.GetString(folder.Prefix)).Order(StringComparer.Ordinal));
         Assert.Equal(9000, heavy.Heaviest(10).Sum(static folder => folder.Keys));
     }
 }

@@ -21,7 +21,9 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
     {
         var overview = await _page.GetAsync("api/overview");
         var member = overview["members"]!.AsArray().Single()!;
-        Assert.Equal(((string)overview["leader"]!, "default", "leader", 0), ((string)member["id"]!, (string)member["name"]!, (string)member["state"]!, (long)member["lag"]!));
+        Assert.Equal(
+            ((string)overview["leader"]!, "default", "leader", 0),
+            ((string)member["id"]!, (string)member["name"]!, (string)member["state"]!, (long)member["lag"]!));
         Assert.True((long)member["diskFreeBytes"]! > 0 && (long)member["residentBytes"]! > 0);
         Assert.Null(member["roundTripMs"]);
         Assert.Equal((false, true), ((bool)overview["user"]!["on"]!, (bool)overview["user"]!["isRoot"]!));
@@ -41,7 +43,8 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
         Assert.Equal(["t/b key", "t/c/ key"], rest["items"]!.AsArray().Select(Line));
         Assert.Null(rest["next"]);
 
-        static string Line(JsonNode? item) => $"{Text(item!["key"])}{((bool)item["isKey"]! ? " key" : "")}{((bool)item["isFolder"]! ? $" {item["keys"]}" : "")}";
+        static string Line(JsonNode? item) =>
+            $"{Text(item!["key"])}{((bool)item["isKey"]! ? " key" : "")}{((bool)item["isFolder"]! ? $" {item["keys"]}" : "")}";
     }
 
     [Fact]
@@ -52,7 +55,9 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
             await node.Kv.PutAsync(new PutRequest { Key = B("past"), Value = B(value) });
         }
 
-        var noted = await UntilAsync(async () => (await _page.AskAsync($"api/revision?at={DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}")).Answer!, static answer => answer["revision"] is not null);
+        var noted = await UntilAsync(
+            async () => (await _page.AskAsync($"api/revision?at={DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}")).Answer!,
+            static answer => answer["revision"] is not null);
         await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("past") });
         var first = await _page.GetAsync($"api/history?key={Q("past")}&limit=2");
         Assert.True((bool)first["complete"]!);
@@ -70,7 +75,9 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
         await node.Kv.PutAsync(new PutRequest { Key = B("find/Needle"), Value = B("hay") });
         await node.Kv.PutAsync(new PutRequest { Key = B("find/other"), Value = B("käse and NEEDLES") });
         var found = await _page.GetAsync($"api/search?text=needle&prefix={Q("find/")}");
-        Assert.Equal(["key find/Needle 5", "value käse and NEEDLES 9"], found["items"]!.AsArray().Select(static item => $"{item!["in"]} {item["excerpt"]} {item["offset"]}"));
+        Assert.Equal(
+            ["key find/Needle 5", "value käse and NEEDLES 9"],
+            found["items"]!.AsArray().Select(static item => $"{item!["in"]} {item["excerpt"]} {item["offset"]}"));
         Assert.Equal((true, 2), ((bool)found["complete"]!, (int)found["scanned"]!));
         Assert.Single((await _page.GetAsync($"api/search?text=needle&in=keys&prefix={Q("find/")}"))["items"]!.AsArray());
     }
@@ -86,9 +93,15 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
         var figures = (await _page.GetAsync("api/figures"))["members"]!.AsArray().Single()!;
         Assert.All((string[])["writes", "reads", "syncP99Ms", "dbBytes"], name => Assert.Equal(360, figures[name]!.AsArray().Count));
         var usage = await _page.GetAsync("api/usage");
-        Assert.Contains(usage["methods"]!.AsArray(), static method => (string)method!["method"]! == "KV.Put" && (double)method["callsPerMinute"]! >= 20 && (double)method["p99Ms"]! > 0);
-        Assert.Contains(usage["clients"]!.AsArray(), static client => ((string)client!["client"]!).StartsWith("127.0.0.1", StringComparison.Ordinal) && (double)client["writesPerMinute"]! >= 20);
-        await UntilAsync(() => _page.GetAsync("api/usage"), static usage => usage["prefixes"]!.AsArray().Any(static prefix => Text(prefix!["prefix"]) == "used/" && (long)prefix["bytes"]! > 200_000));
+        Assert.Contains(
+            usage["methods"]!.AsArray(),
+            static method => (string)method!["method"]! == "KV.Put" && (double)method["callsPerMinute"]! >= 20 && (double)method["p99Ms"]! > 0);
+        Assert.Contains(
+            usage["clients"]!.AsArray(),
+            static client => ((string)client!["client"]!).StartsWith("127.0.0.1", StringComparison.Ordinal) && (double)client["writesPerMinute"]! >= 20);
+        await UntilAsync(
+            () => _page.GetAsync("api/usage"),
+            static usage => usage["prefixes"]!.AsArray().Any(static prefix => Text(prefix!["prefix"]) == "used/" && (long)prefix["bytes"]! > 200_000));
     }
 
     [Fact]
@@ -145,10 +158,13 @@ public sealed class UiRightsTests(AuthHost node) : IClassFixture<AuthHost>
         Assert.Equal(HttpStatusCode.Forbidden, (await page.AskAsync("api/usage")).Status);
         var search = await page.GetAsync($"api/search?text=u&in=keys");
         Assert.Equal((3, 3), (search["items"]!.AsArray().Count, (int)search["scanned"]!));
-        Assert.Equal(("visitor", false), ((string)(await page.GetAsync("api/overview"))["user"]!["name"]!, (bool)(await page.GetAsync("api/overview"))["user"]!["isRoot"]!));
+        Assert.Equal(
+            ("visitor", false),
+            ((string)(await page.GetAsync("api/overview"))["user"]!["name"]!, (bool)(await page.GetAsync("api/overview"))["user"]!["isRoot"]!));
 
         async Task<string> ListAsync(string prefix) =>
-            string.Join(' ', (await page.GetAsync($"api/tree?prefix={Q(prefix)}"))["items"]!.AsArray().Select(static item => $"{Text(item!["key"])} {item["keys"]}"));
+            string.Join(
+                ' ', (await page.GetAsync($"api/tree?prefix={Q(prefix)}"))["items"]!.AsArray().Select(static item => $"{Text(item!["key"])} {item["keys"]}"));
     }
 
     [Fact]
@@ -157,7 +173,9 @@ public sealed class UiRightsTests(AuthHost node) : IClassFixture<AuthHost>
         await node.RootAsync();
         using (var stranger = new UiClient(node.Endpoint))
         {
-            Assert.Equal((true, null), ((bool)(await stranger.GetAsync("api/overview"))["user"]!["on"]!, (string?)(await stranger.GetAsync("api/overview"))["user"]!["name"]));
+            Assert.Equal(
+                (true, null),
+                ((bool)(await stranger.GetAsync("api/overview"))["user"]!["on"]!, (string?)(await stranger.GetAsync("api/overview"))["user"]!["name"]));
             Assert.Equal(HttpStatusCode.Unauthorized, (await stranger.AskAsync("api/tree")).Status);
             Assert.Equal(HttpStatusCode.Unauthorized, (await stranger.AskAsync("v3/kv/range", """{"key":"YQ=="}""")).Status);
             var login = await stranger.AskAsync("v3/auth/authenticate", """{"name":"root","password":"root"}""");

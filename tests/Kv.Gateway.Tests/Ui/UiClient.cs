@@ -11,7 +11,11 @@ namespace Kv.Gateway.Tests.Ui;
 /// <summary>Calls a member as the web UI does.</summary>
 internal sealed class UiClient(string endpoint, Metadata? login = null) : IDisposable
 {
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false }) { BaseAddress = new Uri($"http://{endpoint}/ui/"), Timeout = ServiceHost.Patience };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false })
+    {
+        BaseAddress = new Uri($"http://{endpoint}/ui/"),
+        Timeout = ServiceHost.Patience,
+    };
 
     /// <summary>Encodes a text for a query string.</summary>
     public static string Q(string text) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(text));
@@ -37,7 +41,10 @@ internal sealed class UiClient(string endpoint, Metadata? login = null) : IDispo
     /// <summary>Sends a request that a test changes.</summary>
     public async Task<HttpResponseMessage> SendAsync(string path, Action<HttpRequestMessage> change, string? body = null)
     {
-        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, path) { Content = body is null ? null : new StringContent(body) };
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, path)
+        {
+            Content = body is null ? null : new StringContent(body),
+        };
         request.Headers.Add("kv-page", "1");
         if (login is not null)
         {

@@ -61,7 +61,8 @@ public sealed class UiPagesTests(NodeHost node) : IClassFixture<NodeHost>, IDisp
     public async Task A_key_is_saved_if_nobody_else_has_changed_it()
     {
         var (key, value) = (Convert.ToBase64String("saved"u8), Convert.ToBase64String("1"u8));
-        var save = $$$"""{"compare":[{"key":"{{{key}}}","target":"MOD","modRevision":"0"}],"success":[{"requestPut":{"key":"{{{key}}}","value":"{{{value}}}"}}]}""";
+        var save =
+            $$$"""{"compare":[{"key":"{{{key}}}","target":"MOD","modRevision":"0"}],"success":[{"requestPut":{"key":"{{{key}}}","value":"{{{value}}}"}}]}""";
         Assert.True((bool)(await _page.AskAsync("v3/kv/txn", save)).Answer!["succeeded"]!);
         Assert.Null((await _page.AskAsync("v3/kv/txn", save)).Answer!["succeeded"]);
         var shown = await _page.GetAsync($"api/key?key={Q("saved")}");

@@ -150,7 +150,9 @@ internal sealed class BadCaller(string endpoint) : IDisposable
         }
 
         var line = Encoding.Latin1.GetString(answer.ToArray()).Split('\r', '\n')[0];
-        return line.StartsWith("HTTP/1.1 ", StringComparison.Ordinal) ? $"http {line.Split(' ')[1]}" : answer.Length == 0 ? "closed" : "closed with HTTP/2 frames";
+        return line.StartsWith("HTTP/1.1 ", StringComparison.Ordinal)
+            ? $"http {line.Split(' ')[1]}"
+            : answer.Length == 0 ? "closed" : "closed with HTTP/2 frames";
     }
 
     private static string? Header(HttpResponseMessage response, string name) =>

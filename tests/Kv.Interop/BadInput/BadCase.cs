@@ -53,7 +53,6 @@ internal abstract record Sent
 
     /// <summary>A call of these messages, each in its frame.</summary>
     /// <param name="method"><c>Service/Method</c> of <c>etcdserverpb</c>.</param>
-    /// <param name="messages">The messages.</param>
     public static Call Of(string method, params IEnumerable<IMessage> messages) =>
         new($"/etcdserverpb.{method}", [.. messages.SelectMany(static message => Frame(message.ToByteArray()))]);
 

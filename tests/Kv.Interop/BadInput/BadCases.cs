@@ -58,11 +58,27 @@ internal static class BadCases
         new("delete with an end before its key", Of("KV/DeleteRange", new DeleteRangeRequest { Key = B("b"), RangeEnd = B("a"), PrevKv = true })),
         new("delete with its key as end", Of("KV/DeleteRange", new DeleteRangeRequest { Key = B("b"), RangeEnd = B("b") })),
         new("delete of what is not there", Of("KV/DeleteRange", new DeleteRangeRequest { Key = B("nothing"), PrevKv = true })),
-        new("compare of an empty range", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("b"), RangeEnd = B("a"), Target = CompareTarget.Value, Value = B("x") } }, Success = { RangeOp("a") } })),
-        new("compare of a missing key's value", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("nothing"), Target = CompareTarget.Value, Value = B("") } }, Success = { RangeOp("a") } })),
-        new("compare of a missing key's version", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("nothing"), Target = CompareTarget.Version } }, Success = { RangeOp("a") } })),
+        new(
+            "compare of an empty range",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("b"), RangeEnd = B("a"), Target = CompareTarget.Value, Value = B("x") } },
+                    Success = { RangeOp("a") },
+                })),
+        new(
+            "compare of a missing key's value",
+            Of(
+                "KV/Txn",
+                new TxnRequest { Compare = { new Compare { Key = B("nothing"), Target = CompareTarget.Value, Value = B("") } }, Success = { RangeOp("a") } })),
+        new(
+            "compare of a missing key's version",
+            Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("nothing"), Target = CompareTarget.Version } }, Success = { RangeOp("a") } })),
         new("range with a negative limit", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("z"), Limit = -1 })),
-        new("range with bounds the wrong way round", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("z"), MinModRevision = 5, MaxModRevision = 2 })),
+        new(
+            "range with bounds the wrong way round",
+            Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("z"), MinModRevision = 5, MaxModRevision = 2 })),
         new("range with negative bounds", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("z"), MinCreateRevision = -5, MaxCreateRevision = -2 })),
         new("keys only and count only", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("z"), KeysOnly = true, CountOnly = true })),
         new BadCase("range stream without key", Of("KV/RangeStream", new RangeRequest()))
@@ -79,12 +95,41 @@ internal static class BadCases
         new("count at a compacted revision", Of("KV/Range", new RangeRequest { Key = B("a"), Revision = 1, CountOnly = true })),
         new("empty range at a future revision", Of("KV/Range", new RangeRequest { Key = B("b"), RangeEnd = B("a"), Revision = 1000 })),
         new("empty range at a compacted revision", Of("KV/Range", new RangeRequest { Key = B("b"), RangeEnd = B("a"), Revision = 2 })),
-        new("read-only txn at a future revision", Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } })),
-        new("read-only txn at a compacted revision", Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1 } } } })),
-        new("txn that puts and reads at a future revision", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } })),
-        new("txn that puts and reads at a compacted revision", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1 } } } })),
-        new("nested txn that reads at a future revision", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } }) } })),
-        new("txn whose branch not taken reads at a future revision", Of("KV/Txn", new TxnRequest { Success = { RangeOp("a") }, Failure = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } })),
+        new(
+            "read-only txn at a future revision",
+            Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } })),
+        new(
+            "read-only txn at a compacted revision",
+            Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1 } } } })),
+        new(
+            "txn that puts and reads at a future revision",
+            Of(
+                "KV/Txn",
+                new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } })),
+        new(
+            "txn that puts and reads at a compacted revision",
+            Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1 } } } })),
+        new(
+            "nested txn that reads at a future revision",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Success =
+                    {
+                        PutOp("x", "1"),
+                        Nested(new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } } }),
+                    },
+                })),
+        new(
+            "txn whose branch not taken reads at a future revision",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Success = { RangeOp("a") },
+                    Failure = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), Revision = 1000 } } },
+                })),
         new("compaction to a future revision", Of("KV/Compact", new CompactionRequest { Revision = 1000 })),
         new("compaction to a compacted revision", Of("KV/Compact", new CompactionRequest { Revision = 3 })),
         new("compaction to revision 0", Of("KV/Compact", new CompactionRequest())),
@@ -92,7 +137,10 @@ internal static class BadCases
         new("hash at a future revision", Of("Maintenance/HashKV", new HashKVRequest { Revision = 1000 })),
         new("hash at a compacted revision", Of("Maintenance/HashKV", new HashKVRequest { Revision = 2 })),
         new BadCase("hash at a negative revision", Of("Maintenance/HashKV", new HashKVRequest { Revision = -1 }))
-            .Differs("0 { \"header\": { \"revision\": \"6\" }, \"hash\": 1084519789, \"compactRevision\": \"3\" }", "0 { \"header\": { \"revision\": \"6\" }, \"hash\": 1084519789, \"compactRevision\": \"3\", \"hashRevision\": \"-1\" }", "3.4 does not say at which revision"),
+            .Differs(
+                "0 { \"header\": { \"revision\": \"6\" }, \"hash\": 1084519789, \"compactRevision\": \"3\" }",
+                "0 { \"header\": { \"revision\": \"6\" }, \"hash\": 1084519789, \"compactRevision\": \"3\", \"hashRevision\": \"-1\" }",
+                "3.4 does not say at which revision"),
     ];
 
     private static IEnumerable<BadCase> Sizes() =>
@@ -101,7 +149,9 @@ internal static class BadCases
         new("put of a key of more than 1.5 MiB", Of("KV/Put", new PutRequest { Key = ByteString.CopyFrom(new byte[1_600_000]) })),
         new("txn of more than 1.5 MiB", Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestPut = Big(1_600_000) } } })),
         new("delete with a key of more than 1.5 MiB", Of("KV/DeleteRange", new DeleteRangeRequest { Key = ByteString.CopyFrom(new byte[1_600_000]) })),
-        new("range with a key of more than 1.5 MiB", Of("KV/Range", new RangeRequest { Key = ByteString.CopyFrom(Enumerable.Repeat((byte)1, 1_600_000).ToArray()) })),
+        new(
+            "range with a key of more than 1.5 MiB",
+            Of("KV/Range", new RangeRequest { Key = ByteString.CopyFrom(Enumerable.Repeat((byte)1, 1_600_000).ToArray()) })),
         new("message as large as may be received", new Call("/etcdserverpb.KV/Put", Frame(Sized(2_097_152)))),
         new("message one byte larger", new Call("/etcdserverpb.KV/Put", Frame(Sized(2_097_153)))),
         new("watch request that is too large", new Call("/etcdserverpb.Watch/Watch", Frame(new byte[2_097_153]))),
@@ -116,7 +166,9 @@ internal static class BadCases
     private static IEnumerable<BadCase> Duplicates() =>
     [
         new("a key put twice", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), PutOp("x", "2") } })),
-        new("a key put twice if the comparison fails", Of("KV/Txn", new TxnRequest { Success = { RangeOp("a") }, Failure = { PutOp("x", "1"), PutOp("x", "2") } })),
+        new(
+            "a key put twice if the comparison fails",
+            Of("KV/Txn", new TxnRequest { Success = { RangeOp("a") }, Failure = { PutOp("x", "1"), PutOp("x", "2") } })),
         new("a key put, then deleted", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), DeleteOp("x") } })),
         new("a key deleted, then put", Of("KV/Txn", new TxnRequest { Success = { DeleteOp("x"), PutOp("x", "1") } })),
         new("a key put in a range that is deleted", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), DeleteOp("w", "y") } })),
@@ -125,15 +177,53 @@ internal static class BadCases
         new("a key put beside an inverted range that is deleted", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), DeleteOp("y", "w") } })),
         new("a key deleted twice", Of("KV/Txn", new TxnRequest { Success = { DeleteOp("x"), DeleteOp("x"), DeleteOp("w", "y") } })),
         new("a key put in either branch", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1") }, Failure = { PutOp("x", "2") } })),
-        new("a key put outside and inside", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Success = { PutOp("x", "2") } }) } })),
-        new("a key put outside and in the branch not taken inside", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Failure = { PutOp("x", "2") } }) } })),
-        new("a key put in either branch inside", Of("KV/Txn", new TxnRequest { Success = { Nested(new TxnRequest { Success = { PutOp("x", "3") }, Failure = { PutOp("x", "4") } }) } })),
-        new("a key put outside and deleted inside", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Success = { DeleteOp("w", "y") } }) } })),
-        new("a key deleted outside and put inside", Of("KV/Txn", new TxnRequest { Success = { DeleteOp("x"), Nested(new TxnRequest { Success = { PutOp("x", "1") } }) } })),
-        new("a key put in two nested txns", Of("KV/Txn", new TxnRequest { Success = { Nested(new TxnRequest { Success = { PutOp("x", "1") } }), Nested(new TxnRequest { Success = { PutOp("x", "2") } }) } })),
-        new("a key deleted in one nested txn and put in the next", Of("KV/Txn", new TxnRequest { Success = { Nested(new TxnRequest { Success = { DeleteOp("x") } }), Nested(new TxnRequest { Success = { PutOp("x", "1") } }) } })),
-        new("a key put in one nested txn and deleted in the next", Of("KV/Txn", new TxnRequest { Success = { Nested(new TxnRequest { Success = { PutOp("x", "1") } }), Nested(new TxnRequest { Success = { DeleteOp("x") } }) } })),
-        new("a key put twice three levels down", Of("KV/Txn", new TxnRequest { Success = { Nested(new TxnRequest { Success = { Nested(new TxnRequest { Success = { PutOp("y", "1"), PutOp("y", "2") } }) } }) } })),
+        new(
+            "a key put outside and inside",
+            Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Success = { PutOp("x", "2") } }) } })),
+        new(
+            "a key put outside and in the branch not taken inside",
+            Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Failure = { PutOp("x", "2") } }) } })),
+        new(
+            "a key put in either branch inside",
+            Of("KV/Txn", new TxnRequest { Success = { Nested(new TxnRequest { Success = { PutOp("x", "3") }, Failure = { PutOp("x", "4") } }) } })),
+        new(
+            "a key put outside and deleted inside",
+            Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), Nested(new TxnRequest { Success = { DeleteOp("w", "y") } }) } })),
+        new(
+            "a key deleted outside and put inside",
+            Of("KV/Txn", new TxnRequest { Success = { DeleteOp("x"), Nested(new TxnRequest { Success = { PutOp("x", "1") } }) } })),
+        new(
+            "a key put in two nested txns",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Success = { Nested(new TxnRequest { Success = { PutOp("x", "1") } }), Nested(new TxnRequest { Success = { PutOp("x", "2") } }) },
+                })),
+        new(
+            "a key deleted in one nested txn and put in the next",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Success = { Nested(new TxnRequest { Success = { DeleteOp("x") } }), Nested(new TxnRequest { Success = { PutOp("x", "1") } }) },
+                })),
+        new(
+            "a key put in one nested txn and deleted in the next",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Success = { Nested(new TxnRequest { Success = { PutOp("x", "1") } }), Nested(new TxnRequest { Success = { DeleteOp("x") } }) },
+                })),
+        new(
+            "a key put twice three levels down",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Success = { Nested(new TxnRequest { Success = { Nested(new TxnRequest { Success = { PutOp("y", "1"), PutOp("y", "2") } }) } }) },
+                })),
     ];
 
     private static IEnumerable<BadCase> Puts() =>
@@ -142,17 +232,33 @@ internal static class BadCases
         new("lease given and to be kept", Of("KV/Put", new PutRequest { Key = B("a"), Value = B("x"), Lease = 7, IgnoreLease = true })),
         new("value of a missing key to be kept", Of("KV/Put", new PutRequest { Key = B("nothing"), IgnoreValue = true })),
         new("lease of a missing key to be kept", Of("KV/Put", new PutRequest { Key = B("nothing"), Value = B("x"), IgnoreLease = true })),
-        new("value and lease of a missing key to be kept", Of("KV/Put", new PutRequest { Key = B("nothing"), IgnoreValue = true, IgnoreLease = true, PrevKv = true })),
+        new(
+            "value and lease of a missing key to be kept",
+            Of("KV/Put", new PutRequest { Key = B("nothing"), IgnoreValue = true, IgnoreLease = true, PrevKv = true })),
         new("value and lease of a key kept", Of("KV/Put", new PutRequest { Key = B("c"), IgnoreValue = true, IgnoreLease = true, PrevKv = true })),
         new("value kept, lease gone", Of("KV/Put", new PutRequest { Key = B("c"), IgnoreValue = true, PrevKv = true })),
         new("previous value of a missing key", Of("KV/Put", new PutRequest { Key = B("e"), PrevKv = true })),
         new("unknown lease", Of("KV/Put", new PutRequest { Key = B("a"), Value = B("x"), Lease = 404 })),
         new("negative lease", Of("KV/Put", new PutRequest { Key = B("a"), Value = B("x"), Lease = -1 })),
-        new("unknown lease while the value of a missing key is to be kept", Of("KV/Put", new PutRequest { Key = B("nothing"), Lease = 404, IgnoreValue = true })),
-        new("txn with an unknown lease", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestPut = new PutRequest { Key = B("y"), Lease = 404 } } } })),
-        new("txn with a missing key's value to be kept", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestPut = new PutRequest { Key = B("nothing"), IgnoreValue = true } } } })),
-        new("txn with a value given and to be kept", Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestPut = new PutRequest { Key = B("a"), Value = B("x"), IgnoreValue = true } } } })),
-        new("txn with an unknown lease in the branch not taken", Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1") }, Failure = { new RequestOp { RequestPut = new PutRequest { Key = B("y"), Lease = 404 } } } })),
+        new(
+            "unknown lease while the value of a missing key is to be kept",
+            Of("KV/Put", new PutRequest { Key = B("nothing"), Lease = 404, IgnoreValue = true })),
+        new(
+            "txn with an unknown lease",
+            Of("KV/Txn", new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestPut = new PutRequest { Key = B("y"), Lease = 404 } } } })),
+        new(
+            "txn with a missing key's value to be kept",
+            Of(
+                "KV/Txn",
+                new TxnRequest { Success = { PutOp("x", "1"), new RequestOp { RequestPut = new PutRequest { Key = B("nothing"), IgnoreValue = true } } } })),
+        new(
+            "txn with a value given and to be kept",
+            Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestPut = new PutRequest { Key = B("a"), Value = B("x"), IgnoreValue = true } } } })),
+        new(
+            "txn with an unknown lease in the branch not taken",
+            Of(
+                "KV/Txn",
+                new TxnRequest { Success = { PutOp("x", "1") }, Failure = { new RequestOp { RequestPut = new PutRequest { Key = B("y"), Lease = 404 } } } })),
     ];
 
     private static IEnumerable<BadCase> Leases() =>
@@ -171,7 +277,9 @@ internal static class BadCases
         new("revocation of lease 0", Of("Lease/LeaseRevoke", new LeaseRevokeRequest())),
         new("keep-alive of an unknown lease", Of("Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = 404 })),
         new("keep-alive of lease 0", Of("Lease/LeaseKeepAlive", new LeaseKeepAliveRequest())),
-        new("keep-alives of an unknown lease and a live one", Of("Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = 404 }, new LeaseKeepAliveRequest { ID = 7 })),
+        new(
+            "keep-alives of an unknown lease and a live one",
+            Of("Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = 404 }, new LeaseKeepAliveRequest { ID = 7 })),
         new("keep-alive stream without a request", new Call("/etcdserverpb.Lease/LeaseKeepAlive", [])),
         new("what is left of an unknown lease", Of("Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest { ID = 404, Keys = true })),
         new("what is left of lease 0", Of("Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest())),
@@ -180,19 +288,81 @@ internal static class BadCases
     private static IEnumerable<BadCase> Enums() =>
     [
         new BadCase("undefined sort order", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("c"), SortOrder = (SortOrder)7 }))
-            .Differs("0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": \"2\", \"value\": \"Mg==\" }, { \"key\": \"Yg==\", \"createRevision\": \"4\", \"modRevision\": \"4\", \"version\": \"1\", \"value\": \"MQ==\" } ], \"count\": \"2\" }", "3 etcdserver: invalid sort option", "etcd checks it from 3.6 on"),
+            .Differs(
+                "0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": "
+                    + "\"2\", \"value\": \"Mg==\" }, { \"key\": \"Yg==\", \"createRevision\": \"4\", \"modRevision\": \"4\", \"version\": \"1\", \"value\": "
+                    + "\"MQ==\" } ], \"count\": \"2\" }", "3 etcdserver: invalid sort option", "etcd checks it from 3.6 on"),
         new BadCase("negative sort order", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("c"), SortOrder = (SortOrder)(-1) }))
-            .Differs("0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": \"2\", \"value\": \"Mg==\" }, { \"key\": \"Yg==\", \"createRevision\": \"4\", \"modRevision\": \"4\", \"version\": \"1\", \"value\": \"MQ==\" } ], \"count\": \"2\" }", "3 etcdserver: invalid sort option", "etcd checks it from 3.6 on"),
+            .Differs(
+                "0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": "
+                    + "\"2\", \"value\": \"Mg==\" }, { \"key\": \"Yg==\", \"createRevision\": \"4\", \"modRevision\": \"4\", \"version\": \"1\", \"value\": "
+                    + "\"MQ==\" } ], \"count\": \"2\" }", "3 etcdserver: invalid sort option", "etcd checks it from 3.6 on"),
         new BadCase("undefined sort target", Of("KV/Range", new RangeRequest { Key = B("a"), RangeEnd = B("c"), SortTarget = (SortTarget)9 }))
             .Differs(BadCase.Ends, "3 etcdserver: invalid sort option", "etcd checks it from 3.6 on"),
-        new BadCase("undefined sort target in a txn", Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), SortTarget = (SortTarget)9 } } } }))
+        new BadCase(
+            "undefined sort target in a txn",
+            Of("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = B("a"), SortTarget = (SortTarget)9 } } } }))
             .Differs(BadCase.Ends, "3 etcdserver: invalid sort option", "etcd checks it from 3.6 on"),
-        new("undefined comparison", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("a"), Result = (CompareResult)9, Target = CompareTarget.Version, Version = 77 } }, Success = { RangeOp("a") }, Failure = { RangeOp("b") } })),
-        new("undefined thing to compare", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("a"), Target = (CompareTarget)9, Version = 77 } }, Success = { RangeOp("a") }, Failure = { RangeOp("b") } })),
-        new("undefined thing to compare, unequal", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("a"), Target = (CompareTarget)9, Result = CompareResult.NotEqual } }, Success = { RangeOp("a") }, Failure = { RangeOp("b") } })),
-        new("undefined thing to compare of a missing key", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("nothing"), Target = (CompareTarget)9 } }, Success = { RangeOp("a") }, Failure = { RangeOp("b") } })),
-        new("value compared with a version", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("a"), Target = CompareTarget.Value, Version = 1 } }, Success = { RangeOp("a") }, Failure = { RangeOp("b") } })),
-        new("version compared with nothing", Of("KV/Txn", new TxnRequest { Compare = { new Compare { Key = B("a"), Target = CompareTarget.Version } }, Success = { RangeOp("a") }, Failure = { RangeOp("b") } })),
+        new(
+            "undefined comparison",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("a"), Result = (CompareResult)9, Target = CompareTarget.Version, Version = 77 } },
+                    Success = { RangeOp("a") },
+                    Failure = { RangeOp("b") },
+                })),
+        new(
+            "undefined thing to compare",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("a"), Target = (CompareTarget)9, Version = 77 } },
+                    Success = { RangeOp("a") },
+                    Failure = { RangeOp("b") },
+                })),
+        new(
+            "undefined thing to compare, unequal",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("a"), Target = (CompareTarget)9, Result = CompareResult.NotEqual } },
+                    Success = { RangeOp("a") },
+                    Failure = { RangeOp("b") },
+                })),
+        new(
+            "undefined thing to compare of a missing key",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("nothing"), Target = (CompareTarget)9 } },
+                    Success = { RangeOp("a") },
+                    Failure = { RangeOp("b") },
+                })),
+        new(
+            "value compared with a version",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("a"), Target = CompareTarget.Value, Version = 1 } },
+                    Success = { RangeOp("a") },
+                    Failure = { RangeOp("b") },
+                })),
+        new(
+            "version compared with nothing",
+            Of(
+                "KV/Txn",
+                new TxnRequest
+                {
+                    Compare = { new Compare { Key = B("a"), Target = CompareTarget.Version } },
+                    Success = { RangeOp("a") },
+                    Failure = { RangeOp("b") },
+                })),
         new BadCase("undefined alarm action", Of("Maintenance/Alarm", new AlarmRequest { Action = (AlarmAction)9 }))
             .Differs(BadCase.Ends, NoAlarms, "etcd has no answer to encode"),
         new BadCase("no alarm raised", Of("Maintenance/Alarm", new AlarmRequest { Action = AlarmAction.Activate }))
@@ -203,7 +373,9 @@ internal static class BadCases
             .Differs("0 { \"alarms\": [ { \"alarm\": 9 } ] }", NoAlarms, "there is none, see before"),
         new BadCase("undefined alarm to be lifted", Of("Maintenance/Alarm", new AlarmRequest { Action = AlarmAction.Deactivate, Alarm = (AlarmType)9 }))
             .Differs("0 { \"alarms\": [ { \"alarm\": 9 } ] }", NoAlarms, "there is none, see before"),
-        new BadCase("alarm to be lifted that is not raised", Of("Maintenance/Alarm", new AlarmRequest { Action = AlarmAction.Deactivate, Alarm = AlarmType.Nospace, MemberID = 5 }))
+        new BadCase(
+            "alarm to be lifted that is not raised",
+            Of("Maintenance/Alarm", new AlarmRequest { Action = AlarmAction.Deactivate, Alarm = AlarmType.Nospace, MemberID = 5 }))
             .Differs("0 { }", NoAlarms, "3.4 answers without a header"),
         new BadCase("alarms listed", Of("Maintenance/Alarm", new AlarmRequest()))
             .Differs("0 { }", NoAlarms, "3.4 answers without a header"),
@@ -217,15 +389,42 @@ internal static class BadCases
         new("watch with a negative id", Of("Watch/Watch", Watch("a", -7)) with { Take = 1 }),
         new("watch with the id of none", Of("Watch/Watch", Watch("a", -1)) with { Take = 1 }),
         new("ids chosen by the server around one that is taken", Of("Watch/Watch", Watch("a", 1), Watch("a", 0), Watch("a", 0)) with { Take = 3 }),
-        new BadCase("watch from a negative revision", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("a"), StartRevision = -1 } }) with { Take = 1 })
-            .Differs("{ \"header\": { \"revision\": \"17\" }, \"created\": true }", "{ \"header\": { \"revision\": \"17\" }, \"watchId\": \"-1\", \"created\": true, \"canceled\": true, \"cancelReason\": \"etcdserver: mvcc: required revision has been compacted\" }", "etcd refuses it from 3.4.38 on; before it cancels it with the next events"),
-        new("watch from a compacted revision", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("a"), StartRevision = 1 } }) with { Take = 2 }),
-        new("watch from a future revision", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("a"), StartRevision = 1000 } }) with { Take = 1 }),
-        new("watch of an empty range", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("b"), RangeEnd = B("a") } }) with { Take = 1 }),
-        new("watch of a range that ends at its key", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("b"), RangeEnd = B("b") } }) with { Take = 1 }),
+        new BadCase(
+            "watch from a negative revision",
+            Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("a"), StartRevision = -1 } }) with { Take = 1 })
+            .Differs(
+                "{ \"header\": { \"revision\": \"17\" }, \"created\": true }",
+                "{ \"header\": { \"revision\": \"17\" }, \"watchId\": \"-1\", \"created\": true, \"canceled\": true, \"cancelReason\": \"etcdserver: mvcc: "
+                    + "required revision has been compacted\" }", "etcd refuses it from 3.4.38 on; before it cancels it with the next events"),
+        new(
+            "watch from a compacted revision",
+            Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("a"), StartRevision = 1 } }) with { Take = 2 }),
+        new(
+            "watch from a future revision",
+            Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("a"), StartRevision = 1000 } }) with { Take = 1 }),
+        new(
+            "watch of an empty range",
+            Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("b"), RangeEnd = B("a") } }) with { Take = 1 }),
+        new(
+            "watch of a range that ends at its key",
+            Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("b"), RangeEnd = B("b") } }) with { Take = 1 }),
         new("watch without key", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest() }) with { Take = 1 }),
-        new("watch with an undefined filter", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("b"), StartRevision = 4, Filters = { (FilterType)9 } } }) with { Take = 2 }),
-        new("watch that filters everything out", Of("Watch/Watch", new WatchRequest { CreateRequest = new WatchCreateRequest { Key = B("b"), StartRevision = 4, Filters = { FilterType.Noput, FilterType.Nodelete } } }) with { Take = 1 }),
+        new(
+            "watch with an undefined filter",
+            Of(
+                "Watch/Watch",
+                new WatchRequest
+                {
+                    CreateRequest = new WatchCreateRequest { Key = B("b"), StartRevision = 4, Filters = { (FilterType)9 } },
+                }) with { Take = 2 }),
+        new(
+            "watch that filters everything out",
+            Of(
+                "Watch/Watch",
+                new WatchRequest
+                {
+                    CreateRequest = new WatchCreateRequest { Key = B("b"), StartRevision = 4, Filters = { FilterType.Noput, FilterType.Nodelete } },
+                }) with { Take = 1 }),
         new("request for nothing", Of("Watch/Watch", new WatchRequest(), Watch("a", 3)) with { Take = 1 }),
     ];
 
@@ -237,8 +436,10 @@ internal static class BadCases
         new("member with a URL with a path", Of("Cluster/MemberAdd", new MemberAddRequest { PeerURLs = { "http://127.0.0.1:1/x" } })),
         new("unknown member removed", Of("Cluster/MemberRemove", new MemberRemoveRequest { ID = 404 })),
         new("unknown member updated", Of("Cluster/MemberUpdate", new MemberUpdateRequest { ID = 404, PeerURLs = { "http://127.0.0.1:1" } })),
-        new BadCase("unknown member updated with a URL that is none", Of("Cluster/MemberUpdate", new MemberUpdateRequest { ID = 404, PeerURLs = { "nonsense" } }))
-            .Differs("5 etcdserver: member not found", "3 etcdserver: given member URLs are invalid", "etcd looks at no URL, and stops over it at its next start"),
+        new BadCase(
+            "unknown member updated with a URL that is none", Of("Cluster/MemberUpdate", new MemberUpdateRequest { ID = 404, PeerURLs = { "nonsense" } }))
+            .Differs(
+                "5 etcdserver: member not found", "3 etcdserver: given member URLs are invalid", "etcd looks at no URL, and stops over it at its next start"),
         new("unknown member promoted", Of("Cluster/MemberPromote", new MemberPromoteRequest { ID = 404 })),
         new("leadership for an unknown member", Of("Maintenance/MoveLeader", new MoveLeaderRequest { TargetID = 404 })),
         new("leadership for nobody", Of("Maintenance/MoveLeader", new MoveLeaderRequest())),
@@ -260,7 +461,9 @@ internal static class BadCases
         new BadCase("a group that does not end", Hex("KV/Range", "0000000001" + "0B"))
             .Differs("13 grpc: error unmarshalling request: proto: wrong wireType = 3 for field Key", NoMessage, Parser),
         new BadCase("a field of another type", Hex("KV/Range", "0000000002" + "0801"))
-            .Differs("13 grpc: error unmarshalling request: proto: wrong wireType = 0 for field Key", "3 etcdserver: key is not provided", "Google.Protobuf takes it for a field that it does not know"),
+            .Differs(
+                "13 grpc: error unmarshalling request: proto: wrong wireType = 0 for field Key", "3 etcdserver: key is not provided",
+                "Google.Protobuf takes it for a field that it does not know"),
         new BadCase("a broken put", Hex("KV/Put", "00000000020AFF"))
             .Differs("13 grpc: error unmarshalling request: unexpected EOF", NoMessage, Parser),
         new BadCase("a broken txn", Hex("KV/Txn", "00000000020AFF"))
@@ -268,9 +471,13 @@ internal static class BadCases
         new BadCase("a broken grant", Hex("Lease/LeaseGrant", "0000000001" + "08"))
             .Differs("13 grpc: error unmarshalling request: unexpected EOF", NoMessage, Parser),
         new BadCase("a broken watch request", Hex("Watch/Watch", "00000000020AFF"))
-            .Differs("13 grpc: failed to unmarshal the received message unexpected EOF", "13 grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data", Parser),
+            .Differs(
+                "13 grpc: failed to unmarshal the received message unexpected EOF",
+                "13 grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data", Parser),
         new BadCase("a broken keep-alive", Hex("Lease/LeaseKeepAlive", "0000000001" + "08"))
-            .Differs("13 grpc: failed to unmarshal the received message unexpected EOF", "13 grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data", Parser),
+            .Differs(
+                "13 grpc: failed to unmarshal the received message unexpected EOF",
+                "13 grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data", Parser),
         new("a field of a later version", Hex("KV/Range", "0000000008" + "0A0161" + "A206024142")),
         new("a key that is no text", Hex("KV/Range", "0000000004" + "0A02FFFE")),
         NoText(),
@@ -310,9 +517,15 @@ internal static class BadCases
         new("packed in a way that is not known", Hex("KV/Range", "01000000030A0161") with { Encoding = "snappy-framed" }),
         new("not packed, though a way is named that is not known", Hex("KV/Range", "00000000030A0161") with { Encoding = "snappy-framed" }),
         new BadCase("said to be gzip and is not", Hex("KV/Range", "01000000030A0161") with { Encoding = "gzip" })
-            .Differs("12 grpc: Decompressor is not installed for grpc-encoding \"gzip\"", "13 grpc: failed to decompress the received message: The archive entry was compressed using an unsupported compression method.", "3.4 has no gzip"),
+            .Differs(
+                "12 grpc: Decompressor is not installed for grpc-encoding \"gzip\"",
+                "13 grpc: failed to decompress the received message: The archive entry was compressed using an unsupported compression method.",
+                "3.4 has no gzip"),
         new BadCase("not packed though gzip is named", Hex("KV/Range", "00000000030A0161") with { Encoding = "gzip" })
-            .Differs("12 grpc: Decompressor is not installed for grpc-encoding \"gzip\"", "0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": \"2\", \"value\": \"Mg==\" } ], \"count\": \"1\" }", "3.4 has no gzip"),
+            .Differs(
+                "12 grpc: Decompressor is not installed for grpc-encoding \"gzip\"",
+                "0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": "
+                    + "\"2\", \"value\": \"Mg==\" } ], \"count\": \"1\" }", "3.4 has no gzip"),
         new("a flag that does not exist", Hex("KV/Range", "02000000030A0161")),
         new("a watch request cut off", Hex("Watch/Watch", "0000000005")),
         new("a keep-alive cut off", Hex("Lease/LeaseKeepAlive", "00000000050807")),
@@ -340,7 +553,9 @@ internal static class BadCases
         new("gRPC with its message format", Of("KV/Range", Range("a", "")) with { ContentType = "application/grpc+proto" }),
         new("gRPC with an unknown message format", Of("KV/Range", Range("a", "")) with { ContentType = "application/grpc+thrift" }),
         new BadCase("another verb", Of("KV/Range", Range("a", "")) with { Verb = "PUT" })
-            .Differs("0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": \"2\", \"value\": \"Mg==\" } ], \"count\": \"1\" }", "http 405", "later versions of gRPC refuse it"),
+            .Differs(
+                "0 { \"header\": { \"revision\": \"17\" }, \"kvs\": [ { \"key\": \"YQ==\", \"createRevision\": \"2\", \"modRevision\": \"3\", \"version\": "
+                    + "\"2\", \"value\": \"Mg==\" } ], \"count\": \"1\" }", "http 405", "later versions of gRPC refuse it"),
     ];
 
     private static string Json(string body) => $"POST /v3/kv/range HTTP/1.1\r\nHost: x\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n{body}";
@@ -348,7 +563,11 @@ internal static class BadCases
     private static IEnumerable<BadCase> Connections() =>
     [
         new("page that is not there over HTTP/1", new Raw("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")),
-        new("call over HTTP/1", new Raw("POST /etcdserverpb.KV/Range HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\nConnection: close\r\n\r\n\0\0\0\0\0")),
+        new(
+            "call over HTTP/1",
+            new Raw(
+                "POST /etcdserverpb.KV/Range HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\nConnection: "
+                    + "close\r\n\r\n\0\0\0\0\0")),
         new("JSON with 20,000 lists in each other", new Raw(Json("{\"x\":" + new string('[', 20_000) + new string(']', 20_000) + "}"))),
         new("JSON with a number of a billion digits", new Raw(Json("{\"key\":\"YQ==\",\"limit\":1e999999999}"))),
         new("JSON that is none", new Raw(Json("{\"key\":"))),

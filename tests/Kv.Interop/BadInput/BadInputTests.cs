@@ -32,7 +32,8 @@ public sealed class BadInputTests
             var agree = one.Why is null ? theirs == mine : theirs == one.Etcd && mine == one.Ours;
             if (!agree)
             {
-                wrong.AppendLine($"{one.Name}\n  etcd: {theirs}\n  ours: {mine}{(one.Why is null ? "" : $"\n  expected etcd: {one.Etcd}\n  expected ours: {one.Ours}")}");
+                wrong.AppendLine(
+                    $"{one.Name}\n  etcd: {theirs}\n  ours: {mine}{(one.Why is null ? "" : $"\n  expected etcd: {one.Etcd}\n  expected ours: {one.Ours}")}");
             }
         }
 
@@ -71,7 +72,8 @@ public sealed class BadInputTests
         var hash = await caller.AskAsync(Sent.Of("Maintenance/HashKV", new HashKVRequest()), _patience);
         string[] parts =
         [
-            await caller.AskAsync(Sent.Of("KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("still"), Value = ByteString.CopyFromUtf8("serving") }), _patience),
+            await caller.AskAsync(
+                Sent.Of("KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("still"), Value = ByteString.CopyFromUtf8("serving") }), _patience),
             await caller.AskAsync(Sent.Of("KV/Range", new RangeRequest { Key = all, RangeEnd = all }), _patience),
             await caller.AskAsync(Sent.Of("Lease/LeaseLeases", new LeaseLeasesRequest()), _patience),
             hash.Split(", \"hashRevision\"")[0].TrimEnd(' ', '}'),      // etcd 3.4 does not report this field

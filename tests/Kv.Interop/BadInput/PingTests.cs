@@ -73,7 +73,11 @@ public sealed class PingTests
         /// <summary>Begins a watch, and waits for its first answer.</summary>
         public async Task WatchAsync()
         {
-            byte[] block = [0x83, 0x86, 0x44, .. Text("/etcdserverpb.Watch/Watch"), 0x41, .. Text("x"), 0x5f, .. Text("application/grpc"), 0x40, .. Text("te"), .. Text("trailers")];
+            byte[] block =
+            [
+                0x83, 0x86, 0x44, .. Text("/etcdserverpb.Watch/Watch"), 0x41, .. Text("x"), 0x5f,
+                .. Text("application/grpc"), 0x40, .. Text("te"), .. Text("trailers"),
+            ];
             byte[] create = [0, 0, 0, 0, 5, 0x0a, 3, 0x0a, 1, (byte)'k'];
             await SendAsync([.. Frame(Headers, 4, 1, block), .. Frame(0, 0, 1, create)]);
             await NextAsync(0);
@@ -102,7 +106,8 @@ public sealed class PingTests
             var (type, payload) = await NextAsync(Settings, GoAway);
             return type == Settings
                 ? $"{times} answered"
-                : $"{times} answered, goaway {payload[7]} {Encoding.ASCII.GetString(payload, 8, payload.Length - 8)}, {(await IsClosedAsync() ? "closed" : "open")}";
+                : $"{times} answered, goaway {payload[7]} {Encoding.ASCII.GetString(payload, 8, payload.Length - 8)}, "
+                    + $"{(await IsClosedAsync() ? "closed" : "open")}";
         }
 
         public void Dispose()

@@ -16,7 +16,8 @@ public sealed class ConsulAgent : IAsyncDisposable
         _process = BackgroundProcess.Start(
             "consul",
             [
-                "agent", "-node=default", "-bind=127.0.0.1", "-client=127.0.0.1", $"-http-port={port}", $"-dns-port={DnsPort}", "-grpc-port=-1", $"-server-port={port + 2}", $"-serf-lan-port={port + 3}",
+                "agent", "-node=default", "-bind=127.0.0.1", "-client=127.0.0.1", $"-http-port={port}", $"-dns-port={DnsPort}",
+                "-grpc-port=-1", $"-server-port={port + 2}", $"-serf-lan-port={port + 3}",
                 "-serf-wan-port=-1", "-hcl=disable_update_check=true", "-hcl=disable_remote_exec=true", "-hcl=telemetry{disable_hostname=true}", .. flags,
             ],
             static _ => { });

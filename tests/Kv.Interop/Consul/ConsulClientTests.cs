@@ -35,9 +35,12 @@ public sealed class ConsulClientTests
         Assert.True((await client.KV.Put(new KVPair("app/a") { Value = Encoding.UTF8.GetBytes("1"), Flags = 42 })).Response);
         Assert.Equal("consul/kv/app/a\n1\n", await EtcdctlAsync("get", "consul/kv/app/a"));
         await EtcdctlAsync("put", "consul/kv/app/b", "2");
-        Assert.Equal([("app/a", "1", 42UL), ("app/b", "2", 0UL)], (await client.KV.List("app/")).Response.Select(static pair => (pair.Key, Encoding.UTF8.GetString(pair.Value), pair.Flags)));
+        Assert.Equal(
+            [("app/a", "1", 42UL), ("app/b", "2", 0UL)],
+            (await client.KV.List("app/")).Response.Select(static pair => (pair.Key, Encoding.UTF8.GetString(pair.Value), pair.Flags)));
 
-        async Task<string> EtcdctlAsync(params string[] arguments) => (await Command.RunAsync("etcdctl", [$"--endpoints={server.Server.Endpoint}", .. arguments])).Succeeded();
+        async Task<string> EtcdctlAsync(params string[] arguments) =>
+            (await Command.RunAsync("etcdctl", [$"--endpoints={server.Server.Endpoint}", .. arguments])).Succeeded();
     }
 
     [Fact]
@@ -72,7 +75,8 @@ public sealed class ConsulClientTests
         await (await third.WaitAsync(_patience)).Release();
         await seats[0].Release();
 
-        var txn = await client.KV.Txn([new KVTxnOp("t/a", KVTxnVerb.Set) { Value = "x"u8.ToArray() }, new KVTxnOp("t/a", KVTxnVerb.Get), new KVTxnOp("t/a", KVTxnVerb.GetTree)]);
+        var txn = await client.KV.Txn(
+            [new KVTxnOp("t/a", KVTxnVerb.Set) { Value = "x"u8.ToArray() }, new KVTxnOp("t/a", KVTxnVerb.Get), new KVTxnOp("t/a", KVTxnVerb.GetTree)]);
         Assert.True(txn.Response.Success);
         Assert.Equal("x"u8.ToArray(), txn.Response.Results[1].Value);
         Assert.True((await client.KV.DeleteTree("t")).Response);

@@ -3,7 +3,10 @@ using Xunit;
 
 namespace Kv.Interop.Consul;
 
-/// <summary>Sends the same calls to Consul 1.7.3 and to this service and compares the answers: status, headers and bodies. <c>docs/guides/consul.md</c> names the differences.</summary>
+/// <summary>
+/// Sends the same calls to Consul 1.7.3 and to this service and compares the answers: status, headers and bodies.
+/// <c>docs/guides/consul.md</c> names the differences.
+/// </summary>
 public sealed class ConsulComparisonTests
 {
     private const string Strange = "adf4238a-882b-9ddc-4a9d-5b6758e4159e";
@@ -13,27 +16,42 @@ public sealed class ConsulComparisonTests
     [
         "GET /nope", "GET /v1/nope", "GET /v1/kv", "GET /v1/kv/", "GET /v1/kv/?keys", "GET /v1/kv/a",
         "PUT /v1/kv/a hello", "GET /v1/kv/a", "GET /v1/kv/a?raw", "OPTIONS /v1/kv/a", "POST /v1/kv/a x", "GET /v1/kv/?recurse",
-        "PUT /v1/kv/a?flags=x x", "PUT /v1/kv/a?flags=-1 x", "PUT /v1/kv/a?flags=99999999999999999999 x", "PUT /v1/kv/a?flags=18446744073709551615 x", "GET /v1/kv/a",
-        "PUT /v1/kv/a?cas=x x", "PUT /v1/kv/a?cas= x", "PUT /v1/kv/a?cas=0 x", "PUT /v1/kv/a?cas=#a x", "PUT /v1/kv/a?cas=#a y", "PUT /v1/kv/a?cas=0&acquire=b x",
+        "PUT /v1/kv/a?flags=x x", "PUT /v1/kv/a?flags=-1 x", "PUT /v1/kv/a?flags=99999999999999999999 x",
+        "PUT /v1/kv/a?flags=18446744073709551615 x", "GET /v1/kv/a",
+        "PUT /v1/kv/a?cas=x x", "PUT /v1/kv/a?cas= x", "PUT /v1/kv/a?cas=0 x", "PUT /v1/kv/a?cas=#a x",
+        "PUT /v1/kv/a?cas=#a y", "PUT /v1/kv/a?cas=0&acquire=b x",
         "PUT /v1/kv/a?acquire=b x", "PUT /v1/kv/a?acquire= x", "PUT /v1/kv/a?release= x", "PUT /v1/kv/a?release=b x", $"PUT /v1/kv/a?acquire={Strange} x",
         "PUT /v1/kv/ x", "DELETE /v1/kv/", "DELETE /v1/kv/a?recurse&cas=1", "DELETE /v1/kv/a?cas=1", "DELETE /v1/kv/none?cas=1", "DELETE /v1/kv/none",
-        "GET /v1/kv/a?index=x", "GET /v1/kv/a?wait=x&index=1", "GET /v1/kv/a?wait=10ms&index=999999", "GET /v1/kv/a?stale&consistent", "GET /v1/kv/a?stale", "GET /v1/kv/a?consistent",
+        "GET /v1/kv/a?index=x", "GET /v1/kv/a?wait=x&index=1", "GET /v1/kv/a?wait=10ms&index=999999",
+        "GET /v1/kv/a?stale&consistent", "GET /v1/kv/a?stale", "GET /v1/kv/a?consistent",
         "GET /v1/kv/a?dc=other", "GET /v1/kv/a?token=foo", "GET /v1/kv/a?max_stale=x", "GET /v1/kv/a?x=%ZZ",
-        "PUT /v1/kv/a%2Fb%20c 1", "PUT /v1/kv/a//b 1", "PUT /v1/kv/a/../b 1", "PUT /v1/kv/%C3%A9t%C3%A9 1", "PUT /v1/kv/%FF 1", "PUT /v1/kv/dir/", "PUT /v1/kv/dir/x 1", "PUT /v1/kv/dir/y/z 1",
-        "PUT /v1/kv/html <a>&\"", "GET /v1/kv/html", "GET /v1/kv/?keys", "GET /v1/kv/dir?keys&separator=/", "GET /v1/kv/dir/?keys&separator=/", "GET /v1/kv/d?keys&seperator=/",
-        "GET /v1/kv/none?keys", "GET /v1/kv/none?recurse", "GET /v1/kv/dir/?recurse", "GET /v1/kv/dir/?recurse&raw", "DELETE /v1/kv/dir/?recurse", "GET /v1/kv/?keys",
-        "PUT /v1/session/create {", "PUT /v1/session/create {\"TTL\":\"x\"}", "PUT /v1/session/create {\"TTL\":\"1s\"}", "PUT /v1/session/create {\"TTL\":\"90000s\"}",
-        "PUT /v1/session/create {\"Behavior\":\"x\"}", "PUT /v1/session/create {\"Node\":\"x\"}", "PUT /v1/session/create {\"Checks\":[\"x\"]}", "PUT /v1/session/create {\"LockDelay\":\"x\"}",
+        "PUT /v1/kv/a%2Fb%20c 1", "PUT /v1/kv/a//b 1", "PUT /v1/kv/a/../b 1", "PUT /v1/kv/%C3%A9t%C3%A9 1",
+        "PUT /v1/kv/%FF 1", "PUT /v1/kv/dir/", "PUT /v1/kv/dir/x 1", "PUT /v1/kv/dir/y/z 1",
+        "PUT /v1/kv/html <a>&\"", "GET /v1/kv/html", "GET /v1/kv/?keys", "GET /v1/kv/dir?keys&separator=/",
+        "GET /v1/kv/dir/?keys&separator=/", "GET /v1/kv/d?keys&seperator=/",
+        "GET /v1/kv/none?keys", "GET /v1/kv/none?recurse", "GET /v1/kv/dir/?recurse",
+        "GET /v1/kv/dir/?recurse&raw", "DELETE /v1/kv/dir/?recurse", "GET /v1/kv/?keys",
+        "PUT /v1/session/create {", "PUT /v1/session/create {\"TTL\":\"x\"}", "PUT /v1/session/create {\"TTL\":\"1s\"}",
+        "PUT /v1/session/create {\"TTL\":\"90000s\"}",
+        "PUT /v1/session/create {\"Behavior\":\"x\"}", "PUT /v1/session/create {\"Node\":\"x\"}",
+        "PUT /v1/session/create {\"Checks\":[\"x\"]}", "PUT /v1/session/create {\"LockDelay\":\"x\"}",
         "PUT /v1/session/create {\"Name\":5}", "GET /v1/session/create",
-        "PUT /v1/session/create {\"Name\":\"one\",\"LockDelay\":\"0s\",\"TTL\":\"10s\",\"Foo\":1}", "PUT /v1/session/create {\"name\":\"two\",\"LockDelay\":5,\"behavior\":\"delete\",\"Checks\":[]}",
-        "GET /v1/session/info/$1", "GET /v1/session/info/$2", "GET /v1/session/info/", $"GET /v1/session/info/{Strange}", "GET /v1/session/node/none", "GET /v1/session/node/",
+        "PUT /v1/session/create {\"Name\":\"one\",\"LockDelay\":\"0s\",\"TTL\":\"10s\",\"Foo\":1}",
+        "PUT /v1/session/create {\"name\":\"two\",\"LockDelay\":5,\"behavior\":\"delete\",\"Checks\":[]}",
+        "GET /v1/session/info/$1", "GET /v1/session/info/$2", "GET /v1/session/info/", $"GET /v1/session/info/{Strange}",
+        "GET /v1/session/node/none", "GET /v1/session/node/",
         "PUT /v1/session/renew/$1", "PUT /v1/session/renew/$2", "PUT /v1/session/renew/", "PUT /v1/session/renew/xx", $"PUT /v1/session/renew/{Strange}",
-        "PUT /v1/kv/lock?acquire=$1&flags=7 v1", "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$1 v2", "PUT /v1/kv/lock?acquire=$2 v3", "GET /v1/kv/lock", "PUT /v1/kv/lock v4", "GET /v1/kv/lock",
-        "PUT /v1/kv/lock v4", "GET /v1/kv/lock", "PUT /v1/kv/lock?release=$2 v5", "PUT /v1/kv/lock?release=$1 v6", "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$2 v7", "GET /v1/kv/lock",
-        "PUT /v1/session/destroy/$2", "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$1 v8", "GET /v1/kv/lock", "PUT /v1/txn [{\"KV\":{\"Verb\":\"lock\",\"Key\":\"lock\",\"Session\":\"$1\"}}]",
-        "PUT /v1/kv/free?acquire=$1 v", "PUT /v1/session/destroy/$1", "GET /v1/kv/free", "PUT /v1/session/destroy/$2", "PUT /v1/session/destroy/", "PUT /v1/session/destroy/xx", "GET /v1/session/list",
+        "PUT /v1/kv/lock?acquire=$1&flags=7 v1", "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$1 v2",
+        "PUT /v1/kv/lock?acquire=$2 v3", "GET /v1/kv/lock", "PUT /v1/kv/lock v4", "GET /v1/kv/lock",
+        "PUT /v1/kv/lock v4", "GET /v1/kv/lock", "PUT /v1/kv/lock?release=$2 v5", "PUT /v1/kv/lock?release=$1 v6",
+        "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$2 v7", "GET /v1/kv/lock",
+        "PUT /v1/session/destroy/$2", "GET /v1/kv/lock", "PUT /v1/kv/lock?acquire=$1 v8", "GET /v1/kv/lock",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"lock\",\"Key\":\"lock\",\"Session\":\"$1\"}}]",
+        "PUT /v1/kv/free?acquire=$1 v", "PUT /v1/session/destroy/$1", "GET /v1/kv/free", "PUT /v1/session/destroy/$2",
+        "PUT /v1/session/destroy/", "PUT /v1/session/destroy/xx", "GET /v1/session/list",
         "GET /v1/catalog/datacenters",
-        "PUT /v1/txn null", "PUT /v1/txn []", "PUT /v1/txn {", "PUT /v1/txn {}", "PUT /v1/txn", "PUT /v1/txn [{}]", "GET /v1/txn", "PUT /v1/txn [{\"KV\":{\"Verb\":\"foo\",\"Key\":\"a\"}}]",
+        "PUT /v1/txn null", "PUT /v1/txn []", "PUT /v1/txn {", "PUT /v1/txn {}", "PUT /v1/txn", "PUT /v1/txn [{}]",
+        "GET /v1/txn", "PUT /v1/txn [{\"KV\":{\"Verb\":\"foo\",\"Key\":\"a\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"aGk=\",\"Flags\":3}},{\"KV\":{\"Verb\":\"get\",\"Key\":\"t1\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":0}},{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"t\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"*\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"get\",\"Key\":\"none\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":1}},{\"KV\":{\"Verb\":\"delete-cas\",\"Key\":\"t2\",\"Index\":1}},"
@@ -42,7 +60,8 @@ public sealed class ConsulComparisonTests
             + $"{{\"KV\":{{\"Verb\":\"lock\",\"Key\":\"t2\",\"Session\":\"{Strange}\"}}}},{{\"KV\":{{\"Verb\":\"unlock\",\"Key\":\"t2\",\"Session\":\"{Strange}\"}}}},{{\"KV\":{{\"Verb\":\"unlock\",\"Key\":\"t2\"}}}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"none\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete\",\"Key\":\"t2\"}},{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"t\"}},{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"t1\"}}]",
-        "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"\",\"Value\":\"aGk=\"}}]", "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"\"}}]", "GET /v1/kv/?keys",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"\",\"Value\":\"aGk=\"}}]",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"\"}}]", "GET /v1/kv/?keys",
         $"PUT /v1/txn [{string.Join(',', Enumerable.Repeat("{\"KV\":{\"Verb\":\"set\",\"Key\":\"z\",\"Value\":\"MQ==\"}}", 65))}]",
     ];
 
@@ -52,29 +71,47 @@ public sealed class ConsulComparisonTests
     /// </summary>
     private static readonly string[] _serviceCalls =
     [
-        "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/service/register {\"Name\":\"web\"}", "GET /v1/agent/services", "GET /v1/agent/service/none",
-        "PUT /v1/agent/service/register {\"ID\":\"api-1\",\"Name\":\"api\",\"Tags\":[\"v1\",\"Primary\"],\"Address\":\"10.0.0.5\",\"Port\":8080,\"Meta\":{\"secure\":\"true\"},\"Weights\":{\"Passing\":5,\"Warning\":2},"
+        "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/service/register {\"Name\":\"web\"}",
+        "GET /v1/agent/services", "GET /v1/agent/service/none",
+        "PUT /v1/agent/service/register "
+        + "{\"ID\":\"api-1\",\"Name\":\"api\",\"Tags\":[\"v1\",\"Primary\"],\"Address\":\"10.0.0.5\",\"Port\":8080,\"Meta\":{\"secure\":\"true\"},\"Weights\":{\"Passing\":5,\"Warning\":2},"
             + "\"Check\":{\"TTL\":\"30s\",\"DeregisterCriticalServiceAfter\":\"90m\",\"Notes\":\"beats\"}}",
-        "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/check/pass/service:api-1?note=fine", "GET /v1/agent/checks", "PUT /v1/agent/check/pass/none", "PUT /v1/agent/check/warn/service:api-1",
-        "GET /v1/agent/health/service/id/api-1", "GET /v1/agent/health/service/name/api", "GET /v1/agent/health/service/id/none", "GET /v1/agent/health/service/name/none",
-        "PUT /v1/agent/check/update/service:api-1 {\"Status\":\"passing\",\"Output\":\"all good\"}", "PUT /v1/agent/check/update/service:api-1 {\"Status\":\"bad\"}",
+        "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/check/pass/service:api-1?note=fine", "GET /v1/agent/checks",
+        "PUT /v1/agent/check/pass/none", "PUT /v1/agent/check/warn/service:api-1",
+        "GET /v1/agent/health/service/id/api-1", "GET /v1/agent/health/service/name/api",
+        "GET /v1/agent/health/service/id/none", "GET /v1/agent/health/service/name/none",
+        "PUT /v1/agent/check/update/service:api-1 {\"Status\":\"passing\",\"Output\":\"all good\"}",
+        "PUT /v1/agent/check/update/service:api-1 {\"Status\":\"bad\"}",
         "PUT /v1/agent/check/update/service:api-1 {\"Status\":", "PUT /v1/agent/service/maintenance/api-1?enable=true&reason=up", "GET /v1/agent/checks",
-        "PUT /v1/agent/service/maintenance/api-1", "PUT /v1/agent/service/maintenance/none?enable=true", "PUT /v1/agent/service/maintenance/api-1?enable=x", "PUT /v1/agent/service/maintenance/api-1?enable=false",
-        "PUT /v1/agent/check/register {\"ID\":\"mem\",\"Name\":\"mem\",\"TTL\":\"15s\"}", "GET /v1/agent/checks", "PUT /v1/agent/check/register {\"Name\":\"x\",\"ServiceID\":\"none\",\"TTL\":\"10s\"}",
-        "PUT /v1/agent/check/register {\"TTL\":\"10s\"}", "PUT /v1/agent/check/register {\"Name\":\"x\"}", "PUT /v1/agent/check/register {\"Name\":\"x\",\"HTTP\":\"http://a\"}",
-        "PUT /v1/agent/check/register {\"Name\":\"x\",\"TTL\":\"abc\"}", "PUT /v1/agent/check/register {\"Name\":\"x\",\"TTL\":\"10s\",\"Status\":\"odd\"}", "PUT /v1/agent/check/deregister/mem",
-        "PUT /v1/agent/check/deregister/none", "PUT /v1/agent/service/register {\"Port\":1}", "PUT /v1/agent/service/register {\"Name\":", "PUT /v1/agent/service/register {\"Name\":\"x\",\"Port\":\"80\"}",
+        "PUT /v1/agent/service/maintenance/api-1", "PUT /v1/agent/service/maintenance/none?enable=true",
+        "PUT /v1/agent/service/maintenance/api-1?enable=x", "PUT /v1/agent/service/maintenance/api-1?enable=false",
+        "PUT /v1/agent/check/register {\"ID\":\"mem\",\"Name\":\"mem\",\"TTL\":\"15s\"}", "GET /v1/agent/checks",
+        "PUT /v1/agent/check/register {\"Name\":\"x\",\"ServiceID\":\"none\",\"TTL\":\"10s\"}",
+        "PUT /v1/agent/check/register {\"TTL\":\"10s\"}", "PUT /v1/agent/check/register {\"Name\":\"x\"}",
+        "PUT /v1/agent/check/register {\"Name\":\"x\",\"HTTP\":\"http://a\"}",
+        "PUT /v1/agent/check/register {\"Name\":\"x\",\"TTL\":\"abc\"}", "PUT /v1/agent/check/register {\"Name\":\"x\",\"TTL\":\"10s\",\"Status\":\"odd\"}",
+        "PUT /v1/agent/check/deregister/mem",
+        "PUT /v1/agent/check/deregister/none", "PUT /v1/agent/service/register {\"Port\":1}", "PUT /v1/agent/service/register {\"Name\":",
+        "PUT /v1/agent/service/register {\"Name\":\"x\",\"Port\":\"80\"}",
         "PUT /v1/agent/service/register {\"Name\":\"x\",\"Bogus\":1}", "PUT /v1/agent/service/register {\"Name\":\"x\",\"Check\":{\"HTTP\":\"http://a\"}}",
-        "PUT /v1/agent/service/register {\"Name\":\"x\",\"Meta\":{\"a b\":\"c\"}}", "PUT /v1/agent/service/register {\"Name\":\"x\",\"Weights\":{\"Passing\":-1}}", "PUT /v1/agent/service/deregister/none",
+        "PUT /v1/agent/service/register {\"Name\":\"x\",\"Meta\":{\"a b\":\"c\"}}",
+        "PUT /v1/agent/service/register {\"Name\":\"x\",\"Weights\":{\"Passing\":-1}}", "PUT /v1/agent/service/deregister/none",
         "PUT /v1/agent/service/deregister/", "PUT /v1/agent/service/deregister/api-1", "GET /v1/agent/checks",
-        "PUT /v1/catalog/register {\"Node\":\"ext\",\"Address\":\"192.0.2.10\",\"NodeMeta\":{\"a\":\"b\"},\"Service\":{\"Service\":\"db\",\"Port\":5432,\"Tags\":[\"main\"]},"
+        "PUT /v1/catalog/register "
+        + "{\"Node\":\"ext\",\"Address\":\"192.0.2.10\",\"NodeMeta\":{\"a\":\"b\"},\"Service\":{\"Service\":\"db\",\"Port\":5432,\"Tags\":[\"main\"]},"
             + "\"Check\":{\"Name\":\"db up\",\"Status\":\"passing\",\"ServiceID\":\"db\"}}",
-        "PUT /v1/catalog/register {\"Node\":\"ext2\"}", "PUT /v1/catalog/register {\"Address\":\"1\"}", "PUT /v1/catalog/register {", "PUT /v1/catalog/register {\"Datacenter\":\"dc9\",\"Node\":\"a\",\"Address\":\"1\"}",
-        "PUT /v1/agent/service/register null", "PUT /v1/agent/check/register null", "GET /v1/catalog/node-services/ext", "GET /v1/catalog/node-services/none", "GET /v1/catalog/node-services/",
-        "GET /v1/catalog/node/ext", "GET /v1/catalog/service/db", "GET /v1/health/service/db", "GET /v1/health/service/db?passing", "GET /v1/health/service/db?tag=none", "GET /v1/health/checks/db",
-        "GET /v1/catalog/nodes?node-meta=a:b", "GET /v1/catalog/services?node-meta=a:b", "GET /v1/health/node/ext", "GET /v1/health/node/none", "GET /v1/catalog/node/none", "GET /v1/catalog/service/none",
-        "GET /v1/health/service/none", "GET /v1/health/checks/none", "GET /v1/health/state/odd", "GET /v1/catalog/service/", "GET /v1/health/service/", "GET /v1/health/state/", "GET /v1/catalog/node/",
-        "PUT /v1/catalog/deregister {\"Node\":\"ext\",\"ServiceID\":\"db\"}", "GET /v1/catalog/node/ext", "GET /v1/catalog/node-services/ext", "PUT /v1/catalog/deregister {\"Node\":\"ext\"}", "GET /v1/catalog/node/ext",
+        "PUT /v1/catalog/register {\"Node\":\"ext2\"}", "PUT /v1/catalog/register {\"Address\":\"1\"}", "PUT /v1/catalog/register {",
+        "PUT /v1/catalog/register {\"Datacenter\":\"dc9\",\"Node\":\"a\",\"Address\":\"1\"}",
+        "PUT /v1/agent/service/register null", "PUT /v1/agent/check/register null", "GET /v1/catalog/node-services/ext",
+        "GET /v1/catalog/node-services/none", "GET /v1/catalog/node-services/",
+        "GET /v1/catalog/node/ext", "GET /v1/catalog/service/db", "GET /v1/health/service/db", "GET /v1/health/service/db?passing",
+        "GET /v1/health/service/db?tag=none", "GET /v1/health/checks/db",
+        "GET /v1/catalog/nodes?node-meta=a:b", "GET /v1/catalog/services?node-meta=a:b", "GET /v1/health/node/ext",
+        "GET /v1/health/node/none", "GET /v1/catalog/node/none", "GET /v1/catalog/service/none",
+        "GET /v1/health/service/none", "GET /v1/health/checks/none", "GET /v1/health/state/odd", "GET /v1/catalog/service/",
+        "GET /v1/health/service/", "GET /v1/health/state/", "GET /v1/catalog/node/",
+        "PUT /v1/catalog/deregister {\"Node\":\"ext\",\"ServiceID\":\"db\"}", "GET /v1/catalog/node/ext", "GET /v1/catalog/node-services/ext",
+        "PUT /v1/catalog/deregister {\"Node\":\"ext\"}", "GET /v1/catalog/node/ext",
         "PUT /v1/catalog/deregister {\"Node\":\"none\"}", "PUT /v1/catalog/deregister {}",
     ];
 
@@ -151,7 +188,8 @@ public sealed class ConsulComparisonTests
             var (theirs, ours) = (await expected.SendAsync(calls[i]), await actual.SendAsync(calls[i]));
             if (theirs != ours)
             {
-                differences.Append(isSequence ? $"\nafter\n{string.Join('\n', calls.Take(i))}" : "").Append($"\n=== {calls[i]}\n--- Consul\n{theirs}\n--- here\n{ours}\n");
+                differences.Append(isSequence ? $"\nafter\n{string.Join('\n', calls.Take(i))}" : "")
+                    .Append($"\n=== {calls[i]}\n--- Consul\n{theirs}\n--- here\n{ours}\n");
             }
         }
 

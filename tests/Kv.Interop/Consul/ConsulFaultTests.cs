@@ -94,7 +94,8 @@ public sealed class ConsulFaultTests
     private static async Task UntilAsync(ConsulClient client, string service, Predicate<ServiceEntry[]> isSo)
     {
         var options = new QueryOptions { Consistency = ConsistencyMode.Stale };            // also while a leader is elected
-        while (await client.Health.Service(service, "", passingOnly: false, options, TestContext.Current.CancellationToken) is var answer && !isSo(answer.Response))
+        while (await client.Health.Service(service, "", passingOnly: false, options, TestContext.Current.CancellationToken) is var answer
+            && !isSo(answer.Response))
         {
             options.WaitIndex = answer.LastIndex;
         }

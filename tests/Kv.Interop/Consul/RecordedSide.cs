@@ -31,7 +31,9 @@ internal sealed partial class RecordedSide(Uri address, bool tellsIndexes = true
     public async Task<string> SendAsync(string call)
     {
         var parts = Fill(call).Split(' ', 3);
-        using var request = new HttpRequestMessage(new HttpMethod(parts[0]), new Uri(address.AbsoluteUri.TrimEnd('/') + parts[1], new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
+        using var request = new HttpRequestMessage(
+            new HttpMethod(parts[0]),
+            new Uri(address.AbsoluteUri.TrimEnd('/') + parts[1], new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
         if (parts.Length > 2)
         {
             request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(parts[2]));
@@ -54,7 +56,9 @@ internal sealed partial class RecordedSide(Uri address, bool tellsIndexes = true
     public void Dispose() => _http.Dispose();
 
     private string Fill(string call) => IndexOf.Replace(
-        SessionOf.Replace(call, match => _sessions.ElementAtOrDefault(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture) - 1) ?? "adf4238a-882b-9ddc-4a9d-5b6758e4159e"),
+        SessionOf.Replace(
+            call, match =>
+                _sessions.ElementAtOrDefault(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture) - 1) ?? "adf4238a-882b-9ddc-4a9d-5b6758e4159e"),
         match => _indexes.GetValueOrDefault(match.Groups[1].Value, "1"));
 
     private string Named(string body)

@@ -29,7 +29,8 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         public KvServer Server { get; private set; } = null!;
 
         public async ValueTask InitializeAsync() =>
-            Server = await KvServer.StartAsync("--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{ConsulPort}", $"--listen-consul-dns=127.0.0.1:{DnsPort}");
+            Server = await KvServer.StartAsync(
+                "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{ConsulPort}", $"--listen-consul-dns=127.0.0.1:{DnsPort}");
 
         public async ValueTask DisposeAsync()
         {
@@ -55,7 +56,8 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         });
         var none = await client.Health.Service("shop", "", passingOnly: true);
         Assert.Empty(none.Response);
-        var waiting = client.Health.Service("shop", "", passingOnly: true, new QueryOptions { WaitIndex = none.LastIndex, WaitTime = TimeSpan.FromSeconds(30) });
+        var waiting = client.Health.Service(
+            "shop", "", passingOnly: true, new QueryOptions { WaitIndex = none.LastIndex, WaitTime = TimeSpan.FromSeconds(30) });
         await client.Agent.PassTTL("service:shop-1", "fine");
         var found = Assert.Single((await waiting).Response);
         Assert.Equal(("10.0.0.5", 8080, "7"), (found.Service.Address, found.Service.Port, found.Service.Meta["rack"]));
@@ -120,7 +122,8 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         Assert.Equal("10.0.0.8\n", await DigAsync("main.cache.service.consul"));
         Assert.Equal("1 1 6379 0a000008.addr.dc1.consul.\n", await DigAsync("_cache._tcp.service.consul", "SRV"));
         Assert.Equal("127.0.0.1\n", await DigAsync("default.node.consul", "+tcp"));
-        Assert.Contains("status: REFUSED", (await Command.RunAsync("dig", ["@127.0.0.1", "-p", $"{_dns}", "example.com"])).Succeeded(), StringComparison.Ordinal);
+        Assert.Contains(
+            "status: REFUSED", (await Command.RunAsync("dig", ["@127.0.0.1", "-p", $"{_dns}", "example.com"])).Succeeded(), StringComparison.Ordinal);
 
         async Task<string> DigAsync(params string[] query) => (await Command.RunAsync("dig", ["@127.0.0.1", "-p", $"{_dns}", "+short", .. query])).Succeeded();
     }
@@ -145,9 +148,12 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
             """);
         var log = new ConcurrentQueue<string>();
         await using var prometheus = BackgroundProcess.Start(
-            "prometheus-with-consul", [$"--config.file={config}", $"--web.listen-address=127.0.0.1:{port}", $"--storage.tsdb.path={Path.Combine(_server.Scratch, "prometheus")}"], log.Enqueue);
-        await UntilAsync(log, async () => JsonNode.Parse(await _http.GetStringAsync($"http://127.0.0.1:{port}/api/v1/targets"))!["data"]!["activeTargets"]!.AsArray()
-            .Any(static target => (string)target!["health"]! == "up" && (string)target["labels"]!["service"]! == "kv"));
+            "prometheus-with-consul",
+            [$"--config.file={config}", $"--web.listen-address=127.0.0.1:{port}", $"--storage.tsdb.path={Path.Combine(_server.Scratch, "prometheus")}"],
+            log.Enqueue);
+        await UntilAsync(
+            log, async () => JsonNode.Parse(await _http.GetStringAsync($"http://127.0.0.1:{port}/api/v1/targets"))!["data"]!["activeTargets"]!.AsArray()
+                .Any(static target => (string)target!["health"]! == "up" && (string)target["labels"]!["service"]! == "kv"));
     }
 
     [InteropFact("traefik")]

@@ -46,7 +46,8 @@ public sealed class UiPageTests : IDisposable
     {
         using var authority = new Certificates();
         var (cert, key) = authority.Make("member", "127.0.0.1");
-        await using var server = await KvServer.StartAsync($"--cert-file={cert}", $"--key-file={key}", $"--trusted-ca-file={authority.AuthorityFile}", "--client-cert-auth");
+        await using var server = await KvServer.StartAsync(
+            $"--cert-file={cert}", $"--key-file={key}", $"--trusted-ca-file={authority.AuthorityFile}", "--client-cert-auth");
         var (root, alice) = (authority.Make("root"), authority.Make("alice"));
         (await Command.RunAsync("node", [Script("certificate.js"), server.Url, root.Cert, root.Key, alice.Cert, alice.Key])).Succeeded();
     }

@@ -28,7 +28,8 @@ internal sealed class BusyActors(string folder, int count, TimeSpan message) : S
     }
 
     /// <inheritdoc/>
-    public override long? Messages => Directory.EnumerateFiles(folder, "busy-*").Sum(static file => File.ReadLines(file).Sum(static line => long.Parse(line, CultureInfo.InvariantCulture)));
+    public override long? Messages =>
+        Directory.EnumerateFiles(folder, "busy-*").Sum(static file => File.ReadLines(file).Sum(static line => long.Parse(line, CultureInfo.InvariantCulture)));
 
     /// <inheritdoc/>
     public override Task BeginAsync(Target server) => File.WriteAllTextAsync(Switch, "");

@@ -21,7 +21,8 @@ internal sealed record SideWorkComparison(int Rounds, TimeSpan Time, int Members
             using var work = SideWork.All[name](folder.FullName);
 
             // Each run starts with an equally short history.
-            using var server = await StartedServer.StartAsync(kind with { Arguments = [.. kind.Arguments, .. work.Flags, "--auto-compaction-retention=5s"] }, dataRoot, Members);
+            using var server = await StartedServer.StartAsync(
+                kind with { Arguments = [.. kind.Arguments, .. work.Flags, "--auto-compaction-retention=5s"] }, dataRoot, Members);
             await work.PrepareAsync(server);
             using var connections = await Connections.OpenAsync(server, (Clients + 9) / 10);
             var (without, with) = (new List<(double Rate, double P99)>(), new List<(double Rate, double P99)>());

@@ -7,7 +7,8 @@ namespace Kv.Load.Beside;
 internal sealed class Visitors : SideWork
 {
     private const int Count = 20;
-    private static readonly (string Question, TimeSpan Every)[] _polls = [("overview", TimeSpan.FromSeconds(5)), ("figures", TimeSpan.FromSeconds(10)), ("usage", TimeSpan.FromSeconds(15))];
+    private static readonly (string Question, TimeSpan Every)[] _polls =
+        [("overview", TimeSpan.FromSeconds(5)), ("figures", TimeSpan.FromSeconds(10)), ("usage", TimeSpan.FromSeconds(15))];
 
     private CancellationTokenSource? _leaving;
     private Task _visiting = Task.CompletedTask;

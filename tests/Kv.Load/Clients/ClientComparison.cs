@@ -27,8 +27,11 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
             }
         }
 
-        Console.WriteLine(FormattableString.Invariant(
-            $"CPU µs of the client's process an operation, {server.Name} as the server, {Callers} callers, values of {_value.Length} bytes, {Rounds} rounds of {Time.TotalSeconds:0.#} s, alternating; median (min..max)"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"CPU µs of the client's process an operation, {server.Name} as the server, {Callers} callers, values of {_value.Length} bytes, "
+                    + $"{Rounds} rounds of {Time.TotalSeconds:0.#} s, alternating; median (min..max)"));
         Console.WriteLine();
         Console.WriteLine($"| operation | {OwnClient.Title} | {DotnetEtcdClient.Title} | ratio |\n|---|---|---|---|");
         foreach (var (name, run) in new (string, Func<MeasuredClient, Task<double>>)[]
@@ -41,7 +44,10 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
             var (mine, theirs) = (new List<double>(), new List<double>());
             for (var round = 0; round <= Rounds; round++)
             {
-                foreach (var (create, results) in new (Func<MeasuredClient>, List<double>)[] { (() => new OwnClient(url), mine), (() => new DotnetEtcdClient(url), theirs) })
+                foreach (var (create, results) in new (Func<MeasuredClient>, List<double>)[]
+                {
+                    (() => new OwnClient(url), mine), (() => new DotnetEtcdClient(url), theirs),
+                })
                 {
                     using var client = create();                 // a new client for each run, so that runs do not affect each other
                     await client.GetAsync("0");
@@ -58,7 +64,8 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
         }
     }
 
-    private static string Text(List<double> costs) => string.Create(CultureInfo.InvariantCulture, $"{Table.Median(costs):0.0} ({costs.Min():0.0}..{costs.Max():0.0})");
+    private static string Text(List<double> costs) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Table.Median(costs):0.0} ({costs.Min():0.0}..{costs.Max():0.0})");
 
     /// <summary>Measures CPU microseconds per call, with one call in flight for each caller.</summary>
     private async Task<double> CallAsync(Func<string, Task> call)
@@ -91,7 +98,11 @@ internal sealed record ClientComparison(int Rounds, TimeSpan Time)
             stop.Token);
         var seconds = Time.TotalSeconds.ToString(CultureInfo.InvariantCulture);
         await using var writer = BackgroundProcess.Start(
-            "dotnet", [typeof(ClientComparison).Assembly.Location, "run", "--endpoint", endpoint, "--workload", "put-1000", "--rounds", "1", "--warm-up", "0", "--seconds", seconds], static _ => { });
+            "dotnet",
+            [
+                typeof(ClientComparison).Assembly.Location, "run", "--endpoint", endpoint, "--workload",
+                "put-1000", "--rounds", "1", "--warm-up", "0", "--seconds", seconds,
+            ], static _ => { });
         var cpu = Environment.CpuUsage.TotalTime;
         await writer.Ended;
         var cost = (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / events;

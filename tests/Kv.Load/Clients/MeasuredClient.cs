@@ -67,13 +67,14 @@ internal sealed class DotnetEtcdClient(string url) : MeasuredClient(Title)
     {
         var ended = new TaskCompletionSource();
         await using var registered = stop.Register(ended.SetResult);
-        var id = await _client.WatchAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = _all, RangeEnd = _all } }, (WatchResponse response) =>
-        {
-            foreach (var change in response.Events)
+        var id = await _client.WatchAsync(
+            new WatchRequest { CreateRequest = new WatchCreateRequest { Key = _all, RangeEnd = _all } }, (WatchResponse response) =>
             {
-                seen(change.Kv.Value.Length);
-            }
-        }, cancellationToken: CancellationToken.None);
+                foreach (var change in response.Events)
+                {
+                    seen(change.Kv.Value.Length);
+                }
+            }, cancellationToken: CancellationToken.None);
         await ended.Task;
         _client.CancelWatch(id);
     }

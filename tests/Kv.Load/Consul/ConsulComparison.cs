@@ -24,8 +24,10 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
         await using var consul = BackgroundProcess.Start(
             "consul",
             [
-                "agent", "-server", "-bootstrap", "-node=a", $"-data-dir={folder}", "-bind=127.0.0.1", "-client=127.0.0.1", $"-http-port={port}", "-dns-port=-1", $"-server-port={port + 2}",
-                $"-serf-lan-port={port + 3}", "-serf-wan-port=-1", "-hcl=disable_update_check=true", "-hcl=limits{http_max_conns_per_client=100000}", "-log-level=err",
+                "agent", "-server", "-bootstrap", "-node=a", $"-data-dir={folder}", "-bind=127.0.0.1",
+                "-client=127.0.0.1", $"-http-port={port}", "-dns-port=-1", $"-server-port={port + 2}",
+                $"-serf-lan-port={port + 3}", "-serf-wan-port=-1", "-hcl=disable_update_check=true",
+                "-hcl=limits{http_max_conns_per_client=100000}", "-log-level=err",
             ],
             static _ => { });
         // Complete socket reads inline, so that the client takes less CPU from the servers. They were started before this is set.
@@ -45,7 +47,8 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
             foreach (var (name, address, writes, waits) in servers)
             {
                 var (rate, wait) = (await WriteAsync(address), await WaitAsync(address));
-                await Console.Error.WriteLineAsync(FormattableString.Invariant($"  round {round}/{Rounds} {name}: {rate:0} writes/s; a change reaches {Waiting} queries, p99 {wait:0.0} ms"));
+                await Console.Error.WriteLineAsync(
+                    FormattableString.Invariant($"  round {round}/{Rounds} {name}: {rate:0} writes/s; a change reaches {Waiting} queries, p99 {wait:0.0} ms"));
                 if (round > 0)                                   // the first round includes JIT compilation
                 {
                     writes.Add(rate);
@@ -54,16 +57,29 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
             }
         }
 
-        Console.WriteLine(FormattableString.Invariant($"{Writers} connections write keys for {Time.TotalSeconds:0.#} s; {Waiting} blocking queries wait for one key; {Rounds} rounds, alternating; median (min..max)"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Writers} connections write keys for {Time.TotalSeconds:0.#} s; {Waiting} blocking queries wait for one key; {Rounds} rounds, alternating; "
+                    + $"median (min..max)"));
         Console.WriteLine();
         Console.WriteLine("| | here | Consul | ratio |\n|---|---|---|---|");
-        Console.WriteLine(FormattableString.Invariant($"| writes a second | {Text(servers[0].Writes)} | {Text(servers[1].Writes)} | {Table.Median(servers[0].Writes) / Table.Median(servers[1].Writes):0.00}× |"));
-        Console.WriteLine(FormattableString.Invariant($"| a change reaches all, p99 ms | {Text(servers[0].Waits)} | {Text(servers[1].Waits)} | {Table.Median(servers[0].Waits) / Table.Median(servers[1].Waits):0.00}× |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| writes a second | {Text(servers[0].Writes)} | {Text(servers[1].Writes)} | "
+                    + $"{Table.Median(servers[0].Writes) / Table.Median(servers[1].Writes):0.00}× |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| a change reaches all, p99 ms | {Text(servers[0].Waits)} | {Text(servers[1].Waits)} | "
+                    + $"{Table.Median(servers[0].Waits) / Table.Median(servers[1].Waits):0.00}× |"));
         await consul.KillAsync();
         Directory.Delete(folder, recursive: true);
     }
 
-    private static string Text(List<double> values) => string.Create(CultureInfo.InvariantCulture, $"{Table.Median(values):0.#} ({values.Min():0.#}..{values.Max():0.#})");
+    private static string Text(List<double> values) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Table.Median(values):0.#} ({values.Min():0.#}..{values.Max():0.#})");
 
     private static async Task ReadyAsync(IPEndPoint address)
     {
@@ -75,7 +91,8 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
                 await connection.SendAsync(HttpConnection.Request("PUT", "/v1/kv/ready", "1"));
                 return;
             }
-            catch (Exception failure) when (failure is System.Net.Sockets.SocketException or InvalidOperationException && Stopwatch.GetElapsedTime(began) < TimeSpan.FromMinutes(1))
+            catch (Exception failure)
+                when (failure is System.Net.Sockets.SocketException or InvalidOperationException && Stopwatch.GetElapsedTime(began) < TimeSpan.FromMinutes(1))
             {
                 // Not listening yet, or without a leader.
             }

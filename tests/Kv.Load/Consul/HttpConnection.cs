@@ -40,14 +40,18 @@ internal sealed class HttpConnection : IDisposable
 
             if (IsWhole(_buffer.AsSpan(0, length)))
             {
-                return _buffer.AsSpan().StartsWith("HTTP/1.1 200"u8) ? _buffer.AsMemory(0, length) : throw new InvalidOperationException(Encoding.UTF8.GetString(_buffer, 0, length));
+                return _buffer.AsSpan().StartsWith("HTTP/1.1 200"u8)
+                    ? _buffer.AsMemory(0, length)
+                    : throw new InvalidOperationException(Encoding.UTF8.GetString(_buffer, 0, length));
             }
         }
     }
 
     /// <summary>Reads the number that follows a text in a response.</summary>
     public static long Number(ReadOnlySpan<byte> answer, ReadOnlySpan<byte> text) =>
-        answer.IndexOf(text) is >= 0 and var at && Utf8Parser.TryParse(answer[(at + text.Length)..], out long number, out _) ? number : throw new InvalidOperationException($"no {Encoding.UTF8.GetString(text)}");
+        answer.IndexOf(text) is >= 0 and var at && Utf8Parser.TryParse(answer[(at + text.Length)..], out long number, out _)
+            ? number
+            : throw new InvalidOperationException($"no {Encoding.UTF8.GetString(text)}");
 
     /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();

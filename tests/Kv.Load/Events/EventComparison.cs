@@ -37,8 +37,12 @@ internal sealed record EventComparison(int Rounds, TimeSpan Time, int Entities)
             {
                 var (cpu, servers) = (Environment.CpuUsage.TotalTime, cluster.CpuSeconds());
                 var (rate, events) = await RunAsync(configure, $"{round}");
-                await Console.Error.WriteLineAsync(FormattableString.Invariant(
-                    $"  round {round}/{Rounds} {name}: {rate:0} events/s; CPU µs an event: {(Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / events:0} here, {(cluster.CpuSeconds() - servers) * 1e6 / events:0} in the members"));
+                await Console.Error.WriteLineAsync(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"  round {round}/{Rounds} {name}: {rate:0} events/s; CPU µs an event: "
+                            + $"{(Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / events:0} here, "
+                            + $"{(cluster.CpuSeconds() - servers) * 1e6 / events:0} in the members"));
                 if (round > 0)                                   // the first round includes JIT compilation
                 {
                     results.Add(rate);
@@ -46,13 +50,16 @@ internal sealed record EventComparison(int Rounds, TimeSpan Time, int Entities)
             }
         }
 
-        Console.WriteLine(FormattableString.Invariant($"Events a second, {Entities} persistent actors in one process, {Rounds} rounds of {Time.TotalSeconds:0.#} s, alternating; median (min..max)"));
+        Console.WriteLine(
+            FormattableString.Invariant(
+                $"Events a second, {Entities} persistent actors in one process, {Rounds} rounds of {Time.TotalSeconds:0.#} s, alternating; median (min..max)"));
         Console.WriteLine();
         Console.WriteLine("| three members | Akka.Persistence.Sql on PostgreSQL | ratio |\n|---|---|---|");
         Console.WriteLine(FormattableString.Invariant($"| {Text(own)} | {Text(sql)} | {Table.Median(own) / Table.Median(sql):0.00}× |"));
     }
 
-    private static string Text(List<double> rates) => string.Create(CultureInfo.InvariantCulture, $"{Table.Median(rates):0} ({rates.Min():0}..{rates.Max():0})");
+    private static string Text(List<double> rates) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Table.Median(rates):0} ({rates.Min():0}..{rates.Max():0})");
 
     private static Config SqlOn(PostgresServer server) => ConfigurationFactory.ParseString($$"""
         akka.persistence {
@@ -68,7 +75,10 @@ internal sealed record EventComparison(int Rounds, TimeSpan Time, int Entities)
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddAkka("load", akka => configure(akka.AddHocon(ConfigurationFactory.ParseString("akka.loglevel = OFF, akka.persistence.max-concurrent-recoveries = 1000"), HoconAddMode.Prepend)));
+        builder.Services.AddAkka(
+            "load", akka => configure(
+                akka.AddHocon(
+                    ConfigurationFactory.ParseString("akka.loglevel = OFF, akka.persistence.max-concurrent-recoveries = 1000"), HoconAddMode.Prepend)));
         using var host = builder.Build();
         await host.StartAsync();
         var system = host.Services.GetRequiredService<ActorSystem>();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
@@ -30,7 +31,9 @@ internal sealed record EventFootprint(int Events)
         var begin = Stopwatch.GetTimestamp();
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddAkka("load", akka => akka.WithKvPersistence($"http://{server.Client}").AddHocon(ConfigurationFactory.ParseString("akka.loglevel = OFF"), HoconAddMode.Prepend));
+        builder.Services.AddAkka(
+            "load", akka =>
+                akka.WithKvPersistence($"http://{server.Client}").AddHocon(ConfigurationFactory.ParseString("akka.loglevel = OFF"), HoconAddMode.Prepend));
         using (var host = builder.Build())
         {
             await host.StartAsync();
@@ -54,8 +57,11 @@ internal sealed record EventFootprint(int Events)
         await Task.Delay(TimeSpan.FromSeconds(10));
         var files = new DirectoryInfo(server.Folder!).EnumerateFiles("*", SearchOption.AllDirectories).Sum(static file => file.Length);
         Console.WriteLine("| events | stored in | memory of a member | empty | files | against kv.events.quota-bytes |\n|---|---|---|---|---|---|");
-        Console.WriteLine(FormattableString.Invariant(
-            $"| {count} | {seconds:0} s | {server.ResidentBytes() / MebiByte:0} MiB | {empty / MebiByte:0} MiB | {files / MebiByte:0} MiB | {await server.MetricAsync("kvactors_events_bytes") / MebiByte:0} MiB |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| {count} | {seconds:0} s | {server.ResidentBytes() / MebiByte:0} MiB | {empty / MebiByte:0} MiB | {files / MebiByte:0} "
+                    + $"MiB | {await server.MetricAsync("kvactors_events_bytes") / MebiByte:0} MiB |"));
     }
 
     private sealed class Filler : ReceivePersistentActor

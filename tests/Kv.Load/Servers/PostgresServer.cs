@@ -17,14 +17,17 @@ internal sealed class PostgresServer : IDisposable
     public int Port { get; }
 
     /// <summary>Connection string of the default database.</summary>
-    public string ConnectionString => string.Create(CultureInfo.InvariantCulture, $"Host={IPAddress.Loopback};Port={Port};Username=postgres;Database=postgres;Maximum Pool Size=50");
+    public string ConnectionString =>
+        string.Create(CultureInfo.InvariantCulture, $"Host={IPAddress.Loopback};Port={Port};Username=postgres;Database=postgres;Maximum Pool Size=50");
 
     /// <summary>Starts a server. It does not run as root, because PostgreSQL refuses that.</summary>
     /// <exception cref="InvalidOperationException">It is not installed, or did not answer within a minute.</exception>
     public static async Task<PostgresServer> StartAsync(string root)
     {
         const string Installed = "/usr/lib/postgresql";
-        var programs = Directory.Exists(Installed) ? Directory.GetDirectories(Installed).Order(StringComparer.Ordinal).Last() : throw new InvalidOperationException("PostgreSQL is not installed: apt install postgresql");
+        var programs = Directory.Exists(Installed)
+            ? Directory.GetDirectories(Installed).Order(StringComparer.Ordinal).Last()
+            : throw new InvalidOperationException("PostgreSQL is not installed: apt install postgresql");
         var folder = Directory.CreateDirectory(Path.Combine(root, $"kv-load-postgres-{Guid.NewGuid():N}")).FullName;
         string[] user = Environment.IsPrivilegedProcess ? ["--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
         if (Environment.IsPrivilegedProcess)
@@ -32,13 +35,17 @@ internal sealed class PostgresServer : IDisposable
             (await Command.RunAsync("chown", ["postgres:", folder])).Succeeded();
         }
 
-        (await Command.RunAsync("setpriv", [.. user, $"{programs}/bin/initdb", "-D", $"{folder}/data", "-U", "postgres", "-A", "trust", "-E", "UTF8"])).Succeeded();
+        (await Command.RunAsync(
+            "setpriv", [.. user, $"{programs}/bin/initdb", "-D", $"{folder}/data", "-U", "postgres", "-A", "trust", "-E", "UTF8"])).Succeeded();
         var port = FreePorts.Next();
-        var process = Command.Start("setpriv", [.. user, "--pdeathsig=KILL", $"{programs}/bin/postgres", "-D", $"{folder}/data", "-p", $"{port}", "-h", $"{IPAddress.Loopback}", "-k", folder]);
+        var process = Command.Start(
+            "setpriv",
+            [.. user, "--pdeathsig=KILL", $"{programs}/bin/postgres", "-D", $"{folder}/data", "-p", $"{port}", "-h", $"{IPAddress.Loopback}", "-k", folder]);
         _ = process.StandardError.ReadToEndAsync();
         _ = process.StandardOutput.ReadToEndAsync();
         var server = new PostgresServer(folder, port, process);
-        for (var begin = Stopwatch.GetTimestamp(); (await Command.RunAsync($"{programs}/bin/pg_isready", ["-h", $"{IPAddress.Loopback}", "-p", $"{port}"])).ExitCode != 0; await Task.Delay(100))
+        for (var begin = Stopwatch.GetTimestamp();
+            (await Command.RunAsync($"{programs}/bin/pg_isready", ["-h", $"{IPAddress.Loopback}", "-p", $"{port}"])).ExitCode != 0; await Task.Delay(100))
         {
             if (Stopwatch.GetElapsedTime(begin) > TimeSpan.FromMinutes(1))
             {

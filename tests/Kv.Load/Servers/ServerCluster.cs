@@ -99,7 +99,8 @@ internal sealed class ServerCluster : StartedServer
         }
 
         var header = ProtoFields.Find(status, 1);
-        return (ProtoFields.FindNumber(header, 2), ProtoFields.FindNumber(status, 4), ProtoFields.FindNumber(header, 3), ProtoFields.FindNumber(status, 10) != 0);
+        return (
+            ProtoFields.FindNumber(header, 2), ProtoFields.FindNumber(status, 4), ProtoFields.FindNumber(header, 3), ProtoFields.FindNumber(status, 10) != 0);
     }
 
     /// <inheritdoc/>

@@ -136,7 +136,8 @@ internal sealed class ServerProcess : StartedServer
             _kind.Program,
             [
                 .. _kind.Arguments, $"--data-dir={Folder}/data",
-                $"--listen-client-urls={_kind.Security.Scheme}://{Client}", $"--advertise-client-urls={_kind.Security.Scheme}://{Client}", .. _kind.Security.Flags,
+                $"--listen-client-urls={_kind.Security.Scheme}://{Client}",
+                $"--advertise-client-urls={_kind.Security.Scheme}://{Client}", .. _kind.Security.Flags,
                 $"--listen-peer-urls=http://{Peer}", $"--initial-advertise-peer-urls=http://{Peer}",
                 $"--name={_member}", $"--initial-cluster={_initialCluster}", "--log-level=warn", "--quota-backend-bytes=8589934592",
             ],

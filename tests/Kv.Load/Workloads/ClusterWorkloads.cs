@@ -12,7 +12,9 @@ internal static class ClusterWorkloads
     /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
-        new("catch-up-200k", "a follower is killed with -9, misses 200,000 puts, starts again and is timed until its revision is the leader's; an op is one missed put",
+        new(
+            "catch-up-200k",
+            "a follower is killed with -9, misses 200,000 puts, starts again and is timed until its revision is the leader's; an op is one missed put",
             null, static (server, _) => CatchUpAsync(server, hasPuts: false)) { OwnsProcess = true, ClusterOnly = true },
         new("catch-up-beside-puts", "the same while 1,000 puts a second go to the leader, whose latencies are shown",
             null, static (server, _) => CatchUpAsync(server, hasPuts: true)) { OwnsProcess = true, ClusterOnly = true },
@@ -30,7 +32,8 @@ internal static class ClusterWorkloads
             ?? throw new InvalidOperationException($"{server.Name}: the leader does not tell its status.");
         using var connections = await Connections.OpenAsync(leader, 10);
         await using var puts = hasPuts
-            ? new PacedPuts(connections, PutsPerSecond, MostOutstanding, static (i, _, scratch) => KvWorkloads.MakePut(scratch, "missed/", i * 7919 % MissedPuts))
+            ? new PacedPuts(
+                connections, PutsPerSecond, MostOutstanding, static (i, _, scratch) => KvWorkloads.MakePut(scratch, "missed/", i * 7919 % MissedPuts))
             : null;
         if (puts is not null)
         {
@@ -56,7 +59,10 @@ internal static class ClusterWorkloads
         var used = follower.CpuSeconds() + leader.CpuSeconds() - cpu;
         var latencies = puts?.TakeLatencies();
         await cluster.WaitReadyAsync();
-        var result = new Result(MissedPuts / seconds, double.NaN, double.NaN, used * 1e6 / MissedPuts, double.NaN) { Figures = [new("caught up after, s", seconds)] };
+        var result = new Result(MissedPuts / seconds, double.NaN, double.NaN, used * 1e6 / MissedPuts, double.NaN)
+        {
+            Figures = [new("caught up after, s", seconds)],
+        };
         return latencies is null ? result : result with
         {
             P50 = latencies.Quantile(0.5),

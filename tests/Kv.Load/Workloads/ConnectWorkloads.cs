@@ -13,7 +13,9 @@ internal static class ConnectWorkloads
     /// <summary>The workloads, in the order in which they run.</summary>
     public static IReadOnlyList<Workload> All { get; } =
     [
-        new("connect-10", "new connections, 10 at a time, with one linearizable get on each; an op is one connection", static server => KvWorkloads.FillAsync(server, "get/", 1), ConnectAsync),
+        new(
+            "connect-10", "new connections, 10 at a time, with one linearizable get on each; an op is one connection",
+            static server => KvWorkloads.FillAsync(server, "get/", 1), ConnectAsync),
     ];
 
     private static async Task<Result> ConnectAsync(Target server, TimeSpan time)

@@ -64,7 +64,8 @@ internal sealed class KubeTraffic : PacedCalls
         using var connections = await Connections.OpenAsync(server, 10);
         foreach (var (kind, count) in new[] { (Kind.Lease, Nodes), (Kind.Node, Nodes), (Kind.Pod, Nodes * PodsOfNode) })
         {
-            var loop = new ClosedLoop("/etcdserverpb.KV/Put", (i, scratch) => WritePut(scratch, kind, Keys.Write(stackalloc byte[32], s_prefixes[(int)kind], i), i, 0));
+            var loop = new ClosedLoop(
+                "/etcdserverpb.KV/Put", (i, scratch) => WritePut(scratch, kind, Keys.Write(stackalloc byte[32], s_prefixes[(int)kind], i), i, 0));
             await loop.RunAsync(connections, 100, TimeSpan.FromMinutes(5), count);
             loop.ThrowIfFailed(server);
         }
@@ -128,7 +129,9 @@ internal sealed class KubeTraffic : PacedCalls
         {
             if (ProtoFields.FindNumber(message, 2) != 1)
             {
-                throw new InvalidDataException($"The guard of {System.Text.Encoding.ASCII.GetString(change.Item.Key)} failed at revision {change.Item.ModRevision}, though nobody else writes.");
+                throw new InvalidDataException(
+                    $"The guard of {System.Text.Encoding.ASCII.GetString(change.Item.Key)} failed at revision {change.Item.ModRevision}, "
+                        + "though nobody else writes.");
             }
 
             change.Item.ModRevision = ProtoFields.FindNumber(ProtoFields.Find(message, 1), 3);
@@ -247,7 +250,8 @@ internal sealed class KubeTraffic : PacedCalls
     {
         var calls = new[]
         {
-            (Call.RenewLease, 100), (Call.WriteNode, 3), (Call.CreatePod, 20), (Call.WritePod, 80), (Call.DeletePod, 20), (Call.CreateEvent, 60), (Call.Get, 10), (Call.Page, 1),
+            (Call.RenewLease, 100), (Call.WriteNode, 3), (Call.CreatePod, 20), (Call.WritePod, 80),
+            (Call.DeletePod, 20), (Call.CreateEvent, 60), (Call.Get, 10), (Call.Page, 1),
         }.SelectMany(static entry => Enumerable.Repeat(entry.Item1, entry.Item2)).ToArray();
         new Random(1).Shuffle(calls);                           // the same order for every server
         return calls;

@@ -13,8 +13,12 @@ internal static class KubeWorkloads
     [
         new("kube-1000", "what Kubernetes' API servers ask for 1,000 nodes: guarded writes, pages, watches on prefixes, a compaction", KubeTraffic.FillAsync,
             static (server, time) => RunAsync(server, time, 1000)) { InCluster = true },
-        new("kube-max", "the same for more and more nodes, until the p99 of all calls is above 50 ms", KubeTraffic.FillAsync, FindMaximumAsync) { InCluster = true },
-        new("kube-apiserver", "a real API server of Kubernetes works on the server; an op is one request to it", null, KubeApiServerWorkload.RunAsync) { InCluster = true },
+        new(
+            "kube-max", "the same for more and more nodes, until the p99 of all calls is above 50 ms",
+            KubeTraffic.FillAsync, FindMaximumAsync) { InCluster = true },
+        new(
+            "kube-apiserver", "a real API server of Kubernetes works on the server; an op is one request to it",
+            null, KubeApiServerWorkload.RunAsync) { InCluster = true },
     ];
 
     private static async Task<Result> RunAsync(Target server, TimeSpan time, int nodes)
@@ -52,7 +56,8 @@ internal static class KubeWorkloads
     {
         var (borne, refused) = (0, int.MaxValue);
         Result? best = null;
-        for (var nodes = 2000; refused > 250 && (refused == int.MaxValue || refused - borne > refused / 8); nodes = refused == int.MaxValue ? borne * 2 : (borne + refused) / 2)
+        for (var nodes = 2000; refused > 250 && (refused == int.MaxValue || refused - borne > refused / 8);
+            nodes = refused == int.MaxValue ? borne * 2 : (borne + refused) / 2)
         {
             var result = await TryAsync(server, time, nodes);
             if (!IsBorne(result, nodes))
@@ -75,7 +80,8 @@ internal static class KubeWorkloads
         return result;
     }
 
-    private static bool IsBorne(Result result, int nodes) => result.P99 <= LimitMicroseconds && result.OpsPerSecond > 0.95 * nodes * KubeTraffic.CallsPerThousandNodes / 1000;
+    private static bool IsBorne(Result result, int nodes) =>
+        result.P99 <= LimitMicroseconds && result.OpsPerSecond > 0.95 * nodes * KubeTraffic.CallsPerThousandNodes / 1000;
 
     private static byte[] Compaction(long revision)
     {

@@ -18,9 +18,13 @@ internal static class LeaseWorkloads
     public static IReadOnlyList<Workload> All { get; } =
     [
         new("keepalive-1000", "1,000 keep-alive streams over 100 connections, one request under way on each; 100,000 live leases",
-            static server => GrantAsync(server, static i => FirstLease + i, static () => HourSeconds), static (server, time) => KeepAliveAsync(server, time, once: false)),
-        new("keepalive-once", "1,000 keep-alives under way over 100 connections, each on a stream of its own that is cancelled when the answer is there; 100,000 live leases",
-            static server => GrantAsync(server, static i => FirstLease + i, static () => HourSeconds), static (server, time) => KeepAliveAsync(server, time, once: true)),
+            static server => GrantAsync(server, static i => FirstLease + i, static () => HourSeconds),
+            static (server, time) => KeepAliveAsync(server, time, once: false)),
+        new(
+            "keepalive-once",
+            "1,000 keep-alives under way over 100 connections, each on a stream of its own that is cancelled when the answer is there; 100,000 live leases",
+            static server => GrantAsync(server, static i => FirstLease + i, static () => HourSeconds),
+            static (server, time) => KeepAliveAsync(server, time, once: true)),
         new("lease-expiry", "100,000 leases that end within one second (takes 35 s and up to 30 s more), under 1,000 puts/s; an op is one expired lease",
             null, ExpiryAsync) { Fresh = true },
     ];

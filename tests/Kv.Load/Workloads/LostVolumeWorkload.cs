@@ -13,7 +13,9 @@ internal static class LostVolumeWorkload
 
     /// <summary>The workload. The members need <c>--manage-members</c>.</summary>
     public static Workload Workload { get; } = new(
-        "lost-volume-1g", "with 1 GB in the store, a follower is killed with -9 and starts without its data while 100 puts are outstanding; an op is a put until the member votes again",
+        "lost-volume-1g",
+        "with 1 GB in the store, a follower is killed with -9 and starts without its data while 100 puts are outstanding; "
+            + "an op is a put until the member votes again",
         null, RunAsync)
     { OwnsProcess = true, ClusterOnly = true };
 
@@ -31,7 +33,8 @@ internal static class LostVolumeWorkload
         var fill = new ClosedLoop(Put, MakeLargePut);
         await fill.RunAsync(connections, Outstanding, _limit, KeyCount);
         fill.ThrowIfFailed(server);
-        var target = (await ServerCluster.StatusAsync(leader))?.Revision ?? throw new InvalidOperationException($"{server.Name}: the leader does not tell its status.");
+        var target = (await ServerCluster.StatusAsync(leader))?.Revision
+            ?? throw new InvalidOperationException($"{server.Name}: the leader does not tell its status.");
 
         var before = await PutAsync(time);
         await lost.KillAsync();

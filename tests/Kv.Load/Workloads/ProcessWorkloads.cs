@@ -17,12 +17,16 @@ internal static class ProcessWorkloads
     [
         new("memory-200k", "resident memory 3 s after 200,000 puts of 256-byte values", null, MemoryAsync) { Fresh = true, InCluster = true },
         new("first-10000", "the first 10,000 puts of a process that has just started, 100 outstanding over 10 connections", null, FirstAsync) { Fresh = true },
-        new("start-empty", "from process start on an empty folder to the first acknowledged put; an op is one start", null, StartEmptyAsync) { OwnsProcess = true },
+        new(
+            "start-empty", "from process start on an empty folder to the first acknowledged put; an op is one start",
+            null, StartEmptyAsync) { OwnsProcess = true },
         new("idle", "a process that has answered one put on an empty folder, from 3 s later on for --seconds", null, IdleAsync) { OwnsProcess = true },
         new("restart-200k", "kill -9 with 200,000 keys, then from process start to the first linearizable get; an op is one start",
-            static server => KvWorkloads.FillAsync(server, "big/", ManyKeys), static (server, _) => RestartAsync(server, isSaturated: false)) { OwnsProcess = true },
+            static server => KvWorkloads.FillAsync(server, "big/", ManyKeys),
+            static (server, _) => RestartAsync(server, isSaturated: false)) { OwnsProcess = true },
         new("restart-saturated", "the same on a saturated machine: until that get, four threads for each processor compute",
-            static server => KvWorkloads.FillAsync(server, "big/", ManyKeys), static (server, _) => RestartAsync(server, isSaturated: true)) { OwnsProcess = true },
+            static server => KvWorkloads.FillAsync(server, "big/", ManyKeys),
+            static (server, _) => RestartAsync(server, isSaturated: true)) { OwnsProcess = true },
         .. StoreWorkloads.All,
         new("sync-100", "syncs for 100 puts one after the other, from the server's metrics and from the disk's count of flushes", null, SyncsAsync),
     ];

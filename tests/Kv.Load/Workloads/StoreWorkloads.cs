@@ -1,3 +1,4 @@
+using System.Globalization;
 using Kv.Load.Http2;
 using Kv.Load.Servers;
 
@@ -31,7 +32,11 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
 
     private static Workload Of(string name, int keys, int valueBytes, int versions = 1, bool isLikeBenchmark = false) => new(
         name,
-        FormattableString.Invariant($"{keys:N0} keys of {valueBytes:N0} bytes loaded{(versions > 1 ? $", {versions:N0} versions of each" : "")}{(isLikeBenchmark ? " as etcd's benchmark does" : "")}, 1,000 puts a second over them, kill -9, start; an op is a put of the loading"),
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{keys:N0} keys of {valueBytes:N0} bytes "
+                + $"loaded{(versions > 1 ? $", {versions:N0} versions of each" : "")}{(isLikeBenchmark ? " as etcd's benchmark does" : "")}, "
+                + $"1,000 puts a second over them, kill -9, start; an op is a put of the loading"),
         null,
         new StoreWorkloads(keys, valueBytes, versions, isLikeBenchmark).RunAsync)
     { OwnsProcess = true };
@@ -96,7 +101,8 @@ internal sealed class StoreWorkloads(int keys, int valueBytes, int versions = 1,
     private async Task<Latencies> PaceAsync(Target server, TimeSpan time, Func<GrpcConnection, Task> beside)
     {
         using var connections = await Connections.OpenAsync(server, 11);
-        await using var puts = new PacedPuts(connections.GetRange(1, 10), PutsPerSecond * Math.Min(1, 1024.0 / valueBytes), MaxOutstanding, (i, _, scratch) => Make(i * 7919 % keys, scratch));
+        await using var puts = new PacedPuts(
+            connections.GetRange(1, 10), PutsPerSecond * Math.Min(1, 1024.0 / valueBytes), MaxOutstanding, (i, _, scratch) => Make(i * 7919 % keys, scratch));
         await puts.RunForAsync(TimeSpan.FromSeconds(1));
         puts.TakeLatencies();
         var other = beside(connections[0]);

@@ -23,7 +23,6 @@ internal sealed class WatchGroup : IDisposable
     public Counter Events { get; } = new();
 
     /// <summary>Opens <paramref name="watchers"/> watchers and waits until the server has created them all.</summary>
-    /// <param name="server">The server.</param>
     /// <param name="connectionCount">Connections, each with one watch stream.</param>
     /// <param name="watchers">Watchers over all streams.</param>
     /// <param name="key">Writes each watcher's key.</param>

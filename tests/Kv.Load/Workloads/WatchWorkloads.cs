@@ -17,7 +17,9 @@ internal static class WatchWorkloads
     [
         new("watch-1x1000", "1,000 watchers on one key over 100 connections; one writer puts again once all have the event", null, OneKeyAsync),
         new("watch-10000", "10,000 watchers on 10,000 keys over 100 connections; 100 outstanding puts over all keys", null, ManyKeysAsync),
-        new("watch-behind-lists", "a watcher of a key that is put ten times a second, beside ten readers of all 100 keys of 50 kB", FillLargeAsync, BehindListsAsync),
+        new(
+            "watch-behind-lists", "a watcher of a key that is put ten times a second, beside ten readers of all 100 keys of 50 kB",
+            FillLargeAsync, BehindListsAsync),
         new("stalled-watcher", "999 watchers, then one more that stops reading for 6 times --seconds, under 1,000 puts/s", null, StalledAsync),
     ];
 

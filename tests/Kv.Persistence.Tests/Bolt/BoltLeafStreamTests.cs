@@ -50,7 +50,8 @@ public sealed class BoltLeafStreamTests
             }
 
             Assert.True(expected.Count == records.Count, $"seed {seed}");
-            Assert.All(expected.Zip(records), pair => Assert.True(pair.First.Key.SequenceEqual(pair.Second.Key) && pair.First.Value.SequenceEqual(pair.Second.Value)));
+            Assert.All(
+                expected.Zip(records), pair => Assert.True(pair.First.Key.SequenceEqual(pair.Second.Key) && pair.First.Value.SequenceEqual(pair.Second.Value)));
         }
     }
 
@@ -72,7 +73,9 @@ public sealed class BoltLeafStreamTests
         var file = Write(new Random(1), buckets: 1, records: 1);
         file[(3 * BoltWriter.DefaultPageSize) + BoltPageHeader.Bytes + 14] = 1;        // 64 KiB longer
         var read = new List<bool>();
-        new BoltLeafStream().Append(file.AsSpan(2 * BoltWriter.DefaultPageSize), leaf => read.Add(leaf.TryRead(0, out _, out _) || leaf.TryRead(leaf.Count + 300, out _, out _)));
+        new BoltLeafStream()
+            .Append(
+                file.AsSpan(2 * BoltWriter.DefaultPageSize), leaf => read.Add(leaf.TryRead(0, out _, out _) || leaf.TryRead(leaf.Count + 300, out _, out _)));
         Assert.Equal([false, false], read);
     }
 

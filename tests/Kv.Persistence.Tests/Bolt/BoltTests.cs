@@ -16,7 +16,8 @@ public sealed class BoltTests
         Assert.Equal(5 * 4096, file.Length);
         Assert.Equal("0000000000000000" + "0400" + "0000" + "00000000", Hex(file, 0, 16));
         Assert.Equal(
-            "EDDA0CED" + "02000000" + "00100000" + "00000000" + "0400000000000000" + "0000000000000000" + "0200000000000000" + "0500000000000000" + "0000000000000000",
+            "EDDA0CED" + "02000000" + "00100000" + "00000000" + "0400000000000000" + "0000000000000000"
+                + "0200000000000000" + "0500000000000000" + "0000000000000000",
             Hex(file, 16, 56));
         Assert.Equal(BoltMeta.Fnv1A(file.AsSpan(16, 56)), BitConverter.ToUInt64(file, 72));
         Assert.Equal("0100000000000000" + "0400", Hex(file, 4096, 10));
@@ -315,7 +316,11 @@ public sealed class BoltTests
                 Bucket(w, "meta", [("consistent_index", "12345678")]);
             });
             File.WriteAllBytes(path, file);
-            var start = new ProcessStartInfo(etcdctl, ["snapshot", "status", path, "-w", "json"]) { RedirectStandardOutput = true, RedirectStandardError = true };
+            var start = new ProcessStartInfo(etcdctl, ["snapshot", "status", path, "-w", "json"])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            };
             start.Environment["ETCDCTL_API"] = "3";
             using var process = Process.Start(start)!;
             var (output, error) = (process.StandardOutput.ReadToEnd(), process.StandardError.ReadToEnd());

@@ -69,7 +69,8 @@ public sealed class CheckpointTests
         CheckpointFile.Write(disk, "/snap", new CheckpointInfo(Pid, 7, 9), new Source("v").WriteTo);
         var (files, used) = (disk.List("/snap"), disk.UsedBytes);
         disk.CapacityBytes = used + (1 << 20);
-        Assert.Throws<DiskFullException>(() => CheckpointFile.Write(disk, "/snap", new CheckpointInfo(Pid, 8, 10), new Source(new string('v', 4 << 20)).WriteTo));
+        Assert.Throws<DiskFullException>(() =>
+            CheckpointFile.Write(disk, "/snap", new CheckpointInfo(Pid, 8, 10), new Source(new string('v', 4 << 20)).WriteTo));
         Assert.Equal((string.Join(' ', files), used), (string.Join(' ', disk.List("/snap")), disk.UsedBytes));
     }
 

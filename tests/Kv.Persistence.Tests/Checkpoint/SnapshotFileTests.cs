@@ -8,7 +8,8 @@ namespace Kv.Persistence.Tests.Checkpoint;
 /// <summary>Tests a snapshot that is sent from one disk to another in chunks while it is being written.</summary>
 public sealed class SnapshotFileTests
 {
-    private const string Sent = "/snap/0000000000000009-0000000000000002.kvsnap.tmp", Part = "/snap/aa.kvsnap.part", Received = "/snap/0000000000000009-0000000000000002.kvsnap";
+    private const string Sent = "/snap/0000000000000009-0000000000000002.kvsnap.tmp", Part = "/snap/aa.kvsnap.part",
+        Received = "/snap/0000000000000009-0000000000000002.kvsnap";
 
     [Theory]
     [InlineData(1)]
@@ -18,7 +19,8 @@ public sealed class SnapshotFileTests
     public void A_snapshot_sent_while_it_is_written_arrives_intact_despite_chunking_and_interruptions(int seed)
     {
         var random = new Random(seed);
-        var records = Enumerable.Range(0, random.Next(0, 3000)).Select(i => (Key: BitConverter.GetBytes(i).Reverse().ToArray(), Value: new byte[random.Next(0, 900)])).ToList();
+        var records = Enumerable.Range(0, random.Next(0, 3000))
+            .Select(i => (Key: BitConverter.GetBytes(i).Reverse().ToArray(), Value: new byte[random.Next(0, 900)])).ToList();
         records.ForEach(record => random.NextBytes(record.Value));
         var (here, there) = (NewDisk(seed), NewDisk(seed + 100));
         var part = IncomingSnapshotFile.Open(there, Part);
@@ -96,7 +98,8 @@ public sealed class SnapshotFileTests
         };
         disk.CreateDirectory("/snap");
         var value = new byte[100_000];
-        OutgoingSnapshotFile.Create(disk, Sent).Write(writer => Write(writer, [.. Enumerable.Range(0, 100).Select(i => (new[] { (byte)i }, value))]), static () => { });
+        OutgoingSnapshotFile.Create(disk, Sent)
+            .Write(writer => Write(writer, [.. Enumerable.Range(0, 100).Select(i => (new[] { (byte)i }, value))]), static () => { });
         Assert.True(disk.ReadAll(Sent).Length > 7 * SteadilySyncedStream.StepBytes);
         Assert.InRange(most, SteadilySyncedStream.StepBytes, SteadilySyncedStream.StepBytes + (512 << 10));
     }
@@ -205,7 +208,8 @@ public sealed class SnapshotFileTests
     private static OutgoingSnapshotFile WriteOutgoing(SimDisk disk)
     {
         var outgoing = OutgoingSnapshotFile.Create(disk, Sent);
-        outgoing.Write(static writer => Write(writer, [.. Enumerable.Range(1, 40).Select(static i => ((byte[])[(byte)i], new byte[300 + i]))]), static () => { });
+        outgoing.Write(
+            static writer => Write(writer, [.. Enumerable.Range(1, 40).Select(static i => ((byte[])[(byte)i], new byte[300 + i]))]), static () => { });
         return outgoing;
     }
 

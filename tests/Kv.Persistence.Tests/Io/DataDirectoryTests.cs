@@ -26,12 +26,14 @@ public sealed class DataDirectoryTests
         var etcd = new SimDisk(1);
         etcd.CreateDirectory("/data/member/snap");
         etcd.Overwrite("/data/member/snap/db", [1]);
-        Assert.Contains("it was created by etcd", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(etcd, "/data")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "it was created by etcd", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(etcd, "/data")).Message, StringComparison.Ordinal);
 
         var newer = new SimDisk(1);
         DataDirectory.Open(newer, "/data").Dispose();
         newer.Overwrite("/data/member/kvactors-format", "kvactors-data 2\n"u8.ToArray());
-        Assert.Contains("its format is 2", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(newer, "/data")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "its format is 2", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(newer, "/data")).Message, StringComparison.Ordinal);
 
         var lost = new SimDisk(1);
         DataDirectory.Open(lost, "/data").Dispose();
@@ -130,7 +132,9 @@ public sealed class DataDirectoryTests
         {
             using (DataDirectory.Open(PhysicalDisk.Instance, path))
             {
-                Assert.Contains("another process", Assert.Throws<DiskLockedException>(() => DataDirectory.Open(PhysicalDisk.Instance, path)).Message, StringComparison.Ordinal);
+                Assert.Contains(
+                    "another process", Assert.Throws<DiskLockedException>(() => DataDirectory.Open(PhysicalDisk.Instance, path)).Message,
+                    StringComparison.Ordinal);
                 if (!OperatingSystem.IsWindows())
                 {
                     Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(path + "/member/wal"));

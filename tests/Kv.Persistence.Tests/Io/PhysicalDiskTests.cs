@@ -66,7 +66,8 @@ public sealed class PhysicalDiskTests : IDisposable
         reader.Dispose();
         await RemovedFiles.Freed;
 
-        Assert.DoesNotContain(Directory.EnumerateFiles("/proc/self/fd"), file => new FileInfo(file).LinkTarget?.StartsWith(path, StringComparison.Ordinal) == true);
+        Assert.DoesNotContain(
+            Directory.EnumerateFiles("/proc/self/fd"), file => new FileInfo(file).LinkTarget?.StartsWith(path, StringComparison.Ordinal) == true);
     }
 
     [Fact]

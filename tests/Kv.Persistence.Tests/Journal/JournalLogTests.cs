@@ -18,7 +18,9 @@ public sealed class JournalLogTests
         var disk = new SimDisk(1);
         Write(disk, type, [version, 0, 0, 0, 0]);
         var refused = Assert.Throws<ForeignDirectoryException>(() => JournalLog.Open(disk, WalFixture.Directory, WalFixture.Small));
-        Assert.EndsWith($"type {type}, version {version}, which this program does not know. Start the release that wrote it, or a later one", refused.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"type {type}, version {version}, which this program does not know. Start the release that wrote it, or a later one",
+            refused.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Blocks instead of awaiting, because a continuation may run on the log's own thread, which cannot close the log.</summary>

@@ -151,7 +151,8 @@ public sealed class WalJournalSpec
         disk.FailAt = disk.Operations + 1;
         for (var number = 2; number <= 3; number++)
         {
-            plugin.Journal.Tell(new WriteMessages([new AtomicWrite(new Persistent("x", number, Pid, "", false, plugin.Probe, _writer))], plugin.Probe, 1), plugin.Probe);
+            plugin.Journal.Tell(
+                new WriteMessages([new AtomicWrite(new Persistent("x", number, Pid, "", false, plugin.Probe, _writer))], plugin.Probe, 1), plugin.Probe);
             if (number == 2)
             {
                 Assert.Contains("EIO", (await plugin.Expect<Kv.Persistence.Plugins.StorageFailed>()).Cause.Message, StringComparison.Ordinal);

@@ -42,7 +42,8 @@ public sealed class ReplayThrottleTests
     {
         await using var plugin = new Plugin(new SimDisk(1));
         StorageExtension.For(plugin.System).ReplayThrottle = _throttle;
-        var writes = Enumerable.Range(1, 10).Select(IPersistentEnvelope (i) => new AtomicWrite(new Persistent(new string('x', 60), i, "p", "", false, plugin.Probe, "w"))).ToArray();
+        var writes = Enumerable.Range(1, 10)
+            .Select(IPersistentEnvelope (i) => new AtomicWrite(new Persistent(new string('x', 60), i, "p", "", false, plugin.Probe, "w"))).ToArray();
         plugin.Journal.Tell(new WriteMessages(writes, plugin.Probe, 1), plugin.Probe);
         await plugin.Expect<WriteMessagesSuccessful>();
         for (var i = 1; i <= 10; i++)

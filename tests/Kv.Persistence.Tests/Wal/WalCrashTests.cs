@@ -68,7 +68,8 @@ public sealed class WalCrashTests
             }
 
             var expected = new List<byte[]>();
-            using (var log = WalLog.Open(disk, WalFixture.Directory, options, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => expected.Add(payload.ToArray()), null))
+            using (var log = WalLog.Open(
+                disk, WalFixture.Directory, options, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => expected.Add(payload.ToArray()), null))
             {
                 Assert.Equal(number, expected.Count);
                 expected.Add(WalFixture.Payload(number, 50));
@@ -102,7 +103,8 @@ public sealed class WalCrashTests
             }
 
             var expected = new List<byte[]>();
-            using (var log = WalLog.Open(disk, WalFixture.Directory, WalFixture.Small, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => expected.Add(payload.ToArray()), null))
+            using (var log = WalLog.Open(
+                disk, WalFixture.Directory, WalFixture.Small, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => expected.Add(payload.ToArray()), null))
             {
                 expected.Add(WalFixture.Payload(number, 50));
                 WalFixture.Commit(log, [expected[^1]]);
@@ -130,7 +132,8 @@ public sealed class WalCrashTests
                 using var log = WalLog.Open(disk, WalFixture.Directory, WalFixture.Small, null, null);
                 for (var commit = 0; commit < 25; commit++)
                 {
-                    inFlight = [.. Enumerable.Range(0, random.Next(1, 5)).Select(_ => WalFixture.Payload(number++, random.Next(4) == 0 ? random.Next(2500) : random.Next(120)))];
+                    inFlight = [.. Enumerable.Range(0, random.Next(1, 5))
+                        .Select(_ => WalFixture.Payload(number++, random.Next(4) == 0 ? random.Next(2500) : random.Next(120)))];
                     WalFixture.Commit(log, inFlight);
                     durable.AddRange(inFlight);
                     inFlight = [];
@@ -143,7 +146,9 @@ public sealed class WalCrashTests
 
             disk.Crash(keepNothing);
             var replayed = WalFixture.Replay(disk);
-            Assert.True(replayed.Count >= durable.Count && replayed.Count <= durable.Count + inFlight.Count, $"{replayed.Count} records, {durable.Count} acknowledged, {inFlight.Count} in flight; {context}");
+            Assert.True(
+                replayed.Count >= durable.Count && replayed.Count <= durable.Count + inFlight.Count,
+                $"{replayed.Count} records, {durable.Count} acknowledged, {inFlight.Count} in flight; {context}");
             durable.AddRange(inFlight.Take(replayed.Count - durable.Count));
             WalFixture.AssertSame(durable, replayed, context);
         }

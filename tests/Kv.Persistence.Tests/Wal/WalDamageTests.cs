@@ -45,7 +45,8 @@ public sealed class WalDamageTests
             var disk = With(torn);
             var whole = positions.Count(p => p.Offset + WalRecord.Size(records[(int)p.Index].Length) <= cut);
             var replayed = new List<byte[]>();
-            using (var log = WalLog.Open(disk, WalFixture.Directory, WalFixture.Small, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => replayed.Add(payload.ToArray()), null))
+            using (var log = WalLog.Open(
+                disk, WalFixture.Directory, WalFixture.Small, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => replayed.Add(payload.ToArray()), null))
             {
                 WalFixture.AssertSame(records.Take(whole).ToList(), replayed, $"cut at {cut}");
                 var clean = cut == (whole == records.Count ? end : positions[whole].Offset);
@@ -117,7 +118,8 @@ public sealed class WalDamageTests
             }
 
             // If the lost sector also holds the last write's first header, the damage cannot be distinguished from a torn write.
-            WalFixture.AssertSame(records.Where((r, i) => positions[i].Offset + WalRecord.Size(r.Length) <= from).ToList(), WalFixture.Replay(With(lost)), $"sector {sector}");
+            WalFixture.AssertSame(
+                records.Where((r, i) => positions[i].Offset + WalRecord.Size(r.Length) <= from).ToList(), WalFixture.Replay(With(lost)), $"sector {sector}");
         }
     }
 

@@ -31,7 +31,8 @@ internal static class WalFixture
     public static List<byte[]> Replay(IDisk disk, WalOptions? options = null)
     {
         var records = new List<byte[]>();
-        using var log = WalLog.Open(disk, Directory, options ?? Small, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => records.Add(payload.ToArray()), null);
+        using var log = WalLog.Open(
+            disk, Directory, options ?? Small, (in WalPosition _, byte _, ReadOnlySpan<byte> payload) => records.Add(payload.ToArray()), null);
         return records;
     }
 

@@ -233,7 +233,8 @@ public sealed class WalWriterTests
         }
 
         Assert.InRange(acknowledged.Count, 8, 12);
-        Assert.DoesNotContain(disk.List(WalFixture.Directory), static name => name.EndsWith(".tmp", StringComparison.Ordinal));       // a leftover file would keep its blocks
+        // A leftover file would keep its blocks.
+        Assert.DoesNotContain(disk.List(WalFixture.Directory), static name => name.EndsWith(".tmp", StringComparison.Ordinal));
         disk.CapacityBytes = long.MaxValue;
         WalFixture.AssertSame(acknowledged, WalFixture.Replay(disk), "after the disk was full");
     }
@@ -392,7 +393,9 @@ public sealed class WalWriterTests
         var disk = new SimDisk(1);
         disk.CreateDirectory(WalFixture.Directory);
         disk.Overwrite(WalFixture.Directory + "/0000000000000000-0000000000000000.wal", [1, 2, 3]);
-        Assert.Contains("etcd", Assert.Throws<ForeignDirectoryException>(() => WalWriter.Open(disk, WalFixture.Directory, WalFixture.Small)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "etcd", Assert.Throws<ForeignDirectoryException>(() => WalWriter.Open(disk, WalFixture.Directory, WalFixture.Small)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]

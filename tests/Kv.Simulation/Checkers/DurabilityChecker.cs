@@ -77,7 +77,9 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
 
         if (promise.Index >= core.Log.BaseIndex && promise.Index > 0 && !core.Log.Matches(promise.Index, promise.EntryTerm))
         {
-            throw new ViolationException($"forgotten entry: {core.Id} is back with a log up to {core.Log.LastTerm}/{core.Log.LastIndex}, and said it has {promise.EntryTerm}/{promise.Index} on disk");
+            throw new ViolationException(
+                $"forgotten entry: {core.Id} is back with a log up to {core.Log.LastTerm}/{core.Log.LastIndex}, "
+                    + $"and said it has {promise.EntryTerm}/{promise.Index} on disk");
         }
     }
 
@@ -91,7 +93,8 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
     }
 
     /// <summary>Whether a member with lost data has not yet passed the terms in which it has forgotten its vote.</summary>
-    public bool MayVoteTwice(RaftCore core) => _lost.TryGetValue(core.Id, out var promise) && (core.Term < promise.Term || (core.Term == promise.Term && core.Vote == RaftConfig.None));
+    public bool MayVoteTwice(RaftCore core) =>
+        _lost.TryGetValue(core.Id, out var promise) && (core.Term < promise.Term || (core.Term == promise.Term && core.Vote == RaftConfig.None));
 
     /// <summary>Records that a member with lost data has received all committed entries, so its votes are reliable again.</summary>
     public void HasCaughtUp(ulong id) => _lost.Remove(id);
@@ -125,12 +128,17 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         var isKnown = promise.Vote != voter;
         if (isKnown && (term < promise.Term || (term == promise.Term && promise.Vote != RaftConfig.None && promise.Vote != candidate)))
         {
-            throw new ViolationException($"vote against a promise: {voter}, whose disk lost what it knew, votes for {candidate} in term {term}, and spoke for {promise.Vote} in {promise.Term}");
+            throw new ViolationException(
+                $"vote against a promise: {voter}, whose disk lost what it knew, votes for {candidate} in term {term}, "
+                    + $"and spoke for {promise.Vote} in {promise.Term}");
         }
 
-        if (promise.Index > 0 && isCommitted(promise.Index, promise.EntryTerm) && _candidates.GetValueOrDefault((term, candidate)).CompareTo((promise.EntryTerm, promise.Index)) < 0)
+        if (promise.Index > 0 && isCommitted(promise.Index, promise.EntryTerm)
+            && _candidates.GetValueOrDefault((term, candidate)).CompareTo((promise.EntryTerm, promise.Index)) < 0)
         {
-            throw new ViolationException($"vote against a promise: {voter}, whose disk lost what it knew, votes for {candidate} in term {term}, which lacks {promise.EntryTerm}/{promise.Index}: that is committed, and {voter} said it has it on disk");
+            throw new ViolationException(
+                $"vote against a promise: {voter}, whose disk lost what it knew, votes for {candidate} in term {term}, "
+                    + $"which lacks {promise.EntryTerm}/{promise.Index}: that is committed, and {voter} said it has it on disk");
         }
     }
 

@@ -182,7 +182,8 @@ internal sealed class InvariantChecker
         catch (RaftBugException)
         {
             var kept = LastCommittedIn(core.Log, core.Log.LastIndex);
-            if (core.Role != Role.Leader || !(kept == Committed ? _loss.MayHaveVotedTwice(core.ConfState.Voters) : _loss.MayBeGone(kept + 1, core.ConfState.Voters)))
+            if (core.Role != Role.Leader
+                || !(kept == Committed ? _loss.MayHaveVotedTwice(core.ConfState.Voters) : _loss.MayBeGone(kept + 1, core.ConfState.Voters)))
             {
                 throw;
             }
@@ -238,7 +239,9 @@ internal sealed class InvariantChecker
         }
         else if (core.Log.Committed > machine.LeftBehindAt)
         {
-            throw new ViolationException($"two truths: n{machine.Number} has an end of the log that a majority lost, and goes on with it: {machine.LeftBehindAt} to {core.Log.Committed}");
+            throw new ViolationException(
+                $"two truths: n{machine.Number} has an end of the log that a majority lost, and goes on with it: "
+                    + $"{machine.LeftBehindAt} to {core.Log.Committed}");
         }
     }
 
@@ -257,7 +260,8 @@ internal sealed class InvariantChecker
         return index;
     }
 
-    private bool IsCommitted(Entry entry) => _raft.CommittedAt(entry.Index) is var known && known.Term == entry.Term && known.Data.Span.SequenceEqual(entry.Data.Span);
+    private bool IsCommitted(Entry entry) =>
+        _raft.CommittedAt(entry.Index) is var known && known.Term == entry.Term && known.Data.Span.SequenceEqual(entry.Data.Span);
 
     private void HasCaughtUp(RaftCore core)
     {
@@ -325,7 +329,8 @@ internal sealed class InvariantChecker
         }
 
         throw new ViolationException(
-            $"n{machine.Number} goes by {core.ConfState}, but of the changes up to {handedOver}, as far as they are handed over, the newest at {newest} made {_confs.GetValueOrDefault(newest)}");
+            $"n{machine.Number} goes by {core.ConfState}, but of the changes up to {handedOver}, as far as they are handed over, "
+                + $"the newest at {newest} made {_confs.GetValueOrDefault(newest)}");
     }
 
     private void LookAt(SimMachine machine, SimProcess process, StoreRoot root)

@@ -62,7 +62,8 @@ internal sealed class PermissionChecker
     }
 
     private static bool MayRead(AuthState state, string user, string key) => !state.IsEnabled || (state.Users.TryGetValue(user, out var found)
-        && found.Roles.Any(role => role == AuthState.Root || (state.Roles.TryGetValue(role, out var held) && held.KeyPermission.Any(permission => Allows(permission, key)))));
+        && found.Roles.Any(role =>
+            role == AuthState.Root || (state.Roles.TryGetValue(role, out var held) && held.KeyPermission.Any(permission => Allows(permission, key)))));
 
     private static bool Allows(Permission permission, string key)
     {

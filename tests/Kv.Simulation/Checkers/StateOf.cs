@@ -13,7 +13,8 @@ namespace Kv.Simulation.Checkers;
 /// <summary>Hashes a state to 32 bits: every live key with all its numbers, every lease, and the members.</summary>
 internal static class StateOf
 {
-    private static readonly RangeQuery _all = KvMapper.QueryOf(new RangeRequest { Key = ByteString.CopyFrom((byte)0), RangeEnd = ByteString.CopyFrom((byte)0) });
+    private static readonly RangeQuery _all = KvMapper.QueryOf(
+        new RangeRequest { Key = ByteString.CopyFrom((byte)0), RangeEnd = ByteString.CopyFrom((byte)0) });
 
     // Members change rarely, while states change constantly.
     private static readonly ConditionalWeakTable<MemberSet, StrongBox<ulong>> _members = [];

@@ -18,7 +18,8 @@ internal static class SurvivingHistory
     public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> operations, IReadOnlyList<LostEnd> losses, Func<string, bool> isLeftBehind) =>
         losses.Count == 0
             ? operations
-            : [.. operations.Where(operation => !isLeftBehind(operation.Connection) || operation.Request.MayWrite).Select(operation => losses.Aggregate((Operation?)operation, After)).OfType<Operation>()];
+            : [.. operations.Where(operation => !isLeftBehind(operation.Connection) || operation.Request.MayWrite)
+                .Select(operation => losses.Aggregate((Operation?)operation, After)).OfType<Operation>()];
 
     private static Operation? After(Operation? operation, LostEnd loss)
     {

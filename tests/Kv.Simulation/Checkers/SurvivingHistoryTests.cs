@@ -29,13 +29,16 @@ public class SurvivingHistoryTests
 
     [Fact]
     public void Answers_of_a_member_that_was_left_behind_are_ignored() =>
-        Assert.Equal([Get(6, 101, "n2.1")], SurvivingHistory.Of([Get(6, 101, "n1.4"), Get(6, 101, "n2.1")], [_loss], static connection => connection == "n1.4"));
+        Assert.Equal(
+            [Get(6, 101, "n2.1")], SurvivingHistory.Of([Get(6, 101, "n1.4"), Get(6, 101, "n2.1")], [_loss], static connection => connection == "n1.4"));
 
     private static Operation Put(long revision, long call) =>
         new("c1", new KvRequest.Put("a", "1"), new KvAnswer.Put { Revision = revision }, Fate.Answered, At(call), At(call + 2));
 
     private static Operation Get(long revision, long call, string connection) =>
-        new("c1", new KvRequest.Range("a", Serializable: true), new KvAnswer.Range([], 0) { Revision = revision }, Fate.Answered, At(call), At(call + 2), connection);
+        new(
+            "c1", new KvRequest.Range("a", Serializable: true), new KvAnswer.Range([], 0) { Revision = revision },
+            Fate.Answered, At(call), At(call + 2), connection);
 
     private static Moment At(long order) => new(order, TimeSpan.Zero);
 }

@@ -67,7 +67,9 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
     /// <summary>Proposes through a member, unless it is a learner, which refuses client proposals.</summary>
     public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root)
         where T : class =>
-        node.Status.Raft.IsLearner ? Task.FromResult<Outcome<T>>(KvError.NotSupportedForLearner) : node.ProposeAsync<T>(request, CallerOf(node.PublishedState.Current.Auth, user));
+        node.Status.Raft.IsLearner
+            ? Task.FromResult<Outcome<T>>(KvError.NotSupportedForLearner)
+            : node.ProposeAsync<T>(request, CallerOf(node.PublishedState.Current.Auth, user));
 
     /// <summary>The caller as a gateway passes it to the node, with the auth revision of its check.</summary>
     private static AuthCaller CallerOf(AuthState auth, string user) => auth.IsEnabled ? new AuthCaller(user, auth.Revision) : AuthCaller.Anonymous;
@@ -88,7 +90,8 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
                 var done = await ProposeAsync<TxnResponse>(node, new InternalRaftRequest { Txn = KvMessages.Of(txn) }, user);
                 return done.Ok ? KvMessages.Of(done.Value) : done.Error;
             case KvRequest.Revoke revoke:
-                var revoked = await ProposeAsync<LeaseRevokeResponse>(node, new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = revoke.Lease } }, user);
+                var revoked = await ProposeAsync<LeaseRevokeResponse>(
+                    node, new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = revoke.Lease } }, user);
                 return revoked.Ok ? new KvAnswer.Revoke { Revision = 0 } : revoked.Error;
             default:
                 throw new ArgumentException($"nobody knows how to ask {request}");

@@ -39,7 +39,14 @@ internal sealed class UserClient(KvCalls administrator, KvCalls user, Permission
                 <= 1 => new() { AuthUserAdd = new AuthUserAddRequest { Name = Name } },
                 <= 3 => new() { AuthUserGrantRole = new AuthUserGrantRoleRequest { User = Name, Role = Role } },
                 4 => new() { AuthUserDelete = new AuthUserDeleteRequest { Name = Name } },
-                <= 7 => new() { AuthRoleGrantPermission = new AuthRoleGrantPermissionRequest { Name = Role, Perm = new Permission { Key = key, RangeEnd = end, PermType = Permission.Types.Type.Readwrite } } },
+                <= 7 => new()
+                {
+                    AuthRoleGrantPermission = new AuthRoleGrantPermissionRequest
+                    {
+                        Name = Role,
+                        Perm = new Permission { Key = key, RangeEnd = end, PermType = Permission.Types.Type.Readwrite },
+                    },
+                },
                 _ => new() { AuthRoleRevokePermission = new AuthRoleRevokePermissionRequest { Role = Role, Key = key, RangeEnd = end } },
             });
             await administrator.AskAsync(administrator.AnyMember(), new KvRequest.Put(Key(random.NextInt(Keys)), $"{administrator.Name}"));

@@ -64,7 +64,8 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
                 over.TrySetResult();
             }
         });
-        var asks = caller.World.Timeline.After(TimeSpan.FromMilliseconds(caller.Random.NextInt(100, 3000)), () => process?.Queue(() => _ = stream.RequestProgressAsync()));
+        var asks = caller.World.Timeline.After(
+            TimeSpan.FromMilliseconds(caller.Random.NextInt(100, 3000)), () => process?.Queue(() => _ = stream.RequestProgressAsync()));
         await over.Task;
         session.IsOpen = false;
         At = null;
@@ -127,7 +128,8 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
                 {
                     var (batch, at) = (response[i].Batch, response[i].Index);
                     var now = batch[at];
-                    events[i] = new WatchEvent(now.IsTombstone, KvMessages.Of(now), response.PrevKv && batch.Previous(at) is { } before ? KvMessages.Of(before) : null);
+                    events[i] = new WatchEvent(
+                        now.IsTombstone, KvMessages.Of(now), response.PrevKv && batch.Previous(at) is { } before ? KvMessages.Of(before) : null);
                 }
 
                 caller.World.Trace?.Write($"{Log.Name} sees {string.Join(", ", events.AsEnumerable())} @{response.Revision}");

@@ -83,7 +83,9 @@ internal static class HealthScenario
         consul.Advance(_interval);
         calls.Clear();
         consul.Advance(2 * _interval);
-        Require(calls.Count == Instances && calls.DistinctBy(static call => call.Check).Count() == Instances, $"not one owner for each check: {string.Join(' ', calls)}");
+        Require(
+            calls.Count == Instances && calls.DistinctBy(static call => call.Check).Count() == Instances,
+            $"not one owner for each check: {string.Join(' ', calls)}");
         return calls.ToDictionary(static call => call.Check, static call => call.Machine);
     }
 
@@ -91,7 +93,8 @@ internal static class HealthScenario
 
     /// <summary>Whether every check has the expected status, and Kv.Client's discovery agrees.</summary>
     private static bool AllHave(MvccRoot kv, bool isHealthy) =>
-        new ServiceCatalog(kv).Service(Service).Count(entry => entry.Checks[0].Status == (isHealthy ? CheckDefinition.Passing : CheckDefinition.Critical)) == Instances
+        new ServiceCatalog(kv).Service(Service)
+            .Count(entry => entry.Checks[0].Status == (isHealthy ? CheckDefinition.Passing : CheckDefinition.Critical)) == Instances
         && kv.Count(KeyRange.Prefix($"{CatalogKeys.Discovery}{Service}/")) == (isHealthy ? Instances : 0);
 
     private static void Require(bool condition, string violation)

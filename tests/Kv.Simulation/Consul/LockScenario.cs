@@ -19,7 +19,8 @@ internal static class LockScenario
         consul.InjectFaults(TimeSpan.FromSeconds(30));
 
         var before = Tenures().Count;
-        consul.Expect("the lock is acquired again after the faults", TimeSpan.FromSeconds(60), () => clients.Sum(static client => client.Tenures.Count) > before);
+        consul.Expect(
+            "the lock is acquired again after the faults", TimeSpan.FromSeconds(60), () => clients.Sum(static client => client.Tenures.Count) > before);
         isOver = true;
         consul.Expect("the clients finish", TimeSpan.FromSeconds(60), () => running.IsCompletedSuccessfully);
         LockTenure.CheckExclusive(Tenures());

@@ -55,7 +55,8 @@ public abstract class KvExtensionTest : PatientTestKit
     /// <returns>The context for the extension's constructor and for the test itself.</returns>
     protected async Task<KvContext> StartNodeAsync()
     {
-        var starting = KvNode.StartAsync(Sys, new NodeMetrics(new MetricsRegistry()), HostServices.Real with { Disk = new SimDisk(1), Clock = _clock, Seed = 1 });
+        var starting = KvNode.StartAsync(
+            Sys, new NodeMetrics(new MetricsRegistry()), HostServices.Real with { Disk = new SimDisk(1), Clock = _clock, Seed = 1 });
         await AdvanceUntilAsync(starting);
         var node = await starting;
         var publishing = node.PublishAsync();

@@ -34,14 +34,16 @@ public sealed class KvSimulation
         ArgumentNullException.ThrowIfNull(txn);
         while (true)
         {
-            var reply = await _caller.Call(_caller.AnyMember(), node => KvCalls.ProposeAsync<TxnResponse>(node, new InternalRaftRequest { Txn = txn.Request.Clone() }), _patience);
+            var reply = await _caller.Call(
+                _caller.AnyMember(), node => KvCalls.ProposeAsync<TxnResponse>(node, new InternalRaftRequest { Txn = txn.Request.Clone() }), _patience);
             var outcome = reply.Value;
             if (reply.Answered && outcome.Ok)
             {
                 return new KvTxnResult(outcome.Value.Succeeded, outcome.Value.Header.Revision);
             }
 
-            if (reply.Answered && outcome.Error is KvError.TooManyOps or KvError.DuplicateKey or KvError.EmptyKey or KvError.RequestTooLarge or KvError.LeaseNotFound)
+            if (reply.Answered
+                && outcome.Error is KvError.TooManyOps or KvError.DuplicateKey or KvError.EmptyKey or KvError.RequestTooLarge or KvError.LeaseNotFound)
             {
                 throw new KvException(outcome.Error);
             }

@@ -28,7 +28,8 @@ internal sealed class Absences(SimWorld world, FaultInjector faults, Prng random
         {
             var there = world.Used.Where(static machine => !machine.IsAway).ToList();
             var unsure = there.Where(faults.IsUnsure).ToList();
-            return unsure.Count == 0 || (unsure.Count >= Most && unsure.TrueForAll(static machine => DiskAccidents.RecordOf(machine) is null or { LeastLogForVote: (0, 0) }));
+            return unsure.Count == 0
+                || (unsure.Count >= Most && unsure.TrueForAll(static machine => DiskAccidents.RecordOf(machine) is null or { LeastLogForVote: (0, 0) }));
         }
     }
 

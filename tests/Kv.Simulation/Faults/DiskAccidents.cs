@@ -53,10 +53,13 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
             copies.RemoveAt(random.NextInt(MaxCopies));
         }
 
-        copies.Add(new Copied(machine.Disk, _parts.ToDictionary(static part => part, part => machine.Disk.Copy(DataOf(machine) + part)), HeldBy(machine), RecordOf(machine)?.Incarnations[^1] ?? 0)
-        {
-            LogIncarnation = RecordOf(machine)?.LogIncarnation ?? 0,
-        });
+        copies.Add(
+            new Copied(
+                machine.Disk, _parts.ToDictionary(static part => part, part => machine.Disk.Copy(DataOf(machine) + part)),
+                HeldBy(machine), RecordOf(machine)?.Incarnations[^1] ?? 0)
+            {
+                LogIncarnation = RecordOf(machine)?.LogIncarnation ?? 0,
+            });
         world.Trace?.Write($"n{machine.Number} is copied, with the log up to {copies[^1].Kept}");
     }
 
@@ -324,12 +327,14 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
     }
 
     /// <summary>Whether every other member has recorded on disk that this member ran after the copy was taken.</summary>
-    private bool IsKnownToBeOld(SimMachine machine, Copied copy) => machine.Self is { } self && world.Machines.Where(each => each != machine && world.IsMember(each))
-        .All(other => RecordOf(other) is { } record && record.Peers.TryGetValue(self.Value, out var incarnations) && incarnations[^1] > copy.Incarnation);
+    private bool IsKnownToBeOld(SimMachine machine, Copied copy) =>
+        machine.Self is { } self && world.Machines.Where(each => each != machine && world.IsMember(each))
+            .All(other => RecordOf(other) is { } record && record.Peers.TryGetValue(self.Value, out var incarnations) && incarnations[^1] > copy.Incarnation);
 
     /// <summary>Whether the member has written its record of runs since the copy was taken. Until then, no durable state would differ from the copy.</summary>
     private static bool HasNewerRecord(SimMachine machine, Copied copy) => machine.Disk.FileExists(RecordPathOf(machine))
-        && copy.Parts[_parts[0]].Files.FirstOrDefault(static file => file is { Directory: "/member", Name: "kvactors-run" }) is { } copied && copied.Born != machine.Disk.IdentityOf(RecordPathOf(machine)).Born;
+        && copy.Parts[_parts[0]].Files.FirstOrDefault(static file => file is { Directory: "/member", Name: "kvactors-run" }) is { } copied
+        && copied.Born != machine.Disk.IdentityOf(RecordPathOf(machine)).Born;
 
     private static string RecordPathOf(SimMachine machine) => $"{DataOf(machine)}/member/kvactors-run";
 
@@ -369,7 +374,8 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         _log.Add(string.Create(CultureInfo.InvariantCulture, $"{(machine == 0 ? "" : $"n{machine} ")}{what} at {world.Timeline.Now / 1e7:F3} s"));
     }
 
-    private ulong HeldBy(SimMachine machine) => (machine.Process?.Raft ?? machine.LastRaft) is { } core && world.Checker is { } checker ? checker.HeldBy(core) : 0;
+    private ulong HeldBy(SimMachine machine) =>
+        (machine.Process?.Raft ?? machine.LastRaft) is { } core && world.Checker is { } checker ? checker.HeldBy(core) : 0;
 
     private Copied? CopyOf(SimMachine machine)
     {

@@ -58,7 +58,9 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
         world.Timeline.After(TimeSpan.FromMilliseconds(random.NextInt(500, 8000)), machine.Drive.BeNormal);
     }
 
-    /// <summary>Flips one bit of one file, or makes it unreadable, while its machine is down; only on one machine at a time, so that a majority has good copies.</summary>
+    /// <summary>
+    /// Flips one bit of one file, or makes it unreadable, while its machine is down; only on one machine at a time, so that a majority has good copies.
+    /// </summary>
     public void Rot(SimMachine machine)
     {
         if (world.Members.All.Count(static member => !member.IsLearner) < 3 || _rotten.Exists(rot => rot.Machine != machine))
@@ -68,7 +70,8 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
 
         machine.PowerFail();
         var disk = machine.Disk;
-        var files = disk.Files().Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal) || path.EndsWith(".db", StringComparison.Ordinal)).ToList();
+        var files = disk.Files()
+            .Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal) || path.EndsWith(".db", StringComparison.Ordinal)).ToList();
         // Avoid the end of the log: damage there is treated as a torn write and truncated.
         if (files.Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)).Max(StringComparer.Ordinal) is { } newest)
         {

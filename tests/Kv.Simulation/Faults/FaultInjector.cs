@@ -42,7 +42,8 @@ internal sealed class FaultInjector
 
         if (kinds.HasFlag(FaultKinds.Network))
         {
-            _makers.AddRange([(3, _network.Isolate), (2, _network.CutOneWay), (2, _network.CutLink), (2, _network.Clog), (2, _network.Swizzle), (2, _network.Hide)]);
+            _makers.AddRange(
+                [(3, _network.Isolate), (2, _network.CutOneWay), (2, _network.CutLink), (2, _network.Clog), (2, _network.Swizzle), (2, _network.Hide)]);
         }
 
         if (kinds.HasFlag(FaultKinds.Members))
@@ -78,7 +79,11 @@ internal sealed class FaultInjector
 
         if (kinds.HasFlag(FaultKinds.Accidents))
         {
-            _makers.AddRange([(6, _accidents.Copy), (3, _accidents.Lose), (4, _accidents.GoBack), (2, _accidents.GoBackUnwitnessed), (1, _accidents.GoBackTogether), (1, _accidents.Hang)]);
+            _makers.AddRange(
+                [
+                    (6, _accidents.Copy), (3, _accidents.Lose), (4, _accidents.GoBack), (2, _accidents.GoBackUnwitnessed),
+                    (1, _accidents.GoBackTogether), (1, _accidents.Hang),
+                ]);
         }
     }
 
@@ -267,7 +272,7 @@ internal sealed class FaultInjector
     {
         if (_world.Machines[^1].Original == machine)
         {
-            _world.Machines[^1].DeleteCopy();                  // it could legitimately replace the member now, but the checkers identify a member by its machine
+            _world.Machines[^1].DeleteCopy();   // it could legitimately replace the member now, but the checkers identify a member by its machine
         }
 
         machine.Disk.FailAt = long.MaxValue;

@@ -20,7 +20,8 @@ internal sealed class MemoryFaults(SimWorld world, Action<string, int> count)
     /// <summary>Changes the value if all members are present and equal, and there are enough to outvote one member.</summary>
     public void Change(SimMachine machine)
     {
-        if (world.Used.Count < 3 || world.Used.Count != world.Members.Count || world.Used.Any(each => !each.IsServing || !world.IsMember(each) || each.Differs) || world.Members.All.Any(static member => member.IsLearner)
+        if (world.Used.Count < 3 || world.Used.Count != world.Members.Count || world.Used.Any(each => !each.IsServing || !world.IsMember(each) || each.Differs)
+            || world.Members.All.Any(static member => member.IsLearner)
             || machine.Process?.Node?.PublishedState.Current.Kv is not { } store || store.Get(System.Text.Encoding.UTF8.GetBytes(Key)) is not { } version
             || store.CurrentRevision < version.ModRevision + WatchersAhead)
         {

@@ -18,7 +18,8 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     private MemberSet _members = MemberSet.Empty;
 
     /// <summary>Whether the cluster has exactly the wanted members, all as voters.</summary>
-    public bool IsDone => world.Members.Count == world.Size && world.Machines.Take(world.Size).All(world.IsMember) && world.Members.All.All(static member => !member.IsLearner);
+    public bool IsDone =>
+        world.Members.Count == world.Size && world.Machines.Take(world.Size).All(world.IsMember) && world.Members.All.All(static member => !member.IsLearner);
 
     private int Voters => world.Members.All.Count(static member => !member.IsLearner);
 
@@ -26,7 +27,8 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     public void Scale()
     {
         var size = random.NextInt(1, world.Setup.Plan.MostMembers + 1);
-        if (size == world.Size || (size < world.Size && !IsWell(except: null)) || (size < 3 && world.Machines.Any(static machine => machine.Differs)))       // two members cannot tell whose data is right
+        // Two members cannot tell whose data is right.
+        if (size == world.Size || (size < world.Size && !IsWell(except: null)) || (size < 3 && world.Machines.Any(static machine => machine.Differs)))
         {
             return;
         }
@@ -63,9 +65,11 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
         foreach (var gone in before.All.Where(member => now.Find(member.Id) is null))
         {
             var isReplaced = now.All.Any(member => member.PeerUrls.SequenceEqual(gone.PeerUrls));
-            if (!_surplus.Contains(gone.Id) && !(isReplaced && (_lost.Contains(gone.Id) || world.Machines.Any(machine => machine.Differs && machine.Self == gone.Id))))
+            if (!_surplus.Contains(gone.Id)
+                && !(isReplaced && (_lost.Contains(gone.Id) || world.Machines.Any(machine => machine.Differs && machine.Self == gone.Id))))
             {
-                throw new ViolationException($"member {gone.Id} at {gone.PeerUrls[0]} was {(isReplaced ? "replaced, and its volume is there" : "removed, and was never surplus")}");
+                throw new ViolationException(
+                    $"member {gone.Id} at {gone.PeerUrls[0]} was {(isReplaced ? "replaced, and its volume is there" : "removed, and was never surplus")}");
             }
         }
     }
@@ -77,7 +81,8 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     private bool IsWell(SimMachine? except)
     {
         var serving = world.Machines.Where(machine => machine != except && machine is { IsServing: true, IsPaused: false } && world.IsMember(machine)).ToList();
-        return serving.Count(machine => !machine.Differs && !world.MemberOn(machine)!.IsLearner) * 2 > Voters && (except is not null || serving.Count == world.Members.Count);
+        return serving.Count(machine => !machine.Differs && !world.MemberOn(machine)!.IsLearner) * 2 > Voters
+            && (except is not null || serving.Count == world.Members.Count);
     }
 
     private void ScaleTo(int size)

@@ -388,7 +388,9 @@ internal sealed class SimMachine
             return;
         }
 
-        var disk = HasForgotten ? "and does not say what to do about its disk, which lost something" : "whose disk has not failed, and should have kept what was synced";
+        var disk = HasForgotten
+            ? "and does not say what to do about its disk, which lost something"
+            : "whose disk has not failed, and should have kept what was synced";
         _wrong ??= new ViolationException($"ended by itself: n{Number}, {disk}: {process.Error ?? why}");
     }
 
@@ -409,7 +411,15 @@ internal sealed class SimMachine
                 Inspect = core => process.Raft = core,
                 Transport = new SimPeerTransport(process),
                 Seed = _random.NextULong(),
-                ReadStatefulSet = (_, _) => Task.FromResult(new WantedMembers(World.SizeFor(this)) { Prefix = "n", First = 1, Pods = World.CountsPods ? World.Machines.Count(static machine => machine.Original is null && (machine.Process is not null || machine.IsUsed)) : 0 }),
+                ReadStatefulSet = (_, _) => Task.FromResult(
+                    new WantedMembers(World.SizeFor(this))
+                    {
+                        Prefix = "n",
+                        First = 1,
+                        Pods = World.CountsPods
+                            ? World.Machines.Count(static machine => machine.Original is null && (machine.Process is not null || machine.IsUsed))
+                            : 0,
+                    }),
             });
             process.Node = node;
             Refusal = null;                                    // it has started over on the present disk: the old disk must not be restored now

@@ -121,7 +121,9 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
                 return true;
             }
 
-            from.Machine.World.Links.Send(to.Number, from.Machine.Number, 0, () => from.Queue(() => from.Endpoint?.Tell(new PeerCommand.Refused(receiver.Self, other), ActorRefs.NoSender)));
+            from.Machine.World.Links.Send(
+                to.Number, from.Machine.Number, 0,
+                () => from.Queue(() => from.Endpoint?.Tell(new PeerCommand.Refused(receiver.Self, other), ActorRefs.NoSender)));
             return false;
         }
 

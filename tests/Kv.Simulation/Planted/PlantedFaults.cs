@@ -31,7 +31,9 @@ internal static class PlantedFaults
             Cluster(FaultKinds.Crashes, static world => Journal<CutsSuffix>(world)), 1),
         new("a torn tail is kept", "a journal that replays the last entry with its end missing",
             Cluster(FaultKinds.Crashes, static world => Journal<KeepsTornTail>(world)), 1),
-        new("an earlier term's entry is committed by counting", "a leader whose core is shown is told to commit what a majority holds; new leaders are cut off at once",
+        new(
+            "an earlier term's entry is committed by counting",
+            "a leader whose core is shown is told to commit what a majority holds; new leaders are cut off at once",
             Cluster(FaultKinds.None, CommitsByCounting), 14),
         new("a read index without a quorum", "heartbeats are answered on the leader's own side of every cut",
             Cluster(FaultKinds.Network, static world => world.Rewrite = AnswersHeartbeats), 1),
@@ -56,7 +58,9 @@ internal static class PlantedFaults
         new("a copy of a data directory passes for the disk itself", "a simulated disk that does not tell a file from its copies",
             SimPlan.Accidents with { Plant = static world => Each(world, static machine => machine.Disk.TellsCopies = false) }, 3),
         new("a member is removed that is only slow", "a StatefulSet whose number of pods is that of the machines which do not stand still",
-            Cluster(FaultKinds.Time | FaultKinds.Managed | FaultKinds.Sizes, static world => world.SizeFor = _ => world.Machines.Take(world.Size).Count(static machine => !machine.IsPaused)), 3),
+            Cluster(
+                FaultKinds.Time | FaultKinds.Managed | FaultKinds.Sizes,
+                static world => world.SizeFor = _ => world.Machines.Take(world.Size).Count(static machine => !machine.IsPaused)), 3),
         new("two clusters are founded", "a member without data is told that it is the only one, and hears no answer of the others",
             Cluster(FaultKinds.Managed | FaultKinds.Sizes, FoundsAlone), 1),
         new("reads are checked by remembered permissions", "roots for linearizable reads have the users and roles of an earlier one",
@@ -159,7 +163,13 @@ internal static class PlantedFaults
         if (message is PeerMessage.Consensus { Message: RaftMessage.Heartbeat heartbeat } consensus && from.Endpoint is { } endpoint)
         {
             var forged = new PeerMessage.Consensus(
-                new RaftMessage.HeartbeatReply(heartbeat.ReadPosition) { From = heartbeat.To, To = heartbeat.From, Term = heartbeat.Term, Incarnation = heartbeat.ToIncarnation })
+                new RaftMessage.HeartbeatReply(heartbeat.ReadPosition)
+                {
+                    From = heartbeat.To,
+                    To = heartbeat.From,
+                    Term = heartbeat.Term,
+                    Incarnation = heartbeat.ToIncarnation,
+                })
             {
                 Cluster = consensus.Cluster,
                 Lineage = consensus.Lineage,

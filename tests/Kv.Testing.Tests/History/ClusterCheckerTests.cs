@@ -18,7 +18,8 @@ public sealed class ClusterCheckerTests
     public void Hashes_of_different_revisions_prove_nothing() => Assert.Equal(["member hash"], Rules(Right, Right with { Member = "m2", HashRevision = 2 }));
 
     [Fact]
-    public void A_member_without_an_acknowledged_write_is_found() => Assert.Equal(["member state"], Rules(Right, Right with { Member = "m2", Keys = [Right.Keys[0]] }));
+    public void A_member_without_an_acknowledged_write_is_found() =>
+        Assert.Equal(["member state"], Rules(Right, Right with { Member = "m2", Keys = [Right.Keys[0]] }));
 
     [Fact]
     public void A_member_that_lags_for_ever_is_found() => Assert.Equal(["member state"], Rules(Right with { Revision = 2 }));

@@ -73,7 +73,12 @@ internal sealed class GeneratedHistory
 
         if (one.Done && _random.Next(2) == 0)
         {
-            _operations[one.Index] = _operations[one.Index] with { Answer = one.Answer, Fate = one.Answer is null ? Fate.Failed : Fate.Answered, Return = Now() };
+            _operations[one.Index] = _operations[one.Index] with
+            {
+                Answer = one.Answer,
+                Fate = one.Answer is null ? Fate.Failed : Fate.Answered,
+                Return = Now(),
+            };
             running.RemoveAt(index);
         }
         else if (!one.Done)
@@ -95,7 +100,9 @@ internal sealed class GeneratedHistory
 
         var events = after.Keys.Values.Where(k => k.ModRevision == after.Revision)
             .Select(k => new WatchEvent(false, k, before.Keys.GetValueOrDefault(k.Key)))
-            .Concat(before.Keys.Values.Where(k => !after.Keys.ContainsKey(k.Key)).Select(k => new WatchEvent(true, new KeyRecord(k.Key, "", 0, after.Revision, 0, 0), k)));
+            .Concat(
+                before.Keys.Values.Where(k => !after.Keys.ContainsKey(k.Key))
+                    .Select(k => new WatchEvent(true, new KeyRecord(k.Key, "", 0, after.Revision, 0, 0), k)));
         Watch.Add(new WatchBatch(Now(), after.Revision, [.. events]));
     }
 

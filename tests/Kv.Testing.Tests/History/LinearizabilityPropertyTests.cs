@@ -84,7 +84,9 @@ public sealed class LinearizabilityPropertyTests
             var operations = Enumerable.Range(0, 5).Select(i => Any(random, revisions, i)).ToArray();
             var expected = AnyOrder(new KvModel(operations.Any(static o => o.Answer is { Revision: > 0 })), KvState.Empty, operations);
             var result = LinearizabilityChecker.Check(operations);
-            Assert.True(expected == result.Ok, $"seed {seed}: trying every order says {expected}, the checker {result}\n{string.Join('\n', operations.AsEnumerable())}");
+            Assert.True(
+                expected == result.Ok,
+                $"seed {seed}: trying every order says {expected}, the checker {result}\n{string.Join('\n', operations.AsEnumerable())}");
             verdicts[expected ? 1 : 0]++;
         }
 
@@ -131,9 +133,11 @@ public sealed class LinearizabilityPropertyTests
         {
             foreach (var early in operations)
             {
-                if (early is { Fate: Fate.Answered, Request: KvRequest.Range } && operations[late] is { Fate: Fate.Answered } read && read.Request == early.Request
+                if (early is { Fate: Fate.Answered, Request: KvRequest.Range }
+                    && operations[late] is { Fate: Fate.Answered } read && read.Request == early.Request
                     && early.Answer!.Revision < read.Answer!.Revision
-                    && operations.Any(w => w is { Fate: Fate.Answered, Answer.Changed: true } && w.Answer.Revision > early.Answer.Revision && w.Return.Order < read.Call.Order))
+                    && operations.Any(w =>
+                        w is { Fate: Fate.Answered, Answer.Changed: true } && w.Answer.Revision > early.Answer.Revision && w.Return.Order < read.Call.Order))
                 {
                     return (late, early.Answer);
                 }

@@ -98,7 +98,9 @@ internal sealed class LyingStore(int seed, Lie lie, bool lies)
         if (next.Revision > before.Revision)
         {
             var events = next.Keys.Values.Where(k => k.ModRevision == next.Revision).Select(k => new WatchEvent(false, k, before.Keys.GetValueOrDefault(k.Key)))
-                .Concat(before.Keys.Values.Where(k => !next.Keys.ContainsKey(k.Key)).Select(k => new WatchEvent(true, new KeyRecord(k.Key, "", 0, next.Revision, 0, 0), k)));
+                .Concat(
+                    before.Keys.Values.Where(k => !next.Keys.ContainsKey(k.Key))
+                        .Select(k => new WatchEvent(true, new KeyRecord(k.Key, "", 0, next.Revision, 0, 0), k)));
             var batch = new WatchBatch(Now(), next.Revision, [.. events]);
             if (tell)
             {

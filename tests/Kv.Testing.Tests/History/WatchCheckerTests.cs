@@ -13,7 +13,9 @@ public sealed class WatchCheckerTests
     {
         var story = new Story();
         story.Put(0, 1, "a", "1", 2);
-        story.Known(2, 3, new KvRequest.Txn([], [new KvRequest.Put("a", "2"), new KvRequest.Put("b", "2")], []), new KvAnswer.Txn(true, [new KvAnswer.Put(), new KvAnswer.Put()]), 3);
+        story.Known(
+            2, 3, new KvRequest.Txn([], [new KvRequest.Put("a", "2"), new KvRequest.Put("b", "2")], []),
+            new KvAnswer.Txn(true, [new KvAnswer.Put(), new KvAnswer.Put()]), 3);
         story.Known(4, 5, new KvRequest.Delete("a"), new KvAnswer.Delete(1, []), 4);
         story.Put(6, 7, "a", "3", 5);
         _writes = WriteOrder.From(story.Check().Order);
@@ -58,7 +60,8 @@ public sealed class WatchCheckerTests
     public void An_event_above_its_header_is_found() => Assert.Contains("watch header", Rules(Check(Right.SetItem(0, Right[0] with { HeaderRevision = 1 }))));
 
     [Fact]
-    public void A_wrong_value_is_found() => Assert.Contains("watch truth", Rules(Check(Right.SetItem(3, Batch(5, new WatchEvent(false, Key("a", "4", 5, 5, 1), null))))));
+    public void A_wrong_value_is_found() =>
+        Assert.Contains("watch truth", Rules(Check(Right.SetItem(3, Batch(5, new WatchEvent(false, Key("a", "4", 5, 5, 1), null))))));
 
     [Fact]
     public void A_false_creation_is_found() =>
@@ -72,7 +75,8 @@ public sealed class WatchCheckerTests
         Assert.Contains("watch previous", Rules(Check(Right.SetItem(2, Batch(4, DeleteA(4) with { Previous = Key("a", "1", 2, 2, 1) })))));
 
     [Fact]
-    public void A_missing_previous_state_is_found() => Assert.Contains("watch previous", Rules(Check(Right.SetItem(2, Batch(4, DeleteA(4) with { Previous = null })))));
+    public void A_missing_previous_state_is_found() =>
+        Assert.Contains("watch previous", Rules(Check(Right.SetItem(2, Batch(4, DeleteA(4) with { Previous = null })))));
 
     /// <summary>Chaos seed 253177: a watch resumed at exactly the compacted revision.</summary>
     [Theory]

@@ -36,7 +36,8 @@ public sealed class MessageTests
         var message = new Message(new byte[32]);
         message.Number(2, number);
         Assert.Equal(number, LeaseGrantRequest.Parser.ParseFrom(message.Written).ID);
-        Assert.Equal(number, ProtoFields.FindNumber(new LeaseKeepAliveResponse { Header = new ResponseHeader { MemberId = 5 }, TTL = number }.ToByteArray(), 3));
+        Assert.Equal(
+            number, ProtoFields.FindNumber(new LeaseKeepAliveResponse { Header = new ResponseHeader { MemberId = 5 }, TTL = number }.ToByteArray(), 3));
     }
 
     [Fact]

@@ -12,8 +12,10 @@ public static class ClusterChecker
     /// <summary>Checks that each acknowledged write matches the changes of its revision.</summary>
     public static IReadOnlyList<Violation> AcknowledgedWrites(IReadOnlyList<Operation> history, WriteOrder writes) =>
     [
-        .. history.Where(o => o is { Fate: Fate.Answered, Answer: { Changed: true, Revision: > 0 } answer } && !writes.At(answer.Revision).Any(c => ReferenceEquals(c.By, o)))
-            .Take(5).Select(o => new Violation("acknowledged write lost", $"{o}\n  but revision {o.Answer!.Revision} did {string.Join(", ", writes.At(o.Answer.Revision))}")),
+        .. history.Where(o =>
+            o is { Fate: Fate.Answered, Answer: { Changed: true, Revision: > 0 } answer } && !writes.At(answer.Revision).Any(c => ReferenceEquals(c.By, o)))
+            .Take(5).Select(o =>
+                new Violation("acknowledged write lost", $"{o}\n  but revision {o.Answer!.Revision} did {string.Join(", ", writes.At(o.Answer.Revision))}")),
     ];
 
     /// <summary>Checks that each member has the final state of the write order, and that all members have the same hash.</summary>
@@ -40,7 +42,9 @@ public static class ClusterChecker
         {
             if (same.Select(static m => m.Hash).Distinct().Count() > 1)
             {
-                found.Add(new Violation("member hash", $"at revision {same.Key.HashRevision}: {string.Join(", ", same.Select(static m => $"{m.Member} {m.Hash:x8}"))}"));
+                found.Add(
+                    new Violation(
+                        "member hash", $"at revision {same.Key.HashRevision}: {string.Join(", ", same.Select(static m => $"{m.Member} {m.Hash:x8}"))}"));
             }
         }
 

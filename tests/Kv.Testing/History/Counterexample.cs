@@ -9,10 +9,12 @@ internal static class Counterexample
     private const int Lines = 8;
 
     public static string Text(
-        KvModel model, RevisionHints hints, KvState initial, IReadOnlyList<Operation> order, KvState state, IReadOnlyList<Operation> open, IReadOnlyList<Operation> unknown)
+        KvModel model, RevisionHints hints, KvState initial, IReadOnlyList<Operation> order, KvState state,
+        IReadOnlyList<Operation> open, IReadOnlyList<Operation> unknown)
     {
         var text = new StringBuilder();
-        text.AppendLine(CultureInfo.InvariantCulture, $"{order.Count} operations fit; then the store is at revision {state.Revision} and nothing can come next.");
+        text.AppendLine(
+            CultureInfo.InvariantCulture, $"{order.Count} operations fit; then the store is at revision {state.Revision} and nothing can come next.");
         Section(text, "last operations that fit", [.. order.TakeLast(Lines).Select(static o => o.ToString())], order.Count);
         Section(text, "one of these must come next", [.. open.Take(Lines).Select(o => $"{o}\n      but {WhyNot(model, hints, state, o)}")], open.Count);
         foreach (var late in open.Where(o => o.Answer!.Revision > 0 && o.Answer.Revision < state.Revision + (o.Answer.Changed ? 1 : 0)).Take(1))

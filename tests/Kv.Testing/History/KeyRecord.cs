@@ -5,5 +5,6 @@ public sealed record KeyRecord(string Key, string Value, long CreateRevision, lo
 {
     /// <inheritdoc/>
     public override string ToString() =>
-        $"{Key}={Value}" + (ModRevision == 0 ? "" : $" (mod {ModRevision}, create {CreateRevision}, version {Version}{(Lease == 0 ? "" : $", lease {Lease:x}")})");
+        $"{Key}={Value}"
+            + (ModRevision == 0 ? "" : $" (mod {ModRevision}, create {CreateRevision}, version {Version}{(Lease == 0 ? "" : $", lease {Lease:x}")})");
 }

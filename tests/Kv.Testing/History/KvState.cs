@@ -36,7 +36,8 @@ public sealed class KvState
     public UInt128 Fingerprint => _content ^ Fingerprints.Of(Revision, 0x5e);
 
     /// <summary>A store with these keys at that revision.</summary>
-    public static KvState At(long revision, IEnumerable<KeyRecord> keys) => keys.Aggregate(Empty.WithRevision(revision), static (state, key) => state.With(key));
+    public static KvState At(long revision, IEnumerable<KeyRecord> keys) =>
+        keys.Aggregate(Empty.WithRevision(revision), static (state, key) => state.With(key));
 
     /// <summary>Live keys of a range, in order.</summary>
     public IEnumerable<KeyRecord> In(string start, string? end)

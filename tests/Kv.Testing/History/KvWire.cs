@@ -21,7 +21,8 @@ public static class KvWire
     public static PutRequest ToMessage(KvRequest.Put put) => new() { Key = Bytes(put.Key), Value = Bytes(put.Value), Lease = put.Lease, PrevKv = put.PrevKv };
 
     /// <summary>A delete as a message.</summary>
-    public static DeleteRangeRequest ToMessage(KvRequest.Delete delete) => new() { Key = Bytes(delete.Key), RangeEnd = Bytes(delete.End), PrevKv = delete.PrevKv };
+    public static DeleteRangeRequest ToMessage(KvRequest.Delete delete) =>
+        new() { Key = Bytes(delete.Key), RangeEnd = Bytes(delete.End), PrevKv = delete.PrevKv };
 
     /// <summary>A transaction as a message.</summary>
     public static TxnRequest ToMessage(KvRequest.Txn txn)
@@ -34,16 +35,20 @@ public static class KvWire
     }
 
     /// <summary>A range's answer.</summary>
-    public static KvAnswer.Range From(RangeResponse response) => new([.. response.Kvs.Select(From)], response.Count, response.More) { Revision = response.Header?.Revision ?? 0 };
+    public static KvAnswer.Range From(RangeResponse response) =>
+        new([.. response.Kvs.Select(From)], response.Count, response.More) { Revision = response.Header?.Revision ?? 0 };
 
     /// <summary>A put's answer.</summary>
-    public static KvAnswer.Put From(PutResponse response) => new(response.PrevKv is null ? null : From(response.PrevKv)) { Revision = response.Header?.Revision ?? 0 };
+    public static KvAnswer.Put From(PutResponse response) =>
+        new(response.PrevKv is null ? null : From(response.PrevKv)) { Revision = response.Header?.Revision ?? 0 };
 
     /// <summary>A delete's answer.</summary>
-    public static KvAnswer.Delete From(DeleteRangeResponse response) => new(response.Deleted, [.. response.PrevKvs.Select(From)]) { Revision = response.Header?.Revision ?? 0 };
+    public static KvAnswer.Delete From(DeleteRangeResponse response) =>
+        new(response.Deleted, [.. response.PrevKvs.Select(From)]) { Revision = response.Header?.Revision ?? 0 };
 
     /// <summary>A transaction's answer.</summary>
-    public static KvAnswer.Txn From(TxnResponse response) => new(response.Succeeded, [.. response.Responses.Select(From)]) { Revision = response.Header?.Revision ?? 0 };
+    public static KvAnswer.Txn From(TxnResponse response) =>
+        new(response.Succeeded, [.. response.Responses.Select(From)]) { Revision = response.Header?.Revision ?? 0 };
 
     /// <summary>A key's state.</summary>
     public static KeyRecord From(KeyValue kv) => new(Text(kv.Key), Text(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease);

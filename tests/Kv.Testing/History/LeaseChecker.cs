@@ -15,7 +15,8 @@ public static class LeaseChecker
         LeaseLog lease, IReadOnlyList<Operation> history, WriteOrder writes, RevisionClock clock, Moment? endedBy = null, TimeSpan grace = default)
     {
         var found = new List<Violation>();
-        var revokes = history.Where(o => o.Request is KvRequest.Revoke { Expired: false } revoke && revoke.Lease == lease.Id && o.Fate != Fate.Failed).ToArray();
+        var revokes = history.Where(o =>
+            o.Request is KvRequest.Revoke { Expired: false } revoke && revoke.Lease == lease.Id && o.Fate != Fate.Failed).ToArray();
         var firstRevoke = revokes.Select(static o => o.Call.Order).DefaultIfEmpty(long.MaxValue).Min();
         var (end, how) = EarliestEnd(lease, revokes, writes, clock);
 
@@ -24,7 +25,10 @@ public static class LeaseChecker
             // A successful keep-alive proves that the lease was alive after the call began, so the holder may rely on a full TTL from then.
             if (end.At < call.Call.At + call.Ttl && firstRevoke > end.Order)
             {
-                found.Add(new Violation("lease early", $"lease {lease.Id:x} was gone at {end}, {how}, but {call} promised it until {(call.Call.At + call.Ttl).TotalSeconds:F3}s"));
+                found.Add(
+                    new Violation(
+                        "lease early",
+                        $"lease {lease.Id:x} was gone at {end}, {how}, but {call} promised it until {(call.Call.At + call.Ttl).TotalSeconds:F3}s"));
                 break;
             }
         }
@@ -34,7 +38,8 @@ public static class LeaseChecker
             found.Add(new Violation("lease revived", $"lease {lease.Id:x} was gone at {end}, {how}, but later: {revived}"));
         }
 
-        if (endedBy is { } over && lease.Calls.Max(static c => c.Answer == LeaseAnswer.Alive || c.Return == Moment.Never ? c.Call.At + c.Ttl : TimeSpan.Zero) is var last
+        if (endedBy is { } over
+            && lease.Calls.Max(static c => c.Answer == LeaseAnswer.Alive || c.Return == Moment.Never ? c.Call.At + c.Ttl : TimeSpan.Zero) is var last
             && last + grace < over.At && writes.Final.Keys.Values.FirstOrDefault(k => k.Lease == lease.Id) is { } left)
         {
             found.Add(new Violation("lease late", $"lease {lease.Id:x} was last alive until {last.TotalSeconds:F3}s, but at {over} it still holds {left}"));

@@ -1,6 +1,8 @@
 namespace Kv.Testing.History;
 
-/// <summary>A point in a run as its clients saw it: <paramref name="Order"/> counts all calls and returns, <paramref name="At"/> is the client's clock.</summary>
+/// <summary>
+/// A point in a run as its clients saw it: <paramref name="Order"/> counts all calls and returns, <paramref name="At"/> is the client's clock.
+/// </summary>
 /// <remarks>Order decides which event came first; the clock is used for leases and messages. Both are monotonic.</remarks>
 public readonly record struct Moment(long Order, TimeSpan At)
 {

@@ -15,7 +15,6 @@ public enum Fate
 
 /// <summary>One request in a client's history.</summary>
 /// <param name="Client">The client, for messages only.</param>
-/// <param name="Request">The request.</param>
 /// <param name="Answer">The answer, if the outcome is <see cref="Fate.Answered"/>.</param>
 /// <param name="Fate">The outcome as the client knows it.</param>
 /// <param name="Call">Just before it was sent.</param>

@@ -19,7 +19,8 @@ public static class PastReadChecker
         }
 
         FromTheFuture(reads, writes, found);
-        foreach (var connection in reads.Where(static o => o.Request is KvRequest.Range { Serializable: true, Revision: 0 }).GroupBy(static o => o.Connection, StringComparer.Ordinal))
+        foreach (var connection in reads.Where(static o => o.Request is KvRequest.Range { Serializable: true, Revision: 0 })
+            .GroupBy(static o => o.Connection, StringComparer.Ordinal))
         {
             GoingBack([.. connection.OrderBy(static o => o.Return.Order)], found);
         }

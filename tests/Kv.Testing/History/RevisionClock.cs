@@ -13,7 +13,8 @@ public sealed class RevisionClock
     {
         var evidence = operations.Where(static o => o is { Fate: Fate.Answered, Answer.Revision: > 0 })
             .Select(static o => (o.Answer!.Revision, At: o.Return, By: o.Client))
-            .Concat(watches.SelectMany(static w => w.Sessions.SelectMany(static s => s.Batches), static (w, b) => (Revision: b.HeaderRevision, b.At, By: w.Name)))
+            .Concat(
+                watches.SelectMany(static w => w.Sessions.SelectMany(static s => s.Batches), static (w, b) => (Revision: b.HeaderRevision, b.At, By: w.Name)))
             .OrderBy(static e => e.Revision).ToArray();
         var (revisions, earliest) = (new long[evidence.Length], new (Moment, string)[evidence.Length]);
         var best = (At: Moment.Never, By: "nobody");

@@ -48,12 +48,14 @@ public sealed record RunHistory
     {
         Operation[] history = [.. Operations, .. Leases.Select(static l => l.Expiry())];
         var result = CheckAll(history);
-        return result.Violations.Any(static violation => violation.Rule == ClusterChecker.StateRule) && CheckAll(history, LastRead(history, Members[0])) is { Ok: true } better ? better : result;
+        return result.Violations.Any(static violation => violation.Rule == ClusterChecker.StateRule)
+            && CheckAll(history, LastRead(history, Members[0])) is { Ok: true } better ? better : result;
     }
 
     private static Operation LastRead(Operation[] history, MemberState member)
     {
-        var last = history.SelectMany(static one => (Moment[])[one.Call, one.Return]).Where(static moment => moment != Moment.Never).DefaultIfEmpty().MaxBy(static moment => moment.Order);
+        var last = history.SelectMany(static one => (Moment[])[one.Call, one.Return]).Where(static moment => moment != Moment.Never)
+            .DefaultIfEmpty().MaxBy(static moment => moment.Order);
         return new Operation(
             member.Member, new KvRequest.Range("\0", "\0"), new KvAnswer.Range(member.Keys, member.Keys.Count) { Revision = member.Revision }, Fate.Answered,
             last with { Order = last.Order + 1 }, last with { Order = last.Order + 2 });
@@ -66,7 +68,8 @@ public sealed record RunHistory
         var checkedOrder = LinearizabilityChecker.Check(lastRead is null ? history : [.. history, lastRead], Watches, Initial, MaxSteps);
         if (!checkedOrder.Ok)
         {
-            return new CheckResult(checkedOrder, null, [new Violation(checkedOrder.Verdict == Verdict.Undecided ? "undecided" : "not linearizable", checkedOrder.Explanation)]);
+            return new CheckResult(
+                checkedOrder, null, [new Violation(checkedOrder.Verdict == Verdict.Undecided ? "undecided" : "not linearizable", checkedOrder.Explanation)]);
         }
 
         var writes = WriteOrder.From(checkedOrder.Order, Initial);

@@ -36,7 +36,9 @@ public static class WatchChecker
         var next = watch.Sessions.Count == 0 ? 1 : Math.Max(reached + 1, watch.Next);
         if (mustReach > 0 && writes.Between(next, mustReach, watch.Key, watch.End).FirstOrDefault() is { } missing)
         {
-            found.Add(new Violation("watch complete", $"{watch.Name} was never told of {missing}; it had everything up to {next - 1} and the history ends at {mustReach}"));
+            found.Add(
+                new Violation(
+                    "watch complete", $"{watch.Name} was never told of {missing}; it had everything up to {next - 1} and the history ends at {mustReach}"));
         }
 
         return found;
@@ -50,7 +52,8 @@ public static class WatchChecker
         {
             if (batch.Events.Count == 0)
             {
-                Complete(watch, session, writes, sent + 1, batch.HeaderRevision, $"the progress notice of revision {batch.HeaderRevision} at {batch.At}", found);
+                Complete(
+                    watch, session, writes, sent + 1, batch.HeaderRevision, $"the progress notice of revision {batch.HeaderRevision} at {batch.At}", found);
                 sent = Math.Max(sent, batch.HeaderRevision);
             }
 
@@ -69,7 +72,9 @@ public static class WatchChecker
                 }
                 else if (revision <= sent && !(split && revision == sent))
                 {
-                    found.Add(new Violation(revision == sent ? "watch atomic or unique" : "watch ordered", $"{place}: {group[0]} after revision {sent} was sent already"));
+                    found.Add(
+                        new Violation(
+                            revision == sent ? "watch atomic or unique" : "watch ordered", $"{place}: {group[0]} after revision {sent} was sent already"));
                 }
                 else
                 {

@@ -10,7 +10,6 @@ public sealed record WatchEvent(bool IsDelete, KeyRecord Now, KeyRecord? Previou
 /// <summary>One response on a watch: events, or a progress notification when there are none.</summary>
 /// <param name="At">When it reached the client.</param>
 /// <param name="HeaderRevision">The header's revision.</param>
-/// <param name="Events">The events.</param>
 /// <param name="Fragment">Whether more events of the same revision follow in the next response.</param>
 public sealed record WatchBatch(Moment At, long HeaderRevision, IReadOnlyList<WatchEvent> Events, bool Fragment = false);
 

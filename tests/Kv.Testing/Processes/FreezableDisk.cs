@@ -39,8 +39,11 @@ public sealed class FreezableDisk : IAsyncDisposable
     /// <summary>Creates the file system and mounts it on a new folder. The backing file is next to that folder.</summary>
     public static async Task<FreezableDisk> MountAsync(string folder, int megabytes)
     {
-        var made = await Command.RunAsync("sh", ["-c", $"mkdir \"$0\" && truncate -s {megabytes}M \"$0.image\" && mkfs.ext4 -q \"$0.image\" && mount -o loop \"$0.image\" \"$0\"", folder]);
-        return made.ExitCode == 0 ? new FreezableDisk(folder) : throw new InvalidOperationException($"no disk could be mounted at {folder}: {made.Error.Trim()}");
+        var made = await Command.RunAsync(
+            "sh", ["-c", $"mkdir \"$0\" && truncate -s {megabytes}M \"$0.image\" && mkfs.ext4 -q \"$0.image\" && mount -o loop \"$0.image\" \"$0\"", folder]);
+        return made.ExitCode == 0
+            ? new FreezableDisk(folder)
+            : throw new InvalidOperationException($"no disk could be mounted at {folder}: {made.Error.Trim()}");
     }
 
     /// <summary>Freezes the file system, so that writes block.</summary>

@@ -33,7 +33,8 @@ public sealed class KubeApiServer : IAsyncDisposable
             """);
         Flags =
         [
-            "--bind-address=127.0.0.1", $"--secure-port={Url.Port}", "--advertise-address=192.0.2.1", $"--tls-cert-file={cert}", $"--tls-private-key-file={key}",
+            "--bind-address=127.0.0.1", $"--secure-port={Url.Port}", "--advertise-address=192.0.2.1",
+            $"--tls-cert-file={cert}", $"--tls-private-key-file={key}",
             $"--token-auth-file={In("tokens.csv")}", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16",
             "--service-account-issuer=https://kubernetes.default.svc", $"--service-account-key-file={cert}", $"--service-account-signing-key-file={key}",
         ];

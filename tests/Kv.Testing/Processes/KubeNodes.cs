@@ -56,7 +56,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
     {
         lock (_gate)
         {
-            return _pods.Values.Where(pod => pod.Space == space && pod.IsReady && !pod.IsStopping).ToDictionary(static pod => pod.Name, static pod => pod.Address);
+            return _pods.Values.Where(pod => pod.Space == space && pod.IsReady && !pod.IsStopping)
+                .ToDictionary(static pod => pod.Name, static pod => pod.Address);
         }
     }
 
@@ -102,7 +103,10 @@ public sealed partial class KubeNodes : IAsyncDisposable
             """);
         for (var i = 1; i <= count; i++)
         {
-            var node = new JsonObject { ["metadata"] = new JsonObject { ["name"] = $"node-{i}", ["labels"] = new JsonObject { ["kubernetes.io/hostname"] = $"node-{i}" } } };
+            var node = new JsonObject
+            {
+                ["metadata"] = new JsonObject { ["name"] = $"node-{i}", ["labels"] = new JsonObject { ["kubernetes.io/hostname"] = $"node-{i}" } },
+            };
             var (status, answer) = await kube.SendAsync(HttpMethod.Post, "/api/v1/nodes", node);
             if (status != 201)
             {
@@ -138,7 +142,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
             {
                 var (_, pods) = await _kube.SendAsync(HttpMethod.Get, "/api/v1/pods");
                 var (_, nodes) = await _kube.SendAsync(HttpMethod.Get, "/api/v1/nodes");
-                var free = nodes["items"]!.AsArray().Where(static node => (bool?)node!["spec"]!["unschedulable"] != true).Select(static node => (string)node!["metadata"]!["name"]!).ToList();
+                var free = nodes["items"]!.AsArray().Where(static node => (bool?)node!["spec"]!["unschedulable"] != true)
+                    .Select(static node => (string)node!["metadata"]!["name"]!).ToList();
                 var taken = pods["items"]!.AsArray().Select(static pod => (string?)pod!["spec"]!["nodeName"]).ToHashSet();
                 foreach (var pod in pods["items"]!.AsArray())
                 {
@@ -168,7 +173,9 @@ public sealed partial class KubeNodes : IAsyncDisposable
             if (node is not null)
             {
                 taken.Add(node);
-                await _kube.SendAsync(HttpMethod.Post, $"{path}/binding", JsonNode.Parse($$"""{ "metadata": { "name": "{{name}}" }, "target": { "kind": "Node", "name": "{{node}}" } }"""));
+                await _kube.SendAsync(
+                    HttpMethod.Post, $"{path}/binding",
+                    JsonNode.Parse($$"""{ "metadata": { "name": "{{name}}" }, "target": { "kind": "Node", "name": "{{node}}" } }"""));
             }
         }
         else if (pod is null)
@@ -295,16 +302,20 @@ public sealed partial class KubeNodes : IAsyncDisposable
     private async Task StartAsync(Pod pod)
     {
         var variables = await VariablesAsync(pod);
-        string Expand(string text) => Variable.Replace(text, found => variables.GetValueOrDefault(found.Groups[1].Value, found.Value)).Replace("0.0.0.0", pod.Address, StringComparison.Ordinal);
+        string Expand(string text) =>
+            Variable.Replace(text, found => variables.GetValueOrDefault(found.Groups[1].Value, found.Value))
+                .Replace("0.0.0.0", pod.Address, StringComparison.Ordinal);
         var command = pod.Container["command"]!.AsArray().Select(part => Expand((string)part!)).ToList();
         var security = pod.Spec["securityContext"]!;
         List<string> place =
         [
-            "--die-with-parent", "--cap-drop", "ALL", "--unshare-user", "--unshare-pid", "--as-pid-1", "--uid", $"{security["runAsUser"]}", "--gid", $"{security["runAsGroup"]}", "--clearenv",
+            "--die-with-parent", "--cap-drop", "ALL", "--unshare-user", "--unshare-pid", "--as-pid-1", "--uid",
+            $"{security["runAsUser"]}", "--gid", $"{security["runAsGroup"]}", "--clearenv",
             "--setenv", "PATH", "/usr/local/bin:/usr/bin:/bin", "--setenv", "DOTNET_EnableDiagnostics", "0",
             "--setenv", "DOTNET_TC_CallCountThreshold", "1000",          // as in tests/hang.runsettings
             "--setenv", "KUBERNETES_SERVICE_HOST", _kube.Url.Host, "--setenv", "KUBERNETES_SERVICE_PORT", _kube.Url.Port.ToString(CultureInfo.InvariantCulture),
-            "--ro-bind", "/usr", "/usr", "--symlink", "usr/bin", "/bin", "--symlink", "usr/lib", "/lib", "--symlink", "usr/lib64", "/lib64", "--ro-bind", "/etc/ssl", "/etc/ssl",
+            "--ro-bind", "/usr", "/usr", "--symlink", "usr/bin", "/bin", "--symlink", "usr/lib", "/lib",
+            "--symlink", "usr/lib64", "/lib64", "--ro-bind", "/etc/ssl", "/etc/ssl",
             "--proc", "/proc", "--dev", "/dev", "--dir", "/tmp", "--ro-bind", Path.Combine(_folder, "hosts"), "/etc/hosts",
         ];
         foreach (var folder in _folders)
@@ -326,7 +337,10 @@ public sealed partial class KubeNodes : IAsyncDisposable
         place.AddRange(["--remount-ro", "/"]);
         // For kubectl exec: all pods share localhost here.
         var local = $"{pod.Name}.{pod.Spec["subdomain"]}.{pod.Space}.svc";
-        WriteScript($"exec-{pod.Name}", $"exec bwrap {string.Join(' ', place.Select(part => Quote(part.Replace("localhost", local, StringComparison.Ordinal))))} \\\n  --setenv ETCDCTL_ENDPOINTS {variables["SCHEME"]}://{local}:2379 --setenv ETCDCTL_API 3 \"$@\"");
+        WriteScript(
+            $"exec-{pod.Name}",
+            $"exec bwrap {string.Join(' ', place.Select(part => Quote(part.Replace("localhost", local, StringComparison.Ordinal))))} \\\n  "
+                + $"--setenv ETCDCTL_ENDPOINTS {variables["SCHEME"]}://{local}:2379 --setenv ETCDCTL_API 3 \"$@\"");
         pod.Process = await LaunchAsync([.. place, .. _programs.GetValueOrDefault(command[0]) ?? [command[0]], .. command[1..]], line =>
         {
             lock (_gate)
@@ -392,7 +406,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
         var id = (string)volume["name"]!;
         if (volume["persistentVolumeClaim"] is { } claim)
         {
-            id = (string)(await _kube.SendAsync(HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/persistentvolumeclaims/{claim["claimName"]}")).Answer["metadata"]!["uid"]!;
+            id = (string)(await _kube.SendAsync(
+                HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/persistentvolumeclaims/{claim["claimName"]}")).Answer["metadata"]!["uid"]!;
         }
 
         var folder = Path.Combine(_folder, "volumes", pod.Space, id);
@@ -402,7 +417,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
             await WriteServiceAccountAsync(pod, folder);
         }
 
-        if (volume["secret"] is { } secret && await _kube.SendAsync(HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/secrets/{secret["secretName"]}") is (200, var found))
+        if (volume["secret"] is { } secret
+            && await _kube.SendAsync(HttpMethod.Get, $"/api/v1/namespaces/{pod.Space}/secrets/{secret["secretName"]}") is (200, var found))
         {
             foreach (var (name, value) in found["data"]!.AsObject())
             {

@@ -25,7 +25,8 @@ public sealed class PrometheusServer : IAsyncDisposable
                 static_configs: [{ targets: [{{string.Join(", ", targets.Select(static target => $"\"{target}\""))}}] }]
             """);
         _process = BackgroundProcess.Start(
-            "prometheus", [$"--config.file={_folder}/prometheus.yaml", $"--storage.tsdb.path={_folder}/data", $"--web.listen-address={endpoint}"], _log.Enqueue);
+            "prometheus", [$"--config.file={_folder}/prometheus.yaml", $"--storage.tsdb.path={_folder}/data", $"--web.listen-address={endpoint}"],
+            _log.Enqueue);
     }
 
     /// <summary>Starts Prometheus and waits until it responds.</summary>
@@ -50,7 +51,10 @@ public sealed class PrometheusServer : IAsyncDisposable
     }
 
     /// <summary>Waits until a query finds series.</summary>
-    public Task FindsAsync(string query) => UntilAsync($"a series for {query}", async server => (await server.AskAsync($"/api/v1/query?query={Uri.EscapeDataString(query)}"))["result"]!.AsArray().Count > 0);
+    public Task FindsAsync(string query) =>
+        UntilAsync(
+            $"a series for {query}",
+            async server => (await server.AskAsync($"/api/v1/query?query={Uri.EscapeDataString(query)}"))["result"]!.AsArray().Count > 0);
 
     /// <summary>Waits until each of these alerts has fired, now or before.</summary>
     public Task FiredAsync(params IEnumerable<string> alerts)

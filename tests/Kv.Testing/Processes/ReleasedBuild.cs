@@ -35,7 +35,8 @@ public static class ReleasedBuild
         if ((await Command.RunAsync("git", ["-C", repository, "cat-file", "-e", $"{commit}^{{commit}}"])) is { ExitCode: not 0 } missing)
         {
             throw new InvalidOperationException(
-                $"the released commit {commit[..8]} is not in this clone, whose history is incomplete (git fetch --unshallow brings the rest); {Variable} can name a build of it instead. git says: {missing.Error.Trim()}");
+                $"the released commit {commit[..8]} is not in this clone, whose history is incomplete (git fetch --unshallow brings the rest); "
+                    + $"{Variable} can name a build of it instead. git says: {missing.Error.Trim()}");
         }
 
         var half = $"{built}.{Environment.ProcessId}";

@@ -50,7 +50,10 @@ public sealed class SmallDisk : IAsyncDisposable
     public static async Task<SmallDisk> MountAsync(string folder, int megabytes)
     {
         var keeper = Command.Start("unshare",
-            ["--map-root-user", "--mount", "sh", "-c", $"mount -t tmpfs -o size={megabytes.ToString(CultureInfo.InvariantCulture)}m tmpfs \"$0\" && echo mounted && exec cat", folder]);
+            [
+                "--map-root-user", "--mount", "sh", "-c",
+                $"mount -t tmpfs -o size={megabytes.ToString(CultureInfo.InvariantCulture)}m tmpfs \"$0\" && echo mounted && exec cat", folder,
+            ]);
         if (await keeper.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30)) != "mounted")
         {
             throw new InvalidOperationException($"no disk was mounted at {folder}: {await keeper.StandardError.ReadToEndAsync()}");

@@ -66,9 +66,11 @@ public static class ThrowawayMachine
 
             await File.WriteAllTextAsync(Path.Combine(folder, "script"), commands);
             var started = await Command.RunAsync(
-                "unshare", ["--mount", "--pid", "--net", "--ipc", "--uts", "--cgroup", "--fork", "--kill-child", "bash", "-e", "-c", Boot, "boot", folder], limit: TimeSpan.FromMinutes(2));
+                "unshare", ["--mount", "--pid", "--net", "--ipc", "--uts", "--cgroup", "--fork", "--kill-child", "bash", "-e", "-c", Boot, "boot", folder],
+                limit: TimeSpan.FromMinutes(2));
             return File.Exists(Path.Combine(folder, "code"))
-                ? new CommandResult(int.Parse(await ReadAsync("code"), System.Globalization.CultureInfo.InvariantCulture), await ReadAsync("output"), await ReadAsync("error"))
+                ? new CommandResult(
+                    int.Parse(await ReadAsync("code"), System.Globalization.CultureInfo.InvariantCulture), await ReadAsync("output"), await ReadAsync("error"))
                 : throw new InvalidOperationException($"no machine could be started: {started.Error.Trim()}");
         }
         finally

@@ -39,7 +39,9 @@ public sealed class RaftInvariants(ulong origin = 0)
             _seen.Add(node.Id, seen = new Seen());
         }
 
-        Assert(HasLostEnd || node.Contradictions == seen.Contradictions, $"{node.Id} was told what cannot be true, {node.Contradictions - seen.Contradictions} times");
+        Assert(
+            HasLostEnd || node.Contradictions == seen.Contradictions,
+            $"{node.Id} was told what cannot be true, {node.Contradictions - seen.Contradictions} times");
         seen.Contradictions = node.Contradictions;
         CheckMarks(node, seen);
         CheckLog(node, seen);
@@ -214,7 +216,8 @@ public sealed class RaftInvariants(ulong origin = 0)
                 continue;
             }
 
-            Assert(node.Log.Matches(index, entry.Term), $"leader completeness: {node.Id}, leader of term {node.Term}, lacks {entry} committed in term {inTerm}");
+            Assert(
+                node.Log.Matches(index, entry.Term), $"leader completeness: {node.Id}, leader of term {node.Term}, lacks {entry} committed in term {inTerm}");
         }
     }
 

@@ -148,7 +148,8 @@ public sealed partial class RaftSimulation
 
     /// <summary>One line for each node.</summary>
     public string Describe() => string.Join('\n', _nodes.Values.Select(n => n.Core is { } core
-        ? $"  {n.Id}: {core.Role} term {core.Term} vote {core.Vote} leader {core.Leader} log {core.Log.FirstIndex}..{core.Log.LastIndex} commit {core.Log.Committed} applied {core.Log.Applied} {core.ConfState} [{string.Join("; ", core.Status().Progress)}]"
+        ? $"  {n.Id}: {core.Role} term {core.Term} vote {core.Vote} leader {core.Leader} log {core.Log.FirstIndex}..{core.Log.LastIndex} "
+            + $"commit {core.Log.Committed} applied {core.Log.Applied} {core.ConfState} [{string.Join("; ", core.Status().Progress)}]"
         : $"  {n.Id}: down"));
 
     private bool IsConverged()

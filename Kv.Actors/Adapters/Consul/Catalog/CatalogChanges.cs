@@ -31,7 +31,8 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now)
     /// <param name="states">Initial results by check id.</param>
     /// <param name="node">A node to register in the same transaction.</param>
     public TxnRequest? Register(
-        ServiceRecord service, IReadOnlyDictionary<string, LeaseId> leases, bool replacesChecks = false, IReadOnlyDictionary<string, CheckState>? states = null, NodeRecord? node = null)
+        ServiceRecord service, IReadOnlyDictionary<string, LeaseId> leases, bool replacesChecks = false,
+        IReadOnlyDictionary<string, CheckState>? states = null, NodeRecord? node = null)
     {
         var txn = new CatalogTxn(catalog);
         if (node is not null)
@@ -127,7 +128,8 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now)
     {
         var txn = new CatalogTxn(catalog);
         var (service, key) = (instance.Record, CatalogKeys.Published(instance.Record.Name, instance.Record.Node, instance.Record.Id));
-        if (catalog.Place([instance]).FirstOrDefault() is { Status: CheckDefinition.Passing or CheckDefinition.Warning } placed && AddressOf(placed) is { } address)
+        if (catalog.Place([instance]).FirstOrDefault() is { Status: CheckDefinition.Passing or CheckDefinition.Warning } placed
+            && AddressOf(placed) is { } address)
         {
             txn.Rely(instance.Key);
             txn.Put(key, address);
@@ -153,7 +155,8 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now)
     }
 
     private void AddChecks(
-        CatalogTxn txn, string owner, string node, CheckDefinition[]? checks, CheckedEntry? before, IReadOnlyDictionary<string, LeaseId> leases, IReadOnlyDictionary<string, CheckState>? states)
+        CatalogTxn txn, string owner, string node, CheckDefinition[]? checks, CheckedEntry? before,
+        IReadOnlyDictionary<string, LeaseId> leases, IReadOnlyDictionary<string, CheckState>? states)
     {
         foreach (var check in checks ?? [])
         {

@@ -28,7 +28,8 @@ internal abstract record CheckedEntry(string Key, CheckEntry[] Checks, long Crea
         var worst = CheckDefinition.Passing;
         foreach (var check in checks)
         {
-            if (check.Definition.Id == CheckDefinition.NodeMaintenance || check.Definition.Id.StartsWith(CheckDefinition.ServiceMaintenance, StringComparison.Ordinal))
+            if (check.Definition.Id == CheckDefinition.NodeMaintenance
+                || check.Definition.Id.StartsWith(CheckDefinition.ServiceMaintenance, StringComparison.Ordinal))
             {
                 return CheckDefinition.Maintenance;
             }
@@ -54,7 +55,8 @@ internal sealed record NodeEntry(NodeRecord Record, string Key, CheckEntry[] Che
 }
 
 /// <summary>An instance of a service with its own checks.</summary>
-internal sealed record ServiceEntry(ServiceRecord Record, string Key, CheckEntry[] Checks, long Created, long Modified) : CheckedEntry(Key, Checks, Created, Modified)
+internal sealed record ServiceEntry(ServiceRecord Record, string Key, CheckEntry[] Checks, long Created, long Modified)
+    : CheckedEntry(Key, Checks, Created, Modified)
 {
     /// <inheritdoc/>
     public override string Node => Record.Node;

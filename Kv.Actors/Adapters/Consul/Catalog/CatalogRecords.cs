@@ -10,7 +10,8 @@ namespace Kv.Actors.Adapters.Consul.Catalog;
 /// <param name="Meta">Metadata that queries can filter by.</param>
 /// <param name="Checks">Checks of the node itself.</param>
 internal sealed record NodeRecord(
-    string Name, string Address, string? Id = null, Dictionary<string, string>? TaggedAddresses = null, Dictionary<string, string>? Meta = null, CheckDefinition[]? Checks = null);
+    string Name, string Address, string? Id = null, Dictionary<string, string>? TaggedAddresses = null,
+    Dictionary<string, string>? Meta = null, CheckDefinition[]? Checks = null);
 
 /// <summary>The stored form of a service instance.</summary>
 /// <param name="Id">Unique on the node.</param>
@@ -26,7 +27,8 @@ internal sealed record NodeRecord(
 /// <param name="Checks">The health checks of the instance.</param>
 internal sealed record ServiceRecord(
     string Id, string Name, string Node, string? Address = null, int Port = 0, string[]? Tags = null, Dictionary<string, string>? Meta = null,
-    Dictionary<string, ServiceAddress>? TaggedAddresses = null, ServiceWeights? Weights = null, bool EnableTagOverride = false, CheckDefinition[]? Checks = null);
+    Dictionary<string, ServiceAddress>? TaggedAddresses = null, ServiceWeights? Weights = null,
+    bool EnableTagOverride = false, CheckDefinition[]? Checks = null);
 
 /// <summary>A tagged address of an instance.</summary>
 internal sealed record ServiceAddress(string Address, int Port = 0);
@@ -76,7 +78,8 @@ internal sealed record CheckDefinition(
 internal sealed record CheckState(string Status, string Output, DateTimeOffset At);
 
 /// <summary>The source-generated serializer of the records. It omits properties that have their default value.</summary>
-[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(NodeRecord))]
 [JsonSerializable(typeof(ServiceRecord))]
 [JsonSerializable(typeof(CheckState))]

@@ -1,7 +1,6 @@
 namespace Kv.Actors.Adapters.Consul.Catalog;
 
 /// <summary>A node, optionally with a service and checks, that a client registers directly in the catalog.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="KeepsNode">Whether an existing record of the node stays as it is (<c>SkipNodeUpdate</c>).</param>
 /// <param name="Service">An instance on the node, or null.</param>
 /// <param name="Checks">Checks of the node or of its instances.</param>

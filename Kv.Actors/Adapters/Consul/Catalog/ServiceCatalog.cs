@@ -122,7 +122,8 @@ internal sealed class ServiceCatalog(MvccRoot kv)
 
     /// <summary>Whether a node's check affects an instance. A stopped member does not affect an instance that has a different address.</summary>
     private static bool Concerns(CheckEntry check, NodeEntry node, ServiceEntry service) =>
-        check.Definition.Id != CheckDefinition.Member || check.Status == CheckDefinition.Passing || service.Record.Address is not { } address || address == node.Record.Address;
+        check.Definition.Id != CheckDefinition.Member || check.Status == CheckDefinition.Passing
+            || service.Record.Address is not { } address || address == node.Record.Address;
 
     private ReadOnlySpan<KeyVersion> Range(KeyRange range) => kv.Range(new RangeQuery(range)).Value is { } found ? found.Kvs : [];
 
@@ -190,11 +191,13 @@ internal sealed class ServiceCatalog(MvccRoot kv)
 
         return [.. definitions.OrderBy(static definition => definition.Id, StringComparer.Ordinal).Select(definition =>
             results.TryGetValue(definition.Id, out var result) && Read(result, CatalogJson.Default.CheckState) is { } state
-                ? new CheckEntry(definition, state.Status, state.Output, result.Lease, state.At, record.CreateRevision, Math.Max(result.ModRevision, record.CreateRevision))
+                ? new CheckEntry(
+                    definition, state.Status, state.Output, result.Lease, state.At, record.CreateRevision, Math.Max(result.ModRevision, record.CreateRevision))
             : definition.Ttl is null
                 ? new CheckEntry(definition, definition.Status ?? CheckDefinition.Critical, "", LeaseId.None, null, record.CreateRevision, record.ModRevision)
             : new CheckEntry(
-                definition, CheckDefinition.Critical, definition.Id == CheckDefinition.Member ? "Agent not live or unreachable" : "TTL expired", LeaseId.None, null,
+                definition, CheckDefinition.Critical,
+                definition.Id == CheckDefinition.Member ? "Agent not live or unreachable" : "TTL expired", LeaseId.None, null,
                 record.CreateRevision, record.ModRevision))];
     }
 

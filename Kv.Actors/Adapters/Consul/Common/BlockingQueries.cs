@@ -16,7 +16,6 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     /// <summary>Waits until the query's index has grown, its time is up or the member stops, and returns the response.</summary>
     /// <param name="caller">Is authenticated again if users or roles change during the wait.</param>
     /// <param name="view">The state in which the caller was authenticated.</param>
-    /// <param name="query">The query.</param>
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
     public async Task<Result<TResponse>> RunAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query)
     {

@@ -26,7 +26,8 @@ internal sealed class AgentServices(StoreClient store)
         }
 
         var key = CatalogKeys.Instance(service.Name, service.Node, service.Id);
-        return await store.WriteAsync(caller, current => CatalogAccess.IfPermitted(current, key, Changes(current).Register(service, leases.Value, replacesChecks)))
+        return await store.WriteAsync(
+            caller, current => CatalogAccess.IfPermitted(current, key, Changes(current).Register(service, leases.Value, replacesChecks)))
             .ConfigureAwait(false);
     }
 

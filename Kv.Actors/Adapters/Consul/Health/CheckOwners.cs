@@ -12,7 +12,8 @@ namespace Kv.Actors.Adapters.Consul.Health;
 internal sealed class CheckOwners(IReadOnlyCollection<string> members)
 {
     /// <summary>Creates the assignment for the members that are running according to the catalog.</summary>
-    public static CheckOwners Of(ServiceCatalog catalog) => new([.. catalog.Nodes().Where(static node => node.IsRunningMember).Select(static node => node.Node)]);
+    public static CheckOwners Of(ServiceCatalog catalog) =>
+        new([.. catalog.Nodes().Where(static node => node.IsRunningMember).Select(static node => node.Node)]);
 
     /// <summary>Returns the member that owns a record, or null if no member is running.</summary>
     public string? OwnerOf(CheckedEntry entry)

@@ -29,7 +29,6 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
     /// <param name="key">The key of the check's result.</param>
     /// <param name="check">A check with an interval.</param>
     /// <param name="status">The stored status; null if there is no result yet.</param>
-    /// <param name="now">The current time.</param>
     public void Set(string key, CheckDefinition check, string? status, MonotonicTime now)
     {
         if (_entries.TryGetValue(key, out var known))
@@ -66,7 +65,8 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
     /// <summary>Takes the next check that is due, if a slot is free.</summary>
     public bool TryStart(MonotonicTime now, out CheckCall call)
     {
-        if (_calls < maxCalls && (TryTake(_answering, now, out var entry) || (HasUnsurePlace && (TryTake(_new, now, out entry) || TryTake(_silent, now, out entry)))))
+        if (_calls < maxCalls
+            && (TryTake(_answering, now, out var entry) || (HasUnsurePlace && (TryTake(_new, now, out entry) || TryTake(_silent, now, out entry)))))
         {
             var isUnsure = entry.Queue != _answering;
             _calls++;
@@ -191,7 +191,6 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
 
 /// <summary>A running call.</summary>
 /// <param name="Key">The key of the check's result.</param>
-/// <param name="Check">The check.</param>
 /// <param name="Entry">Private to the schedule.</param>
 /// <param name="IsUnsure">Whether the call has one of the slots for new checks and checks that timed out.</param>
 internal readonly record struct CheckCall(string Key, CheckDefinition Check, object Entry, bool IsUnsure);

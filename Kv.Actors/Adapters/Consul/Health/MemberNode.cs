@@ -44,7 +44,8 @@ internal sealed class MemberNode(StoreClient store, string address, int port)
     {
         var (name, now) = (store.Node.Settings.Name, store.Clock.GetUtcNow());
         var check = new CheckDefinition(CheckDefinition.Member, "Serf Health Status", "", Ttl: Ttl);
-        var node = new NodeRecord(name, address, IdOf(store.Node.Status.Self).ToString(), TaggedAddresses(), new() { ["consul-network-segment"] = "" }, [check]);
+        var node = new NodeRecord(
+            name, address, IdOf(store.Node.Status.Self).ToString(), TaggedAddresses(), new() { ["consul-network-segment"] = "" }, [check]);
         return new CatalogChanges(new ServiceCatalog(view.Kv), now).Register(
             new ServiceRecord(Service, Service, name, Port: port, Meta: new() { ["version"] = ConsulVersion }),
             new Dictionary<string, LeaseId> { [check.Id] = lease },

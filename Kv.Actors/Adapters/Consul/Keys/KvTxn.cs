@@ -59,7 +59,8 @@ internal sealed class KvTxn(StoreView view)
             Load(stored.Name).IsObserved = true;
         }
 
-        return [.. _drafts.Values.Where(draft => draft.Now is not null && draft.Name.AsSpan().StartsWith(prefix) && CanRead(draft.Name)).Select(static draft => draft.Now!)];
+        return [.. _drafts.Values.Where(draft => draft.Now is not null && draft.Name.AsSpan().StartsWith(prefix) && CanRead(draft.Name))
+            .Select(static draft => draft.Now!)];
     }
 
     /// <summary>Sets a key. A locked key stays locked.</summary>
@@ -187,7 +188,8 @@ internal sealed class KvTxn(StoreView view)
     private static void AddTo(TxnRequest txn, Draft draft)
     {
         var (isGone, now) = (draft.IsInDeletedTree, draft.Now);
-        var (value, meta, holder) = (ConsulKeys.In(ConsulKeys.Kv, draft.Name), ConsulKeys.In(ConsulKeys.Meta, draft.Name), ConsulKeys.In(ConsulKeys.Lock, draft.Name));
+        var (value, meta, holder) =
+            (ConsulKeys.In(ConsulKeys.Kv, draft.Name), ConsulKeys.In(ConsulKeys.Meta, draft.Name), ConsulKeys.In(ConsulKeys.Lock, draft.Name));
         if (now is null)
         {
             AddIf(!isGone && draft.Value is not null, () => Remove(value));

@@ -15,7 +15,8 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="Ttl">The TTL as the client wrote it; empty for none.</param>
 /// <param name="NodeChecks">The ids of the node checks that it depends on.</param>
 /// <param name="ServiceChecks">The ids of the service checks that it depends on.</param>
-internal sealed record Session(string Id, string Name, string Node, TimeSpan LockDelay, string Behavior, string Ttl, string[] NodeChecks, string[] ServiceChecks)
+internal sealed record Session(
+    string Id, string Name, string Node, TimeSpan LockDelay, string Behavior, string Ttl, string[] NodeChecks, string[] ServiceChecks)
 {
     /// <summary>The values of <see cref="Behavior"/>.</summary>
     public const string Releases = "release", Deletes = "delete";

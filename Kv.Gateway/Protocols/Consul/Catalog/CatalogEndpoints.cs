@@ -7,7 +7,8 @@ namespace Kv.Gateway.Consul.Catalog;
 /// <summary>Serves the queries under <c>/v1/catalog</c> and <c>/v1/health</c>. A blocking query waits only for the keys that its response depends on.</summary>
 internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
 {
-    private static readonly KeyRange _nodes = KeyRange.Prefix(CatalogKeys.Nodes), _services = KeyRange.Prefix(CatalogKeys.Services), _plain = KeyRange.Prefix(CatalogKeys.Discovery),
+    private static readonly KeyRange _nodes = KeyRange.Prefix(CatalogKeys.Nodes), _services = KeyRange.Prefix(CatalogKeys.Services),
+        _plain = KeyRange.Prefix(CatalogKeys.Discovery),
         _states = KeyRange.Prefix(CatalogKeys.States);
 
     /// <inheritdoc/>
@@ -21,10 +22,14 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             WriteServices(json, Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node)), isFiltered: false));
         routes.Add("/v1/catalog/service/", "GET", request => ReadServiceAsync(request, isHealth: false));
         routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNode(node, services)));
-        routes.Add("/v1/catalog/node-services/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNodeServices(node, [.. services])));
+        routes.Add(
+            "/v1/catalog/node-services/", "GET",
+            request => ReadNodeAsync(request, static (json, node, services) => json.WriteNodeServices(node, [.. services])));
         routes.Add("/v1/health/service/", "GET", request => ReadServiceAsync(request, isHealth: true));
-        routes.Add("/v1/health/checks/", "GET", request => ReadChecksAsync(request, [.. ServiceRanges(Named(request, "Missing service name"), isHealth: true)], static (catalog, name) =>
-            catalog.Service(name)));
+        routes.Add(
+            "/v1/health/checks/", "GET",
+            request => ReadChecksAsync(request, [.. ServiceRanges(Named(request, "Missing service name"), isHealth: true)], static (catalog, name) =>
+                catalog.Service(name)));
         routes.Add("/v1/health/node/", "GET", request => ReadChecksAsync(request, NodeRanges(Named(request, "Missing node name")), static (catalog, name) =>
             catalog.Node(name) is { } node ? [node, .. catalog.OfNode(name)] : []));
         routes.Add("/v1/health/state/", "GET", ReadStateAsync);
@@ -35,7 +40,8 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
     }
 
     /// <summary>Answers a query whose response depends on some key ranges.</summary>
-    private Task<ConsulAnswer> ReadAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Action<ServiceCatalog, CatalogWriter> write, bool isFiltered = true) =>
+    private Task<ConsulAnswer> ReadAsync(
+        ConsulRequest request, IReadOnlyList<KeyRange> ranges, Action<ServiceCatalog, CatalogWriter> write, bool isFiltered = true) =>
         store.ReadAsync(request, ranges, state =>
         {
             if (!CatalogAccess.CanRead(state, ranges))
@@ -44,7 +50,9 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             }
 
             var (catalog, datacenter) = (new ServiceCatalog(state.Kv), store.Settings.Datacenter);
-            return isFiltered ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter))) : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter)));
+            return isFiltered
+                ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter)))
+                : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter)));
         });
 
     private Task<ConsulAnswer> ReadServiceAsync(ConsulRequest request, bool isHealth)
@@ -71,15 +79,19 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         return ReadAsync(request, NodeRanges(name), (catalog, json) => write(json, catalog.Node(name), catalog.OfNode(name)), isFiltered: false);
     }
 
-    private Task<ConsulAnswer> ReadChecksAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<ServiceCatalog, string, IEnumerable<CheckedEntry>> find) =>
+    private Task<ConsulAnswer> ReadChecksAsync(
+        ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<ServiceCatalog, string, IEnumerable<CheckedEntry>> find) =>
         ReadAsync(request, ranges, (catalog, json) => json.Array(
-            Selected(Checks(find(catalog, request.Rest)), request, found => catalog.Node(found.Owner.Node)), static (json, found) => json.Write(found.Check, found.Owner)));
+            Selected(Checks(find(catalog, request.Rest)), request, found => catalog.Node(found.Owner.Node)),
+            static (json, found) => json.Write(found.Check, found.Owner)));
 
     private Task<ConsulAnswer> ReadStateAsync(ConsulRequest request)
     {
         var status = Named(request, "Missing check state");
         return ReadAsync(request, [_nodes, _services, _states], (catalog, json) => json.Array(
-            Selected(Checks([.. catalog.Nodes(), .. catalog.Services()]).Where(found => status == "any" || found.Check.Status == status), request, found => catalog.Node(found.Owner.Node)),
+            Selected(
+                Checks([.. catalog.Nodes(), .. catalog.Services()]).Where(found => status == "any" || found.Check.Status == status),
+                request, found => catalog.Node(found.Owner.Node)),
             static (json, found) => json.Write(found.Check, found.Owner)));
     }
 
@@ -111,7 +123,8 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             ranges.Add(KeyRange.Prefix(CatalogKeys.StatesOf(service)));
         }
 
-        foreach (var node in new ServiceCatalog(store.Node.PublishedState.Current.Kv).Service(name).Select(static entry => entry.Node).Distinct().Where(static node => node != ServiceCatalog.PlainNode))
+        foreach (var node in new ServiceCatalog(store.Node.PublishedState.Current.Kv).Service(name).Select(static entry => entry.Node)
+            .Distinct().Where(static node => node != ServiceCatalog.PlainNode))
         {
             var key = CatalogKeys.Node(node);
             ranges.Add(KeyRange.One(CatalogKeys.Bytes(key)));
@@ -133,7 +146,8 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         }
 
         var node = CatalogKeys.Node(name);
-        List<KeyRange> ranges = [KeyRange.One(CatalogKeys.Bytes(node)), KeyRange.Prefix(CatalogKeys.StatesOf(node)), KeyRange.Prefix(CatalogKeys.ServiceIds(name))];
+        List<KeyRange> ranges =
+            [KeyRange.One(CatalogKeys.Bytes(node)), KeyRange.Prefix(CatalogKeys.StatesOf(node)), KeyRange.Prefix(CatalogKeys.ServiceIds(name))];
         foreach (var entry in new ServiceCatalog(store.Node.PublishedState.Current.Kv).OfNode(name))
         {
             ranges.Add(KeyRange.One(CatalogKeys.Bytes(entry.Key)));

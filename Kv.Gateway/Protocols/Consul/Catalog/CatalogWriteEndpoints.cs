@@ -54,7 +54,8 @@ internal sealed class CatalogWriteEndpoints(ConsulStore store) : IConsulEndpoint
         }
 
         var node = new NodeRecord(
-            name, address, json.Text("ID") is { Length: > 0 } id ? id : null, RegistrationReader.Pairs(json, "TaggedAddresses"), RegistrationReader.Meta(json, "NodeMeta", "Invalid node metadata"));
+            name, address, json.Text("ID") is { Length: > 0 } id ? id : null, RegistrationReader.Pairs(json, "TaggedAddresses"),
+            RegistrationReader.Meta(json, "NodeMeta", "Invalid node metadata"));
         var service = json.Find("Service") is { } given ? RegistrationReader.CatalogService(given, name) : null;
         var checks = json.List("Checks").ToList();
         if (json.Find("Check") is { } single)
@@ -69,7 +70,9 @@ internal sealed class CatalogWriteEndpoints(ConsulStore store) : IConsulEndpoint
     {
         var (name, id, status) = (json.Text("Name"), json.Text("CheckID"), json.Text("Status"));
         return new ReportedCheck(
-            new CheckDefinition(id.Length > 0 ? id : name.Length > 0 ? name : throw ConsulRefusal.Error("Must provide a CheckID or a Name"), name, "", json.Text("Notes") is { Length: > 0 } notes ? notes : null),
+            new CheckDefinition(
+                id.Length > 0 ? id : name.Length > 0 ? name : throw ConsulRefusal.Error("Must provide a CheckID or a Name"),
+                name, "", json.Text("Notes") is { Length: > 0 } notes ? notes : null),
             new CheckState(status switch
             {
                 "" => CheckDefinition.Critical,

@@ -183,7 +183,6 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
     }
 
     /// <summary>Writes a check.</summary>
-    /// <param name="check">The check.</param>
     /// <param name="owner">The node or instance that has it.</param>
     /// <param name="isAgent">Whether to use the agent API's form, which has no indexes.</param>
     public void Write(CheckEntry check, CheckedEntry owner, bool isAgent = false)

@@ -17,13 +17,16 @@ internal static class RegistrationReader
 
     private static readonly string[] _serviceFields =
     [
-        "Kind", "ID", "Name", "Tags", "Address", "TaggedAddresses", "Meta", "Port", "Check", "Checks", "Weights", "Token", "EnableTagOverride", "Proxy", "Connect", "Namespace",
+        "Kind", "ID", "Name", "Tags", "Address", "TaggedAddresses", "Meta", "Port", "Check", "Checks",
+        "Weights", "Token", "EnableTagOverride", "Proxy", "Connect", "Namespace",
     ];
 
     private static readonly string[] _checkFields =
     [
-        "ID", "CheckID", "Name", "Status", "Notes", "ServiceID", "Token", "Script", "Args", "ScriptArgs", "HTTP", "Header", "Method", "Body", "TCP", "UDP", "H2PING", "OSService", "Interval",
-        "AliasNode", "AliasService", "DockerContainerID", "Shell", "GRPC", "GRPCUseTLS", "TLSSkipVerify", "TLSServerName", "Timeout", "TTL", "SuccessBeforePassing", "FailuresBeforeCritical",
+        "ID", "CheckID", "Name", "Status", "Notes", "ServiceID", "Token", "Script", "Args", "ScriptArgs", "HTTP",
+        "Header", "Method", "Body", "TCP", "UDP", "H2PING", "OSService", "Interval",
+        "AliasNode", "AliasService", "DockerContainerID", "Shell", "GRPC", "GRPCUseTLS", "TLSSkipVerify",
+        "TLSServerName", "Timeout", "TTL", "SuccessBeforePassing", "FailuresBeforeCritical",
         "FailuresBeforeWarning", "DisableRedirects", "DeregisterCriticalServiceAfter", "OutputMaxSize", "Namespace",
     ];
 
@@ -48,7 +51,8 @@ internal static class RegistrationReader
         checks.AddRange(json.List("Checks"));
         var (address, port) = (json.Text("Address") is { Length: > 0 } host ? host : caller?.ToString(), Port(json, "Port"));
         return new ServiceRecord(
-            id, name, node, address, port, Tags(json, "Tags"), Meta(json, "Meta", "Invalid Service Meta"), Tagged(json, address, port), Weights(json), json.Flag("EnableTagOverride"),
+            id, name, node, address, port, Tags(json, "Tags"), Meta(json, "Meta", "Invalid Service Meta"),
+            Tagged(json, address, port), Weights(json), json.Flag("EnableTagOverride"),
             checks.Count == 0 ? null : [.. checks.Select((check, i) => Check(
                 check, checks.Count == 1 ? $"service:{id}" : $"service:{id}:{i + 1}", $"Service '{name}' check", out _))]);
     }
@@ -102,12 +106,16 @@ internal static class RegistrationReader
         service = json.Text("ServiceID");
         return new CheckDefinition(
             json.Text("CheckID") is { Length: > 0 } id ? id : json.Text("ID") is { Length: > 0 } other2 ? other2 : defaultId ?? name, name,
-            http.Length > 0 ? CheckDefinition.HttpType : tcp.Length > 0 ? CheckDefinition.TcpType : grpc.Length > 0 ? CheckDefinition.GrpcType : CheckDefinition.TtlType,
+            http.Length > 0
+                ? CheckDefinition.HttpType
+                : tcp.Length > 0 ? CheckDefinition.TcpType : grpc.Length > 0 ? CheckDefinition.GrpcType : CheckDefinition.TtlType,
             OrNull(json.Text("Notes")), OrNull(status),
             Ttl: ttl > TimeSpan.Zero ? ttl : null,
             Interval: target.Length == 0 ? null : interval < _minInterval ? _minInterval : interval,
             Timeout: json.Duration("Timeout") is { } timeout && timeout > TimeSpan.Zero ? timeout : null,
-            DeregisterAfter: json.Duration("DeregisterCriticalServiceAfter") is not { } removal || removal <= TimeSpan.Zero ? null : removal < _minRemoval ? _minRemoval : removal,
+            DeregisterAfter: json.Duration("DeregisterCriticalServiceAfter") is not { } removal || removal <= TimeSpan.Zero
+                ? null
+                : removal < _minRemoval ? _minRemoval : removal,
             Target: OrNull(target), Method: OrNull(json.Text("Method")), Header: Headers(json), Body: OrNull(json.Text("Body")),
             UseTls: json.Flag("GRPCUseTLS"), SkipVerify: json.Flag("TLSSkipVerify"),
             SuccessBeforePassing: Small(json, "SuccessBeforePassing"), FailuresBeforeCritical: Small(json, "FailuresBeforeCritical"));
@@ -155,7 +163,8 @@ internal static class RegistrationReader
     }
 
     /// <summary>Reads a map of strings; null if it is empty.</summary>
-    public static Dictionary<string, string>? Pairs(JsonElement json, string field) => json.TextMap(field) is { Count: > 0 } pairs ? new Dictionary<string, string>(pairs) : null;
+    public static Dictionary<string, string>? Pairs(JsonElement json, string field) =>
+        json.TextMap(field) is { Count: > 0 } pairs ? new Dictionary<string, string>(pairs) : null;
 
     /// <summary>Removes the underscores from field names, and rejects unknown fields.</summary>
     /// <exception cref="FormatException">A field is unknown.</exception>
@@ -208,7 +217,8 @@ internal static class RegistrationReader
 
         foreach (var field in (ReadOnlySpan<string>)["Proxy", "Connect"])
         {
-            if (json.Find(field) is { ValueKind: JsonValueKind.Object } mesh && mesh.EnumerateObject().Any(static part => part.Value.ValueKind is not (JsonValueKind.Null or JsonValueKind.False or JsonValueKind.Object)))
+            if (json.Find(field) is { ValueKind: JsonValueKind.Object } mesh
+                && mesh.EnumerateObject().Any(static part => part.Value.ValueKind is not (JsonValueKind.Null or JsonValueKind.False or JsonValueKind.Object)))
             {
                 throw ConsulRefusal.BadRequest($"{field} is not supported: there is no service mesh here");
             }
@@ -265,7 +275,9 @@ internal static class RegistrationReader
     private static string[]? Tags(JsonElement json, string name) => json.Texts(name) is { Length: > 0 } tags ? tags : null;
 
     private static int Port(JsonElement json, string name) =>
-        json.Number(name) is >= 0 and <= ushort.MaxValue and var port ? (int)port : throw ConsulRefusal.BadRequest($"Invalid {name}: it must be between 0 and 65535");
+        json.Number(name) is >= 0 and <= ushort.MaxValue and var port
+            ? (int)port
+            : throw ConsulRefusal.BadRequest($"Invalid {name}: it must be between 0 and 65535");
 
     private static int Small(JsonElement json, string name) => (int)Math.Clamp(json.Number(name), 0, 1000);
 

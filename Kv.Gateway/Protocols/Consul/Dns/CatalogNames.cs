@@ -41,7 +41,8 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         var (known, catalog) = Open();
         if (!known.Services.TryGetValue(service, out var instances))
         {
-            instances = [.. catalog.Place(catalog.Service(service)).Where(static placed => placed.Status is CheckDefinition.Passing or CheckDefinition.Warning).Select(Read)];
+            instances = [.. catalog.Place(catalog.Service(service))
+                .Where(static placed => placed.Status is CheckDefinition.Passing or CheckDefinition.Warning).Select(Read)];
             if (known.Services.Count < MaxKept)
             {
                 known.Services[service] = instances;
@@ -81,7 +82,9 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
     private DnsNode Read(NodeEntry entry)
     {
         var (address, host) = Address(entry.Record.Address);
-        return new DnsNode(NameOf(entry.Record) ?? (address is null ? host! : NameOf(address)), address, host, [.. (entry.Record.Meta ?? []).Select(static pair => TextOf(pair.Key, pair.Value))]);
+        return new DnsNode(
+            NameOf(entry.Record) ?? (address is null ? host! : NameOf(address)), address, host,
+            [.. (entry.Record.Meta ?? []).Select(static pair => TextOf(pair.Key, pair.Value))]);
     }
 
     /// <returns>An address or a host name. A text that is neither becomes the name <c>invalid</c> (RFC 6761).</returns>

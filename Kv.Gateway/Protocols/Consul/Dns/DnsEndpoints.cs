@@ -15,9 +15,12 @@ internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, ILogge
     public void Start()
     {
         var settings = store.Settings;
-        var names = new CatalogNames(() => store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser) { HasData = () => store.Node.HasCurrentData };
+        var names = new CatalogNames(() =>
+            store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser)
+        { HasData = () => store.Node.HasCurrentData };
         var forwarder = settings.DnsForwarders.Count == 0 ? null : new DnsForwarder(settings.DnsForwarders, store.Clock);
-        _server = new DnsServer(address, new DnsResponder(names, settings.DnsDomain, settings.Datacenter, forwarder is not null, store.Clock), forwarder, store.Clock, log);
+        _server = new DnsServer(
+            address, new DnsResponder(names, settings.DnsDomain, settings.Datacenter, forwarder is not null, store.Clock), forwarder, store.Clock, log);
         try
         {
             _server.Start();

@@ -46,11 +46,15 @@ internal sealed class DnsForwarder(IReadOnlyList<IPEndPoint> servers, TimeProvid
     {
         using var late = new CancellationTokenSource(_patience, clock);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        using var socket = isTcp ? new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp) : new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+        using var socket = isTcp
+            ? new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+            : new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         try
         {
             await socket.ConnectAsync(server, end.Token).ConfigureAwait(false);
-            return isTcp ? await ByTcpAsync(socket, packet, end.Token).ConfigureAwait(false) : await ByUdpAsync(socket, packet, end.Token).ConfigureAwait(false);
+            return isTcp
+                ? await ByTcpAsync(socket, packet, end.Token).ConfigureAwait(false)
+                : await ByUdpAsync(socket, packet, end.Token).ConfigureAwait(false);
         }
         catch (SocketException)
         {

@@ -125,13 +125,15 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         var written = new HashSet<ReadOnlyMemory<byte>>(order.Length, ByteComparer.Instance);
         foreach (var at in order)
         {
-            if (instances[at].Address is { } address && IsWanted(type, address) && written.Add(address) && !writer.Address(DnsSection.Answer, DnsWriter.Question, address))
+            if (instances[at].Address is { } address && IsWanted(type, address) && written.Add(address)
+                && !writer.Address(DnsSection.Answer, DnsWriter.Question, address))
             {
                 return DnsResult.Success;
             }
         }
 
-        if (writer.Answers == 0 && type is DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname && Array.Find(order, at => instances[at].HostName is not null) is var named
+        if (writer.Answers == 0 && type is DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname
+            && Array.Find(order, at => instances[at].HostName is not null) is var named
             && instances[named].HostName is { } host)
         {
             writer.Name(DnsSection.Answer, DnsType.Cname, DnsWriter.Question, host);       // a name has one alias at most

@@ -62,7 +62,8 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     /// <summary>Answers UDP packets on the receiving thread, so that a backlog is handled without waking another thread.</summary>
     private async Task ServeUdpAsync(Socket socket)
     {
-        var (packet, answer) = (GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true), GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true));
+        var (packet, answer) =
+            (GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true), GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true));
         var client = new SocketAddress(socket.AddressFamily);
         while (!_stopping.IsCancellationRequested)
         {
@@ -128,7 +129,8 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
             {
                 _connections.Release();
                 log.DnsPacketFailed(failed.Message);
-                await Task.Delay(TimeSpan.FromMilliseconds(100), clock, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);       // for example, out of file handles
+                // For example, out of file handles.
+                await Task.Delay(TimeSpan.FromMilliseconds(100), clock, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

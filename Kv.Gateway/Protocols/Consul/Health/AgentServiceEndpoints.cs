@@ -72,7 +72,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
 
     private async Task<ConsulAnswer> RegisterAsync(ConsulRequest request)
     {
-        var service = await request.ReadJsonAsync(Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request.Http.Connection))).ConfigureAwait(false);
+        var service = await request.ReadJsonAsync(
+            Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request.Http.Connection))).ConfigureAwait(false);
         foreach (var check in service.Checks ?? [])
         {
             RefuseTarget(check);
@@ -127,7 +128,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
 
     private async Task<ConsulAnswer> UpdateAsync(ConsulRequest request)
     {
-        var (status, output) = await request.ReadJsonAsync(Undecodable, MaxBodyBytes, static json => (json.Text("Status"), json.Text("Output"))).ConfigureAwait(false);
+        var (status, output) = await request.ReadJsonAsync(
+            Undecodable, MaxBodyBytes, static json => (json.Text("Status"), json.Text("Output"))).ConfigureAwait(false);
         return status is CheckDefinition.Passing or CheckDefinition.Warning or CheckDefinition.Critical
             ? await ReportAsync(request, status, output).ConfigureAwait(false)
             : throw ConsulRefusal.BadRequest($"Invalid check status: '{status}'");
@@ -153,7 +155,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
         var status = found.Count == 0 ? null
             : found.Exists(static placed => placed.Status == CheckDefinition.Maintenance) ? CheckDefinition.Maintenance
             : CheckedEntry.Worst(found.SelectMany(static placed => placed.Checks));
-        return HealthAnswer(request, status, $"ServiceName {request.Rest} Not Found", json => json.Array(found, static (json, placed) => json.WriteAgentHealth(placed)));
+        return HealthAnswer(
+            request, status, $"ServiceName {request.Rest} Not Found", json => json.Array(found, static (json, placed) => json.WriteAgentHealth(placed)));
     }
 
     /// <summary>Responds with a status for load balancers: 200 for passing, 429 for warning, 503 for critical, 404 for unknown.</summary>

@@ -24,7 +24,9 @@ internal sealed class CallableAddresses(IReadOnlyList<IPNetwork> refused, IReadO
     /// <exception cref="InvalidDataException">An entry is not a valid network.</exception>
     public static CallableAddresses Of(IEnumerable<string> refused, IEnumerable<string> allowed)
     {
-        return new CallableAddresses([.. refused.Select(static text => Read("kv.consul.refused-check-addresses", text))], [.. allowed.Select(static text => Read("kv.consul.allowed-check-addresses", text))]);
+        return new CallableAddresses(
+            [.. refused.Select(static text => Read("kv.consul.refused-check-addresses", text))],
+            [.. allowed.Select(static text => Read("kv.consul.allowed-check-addresses", text))]);
 
         static IPNetwork Read(string key, string text) =>
             IPNetwork.TryParse(text, out var network) ? network

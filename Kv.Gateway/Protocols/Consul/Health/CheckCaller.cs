@@ -54,7 +54,8 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
         {
             return new CallResult(CheckDefinition.Critical, $"{check.Target} did not answer within {GoDuration.Format(timeout)}", IsLate: true);
         }
-        catch (Exception failed) when (failed is HttpRequestException or IOException or SocketException or RpcException or FormatException or InvalidOperationException or ArgumentException or NotSupportedException)
+        catch (Exception failed) when (failed is HttpRequestException or IOException or SocketException or RpcException
+            or FormatException or InvalidOperationException or ArgumentException or NotSupportedException)
         {
             return new CallResult(CheckDefinition.Critical, Short($"{check.Target}: {Reason(failed)}"));
         }
@@ -143,8 +144,10 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
         var slash = target.IndexOf('/', StringComparison.Ordinal);
         var (host, service) = slash < 0 ? (target, "") : (target[..slash], target[(slash + 1)..]);
         Split(host);
-        using var channel = GrpcChannel.ForAddress($"{(check.UseTls ? "https" : "http")}://{host}", new GrpcChannelOptions { HttpHandler = Handler(check.SkipVerify), DisposeHttpClient = true });
-        var answer = await new Protos.GrpcHealthV1.Health.HealthClient(channel).CheckAsync(new HealthCheckRequest { Service = service }, cancellationToken: cancel).ConfigureAwait(false);
+        using var channel = GrpcChannel.ForAddress(
+            $"{(check.UseTls ? "https" : "http")}://{host}", new GrpcChannelOptions { HttpHandler = Handler(check.SkipVerify), DisposeHttpClient = true });
+        var answer = await new Protos.GrpcHealthV1.Health.HealthClient(channel)
+            .CheckAsync(new HealthCheckRequest { Service = service }, cancellationToken: cancel).ConfigureAwait(false);
         return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving
             ? new CallResult(CheckDefinition.Passing, $"gRPC check {target}: success")
             : new CallResult(CheckDefinition.Critical, $"gRPC {target} serving status: {answer.Status}");

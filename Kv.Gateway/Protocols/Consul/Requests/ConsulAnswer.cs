@@ -21,7 +21,8 @@ internal sealed record ConsulAnswer
     private readonly Action<Utf8JsonWriter>? _write;
     private readonly bool _isFiltered;
 
-    private ConsulAnswer(int status, Action<Utf8JsonWriter>? write = null, bool isFiltered = false) => (Status, _write, _isFiltered) = (status, write, isFiltered);
+    private ConsulAnswer(int status, Action<Utf8JsonWriter>? write = null, bool isFiltered = false) =>
+        (Status, _write, _isFiltered) = (status, write, isFiltered);
 
     /// <summary>200 without a body.</summary>
     public static ConsulAnswer Empty { get; } = new(StatusCodes.Status200OK);
@@ -88,7 +89,6 @@ internal sealed record ConsulAnswer
     }
 
     /// <summary>Sends a rendered response.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="hasLeader">Whether this member knows a leader.</param>
     public Task SendAsync(HttpContext http, bool hasLeader)
     {

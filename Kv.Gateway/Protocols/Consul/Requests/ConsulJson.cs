@@ -64,11 +64,15 @@ internal static class ConsulJson
 
     /// <summary>Reads an integer; 0 if it is missing.</summary>
     public static long Number(this JsonElement json, string name) =>
-        json.Find(name) is not { } value ? 0 : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number : throw Mismatch(value, name, "int");
+        json.Find(name) is not { } value
+            ? 0
+            : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number : throw Mismatch(value, name, "int");
 
     /// <summary>Reads an unsigned integer; 0 if it is missing.</summary>
     public static ulong Unsigned(this JsonElement json, string name) =>
-        json.Find(name) is not { } value ? 0 : value.ValueKind == JsonValueKind.Number && value.TryGetUInt64(out var number) ? number : throw Mismatch(value, name, "uint64");
+        json.Find(name) is not { } value
+            ? 0
+            : value.ValueKind == JsonValueKind.Number && value.TryGetUInt64(out var number) ? number : throw Mismatch(value, name, "uint64");
 
     /// <summary>Reads a duration from a string such as <c>10s</c> or from nanoseconds; null if it is missing or empty.</summary>
     public static TimeSpan? Duration(this JsonElement json, string name) => json.Find(name) switch
@@ -77,7 +81,8 @@ internal static class ConsulJson
         { ValueKind: JsonValueKind.String } value when value.GetString() is { Length: > 0 } text =>
             GoDuration.TryParse(text, out var time) ? time : throw new FormatException($"time: invalid duration {text}"),
         { ValueKind: JsonValueKind.String } => null,
-        { ValueKind: JsonValueKind.Number } value when value.TryGetDouble(out var nanoseconds) && Math.Abs(nanoseconds) < long.MaxValue => TimeSpan.FromTicks((long)(nanoseconds / 100)),
+        { ValueKind: JsonValueKind.Number } value when value.TryGetDouble(out var nanoseconds) && Math.Abs(nanoseconds) < long.MaxValue =>
+            TimeSpan.FromTicks((long)(nanoseconds / 100)),
         { } value => throw Mismatch(value, name, "time.Duration"),
     };
 
@@ -117,7 +122,8 @@ internal static class ConsulJson
         _ => throw new FormatException($"json: cannot unmarshal {GoKind(json)} into Go value of type struct"),
     };
 
-    private static FormatException Mismatch(JsonElement value, string name, string type) => new($"json: cannot unmarshal {GoKind(value)} into Go struct field .{name} of type {type}");
+    private static FormatException Mismatch(JsonElement value, string name, string type) =>
+        new($"json: cannot unmarshal {GoKind(value)} into Go struct field .{name} of type {type}");
 
     private static string GoKind(JsonElement value) => value.ValueKind switch
     {

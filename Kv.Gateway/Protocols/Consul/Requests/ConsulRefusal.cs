@@ -44,7 +44,8 @@ internal sealed class ConsulRefusal(int status, string text) : Exception(text)
     {
         KvError.PermissionDenied or KvError.UserEmpty or KvError.AuthOldRevision => PermissionDenied(),
         KvError.InvalidAuthToken => new ConsulRefusal(StatusCodes.Status403Forbidden, UnknownToken),
-        KvError.NoLeader or KvError.LeaderChanged or KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost or KvError.DeadlineExceeded
+        KvError.NoLeader or KvError.LeaderChanged or KvError.Timeout or KvError.TimeoutDueToLeaderFail
+            or KvError.TimeoutDueToConnectionLost or KvError.DeadlineExceeded
             or KvError.ProposalDropped => Error(NoLeader),
         KvError.RequestTooManyRequests => new ConsulRefusal(StatusCodes.Status429TooManyRequests, TooMany),
         KvError.RequestTooLarge => TooLarge(ErrorMap.Text(error)),

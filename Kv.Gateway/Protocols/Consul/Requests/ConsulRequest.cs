@@ -20,7 +20,6 @@ internal sealed class ConsulRequest
     private readonly int _routeLength;
 
     /// <summary>Parses the shared parameters.</summary>
-    /// <param name="http">The request.</param>
     /// <param name="target">Its path and parameters.</param>
     /// <param name="routeLength">The length of the route, which precedes <see cref="Rest"/>.</param>
     /// <exception cref="ConsulRefusal">A parameter is invalid.</exception>
@@ -46,7 +45,9 @@ internal sealed class ConsulRequest
 
         if (this["index"] is { Length: > 0 } index)
         {
-            Index = ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? (long)Math.Min(number, long.MaxValue) : throw ConsulRefusal.BadRequest("Invalid index");
+            Index = ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+                ? (long)Math.Min(number, long.MaxValue)
+                : throw ConsulRefusal.BadRequest("Invalid index");
         }
 
         if (this["filter"] is { Length: > 0 } filter)
@@ -114,7 +115,8 @@ internal sealed class ConsulRequest
 
     /// <summary>The path and the parameters that determine the result. Identical queries have the same identity.</summary>
     public string Identity => string.Concat(
-        _target.Parameters.Where(static pair => !_controlParameters.Contains(pair.Key)).Select(static pair => $"{pair.Key}={pair.Value}\n").Prepend(Convert.ToHexString(_target.PathBytes) + "\n"));
+        _target.Parameters.Where(static pair => !_controlParameters.Contains(pair.Key)).Select(static pair => $"{pair.Key}={pair.Value}\n")
+            .Prepend(Convert.ToHexString(_target.PathBytes) + "\n"));
 
     /// <summary>The first value of a parameter: empty if it has no value, null if it is absent.</summary>
     public string? this[string name]

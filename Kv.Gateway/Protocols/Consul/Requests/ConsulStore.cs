@@ -51,7 +51,6 @@ internal sealed class ConsulStore
         (await _client.ReadAsync(CallerOf(request), request.IsStale).ConfigureAwait(false)).OrRefuse();
 
     /// <summary>Answers a query. With the parameter <c>index</c> it is a blocking query.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="ranges">The keys that the response depends on.</param>
     /// <param name="read">Builds the response. Identical queries share it, so it may depend only on the state, the path and the parameters.</param>
     /// <exception cref="ConsulRefusal">The caller may not read, or there is no leader.</exception>

@@ -83,7 +83,8 @@ internal sealed class RequestTarget
 
     /// <summary>Encodes the parameters as Go does, sorted by name.</summary>
     public string EncodeParameters() =>
-        string.Join('&', _parameters.OrderBy(static pair => pair.Key, StringComparer.Ordinal).Select(static pair => $"{Escape(pair.Key)}={Escape(pair.Value)}"));
+        string.Join(
+            '&', _parameters.OrderBy(static pair => pair.Key, StringComparer.Ordinal).Select(static pair => $"{Escape(pair.Key)}={Escape(pair.Value)}"));
 
     private static string Escape(string text) => Uri.EscapeDataString(text).Replace("%20", "+", StringComparison.Ordinal);
 
@@ -98,7 +99,8 @@ internal sealed class RequestTarget
             }
 
             var equals = pair.IndexOf('=');
-            if (Unescape(equals < 0 ? pair : pair[..equals], isQuery: true) is { } name && Unescape(equals < 0 ? [] : pair[(equals + 1)..], isQuery: true) is { } value)
+            if (Unescape(equals < 0 ? pair : pair[..equals], isQuery: true) is { } name
+                && Unescape(equals < 0 ? [] : pair[(equals + 1)..], isQuery: true) is { } value)
             {
                 _parameters.Add(KeyValuePair.Create(Encoding.UTF8.GetString(name), Encoding.UTF8.GetString(value)));
             }

@@ -80,7 +80,6 @@ internal sealed class Contender(ByteString name, long lease)
     }
 
     /// <summary>Evaluates the response to <see cref="Check"/>.</summary>
-    /// <param name="response">The response.</param>
     /// <param name="before">The key to wait for, if it has to wait.</param>
     public static Standing StandingOf(TxnResponse response, out ByteString? before)
     {

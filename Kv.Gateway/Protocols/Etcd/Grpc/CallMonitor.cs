@@ -14,7 +14,8 @@ namespace Kv.Gateway.Grpc;
 /// <param name="clock">Rate-limits the log lines about slow calls, because any client can make calls slow.</param>
 /// <param name="log">For slow and failed calls.</param>
 /// <param name="samples">Samples the calls for the web UI; null for no sampling.</param>
-internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<NodeStatus> status, TimeProvider clock, ILogger log, CallSamples? samples = null) : ICallMonitor
+internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<NodeStatus> status, TimeProvider clock, ILogger log, CallSamples? samples = null)
+    : ICallMonitor
 {
     /// <summary>Error for a client that leaves responses unread while memory is short.</summary>
     public const string BehindText = "too many unread responses: request less at a time, with a limit or with RangeStream";

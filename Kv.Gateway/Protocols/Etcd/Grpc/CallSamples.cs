@@ -14,7 +14,6 @@ namespace Kv.Gateway.Grpc;
 internal sealed record ClientCalls(string Client, string? User, string Agent, int Connections, double Calls, double Writes, double Reads);
 
 /// <summary>Calls of one method in a minute.</summary>
-/// <param name="Path">Its path.</param>
 /// <param name="Calls">Number of calls.</param>
 /// <param name="Times">Calls by duration: see <see cref="CallSamples.Quantile"/>. Empty for streams.</param>
 internal sealed record MethodCalls(string Path, double Calls, double[] Times);
@@ -94,7 +93,11 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
 
                 if (!window.Clients.TryGetValue(connection, out client))
                 {
-                    window.Clients[connection] = client = Find(connection) is { } known ? new Client(known) : new Client(end.Client.Remote as IPEndPoint, userOf(end.Client), end.Client.Header("user-agent") is { } agent ? agent[..Math.Min(agent.Length, MaxAgent)] : "");
+                    window.Clients[connection] = client = Find(connection) is { } known
+                        ? new Client(known)
+                        : new Client(
+                            end.Client.Remote as IPEndPoint, userOf(end.Client),
+                            end.Client.Header("user-agent") is { } agent ? agent[..Math.Min(agent.Length, MaxAgent)] : "");
                 }
             }
 
@@ -126,7 +129,9 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
                 .GroupBy(static connection => (Address: connection.First().Address?.ToString() ?? connection.Key, connection.First().Agent))
                 .SelectMany(host => host.Count() <= MaxConnections
                     ? host.Select(connection => Sum(connection.Key, connection, 1, minutes))
-                    : [Sum($"{host.Key.Address} ({host.Count()} × {(host.Key.Agent.Length > 0 ? host.Key.Agent : "unnamed program")})", host.SelectMany(static connection => connection), host.Count(), minutes)])
+                    : [Sum(
+                        $"{host.Key.Address} ({host.Count()} × {(host.Key.Agent.Length > 0 ? host.Key.Agent : "unnamed program")})",
+                        host.SelectMany(static connection => connection), host.Count(), minutes)])
                 .OrderByDescending(static client => client.Calls).ThenBy(static client => client.Client, StringComparer.Ordinal).Take(most)];
         }
     }
@@ -137,19 +142,20 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
         lock (_gate)
         {
             var minutes = DropOldWindows();
-            return [.. _windows.SelectMany(static window => window.Methods).GroupBy(static method => method.Key, static method => method.Value, StringComparer.Ordinal).Select(method =>
-            {
-                var times = new double[Times];
-                foreach (var part in method)
+            return [.. _windows.SelectMany(static window => window.Methods)
+                .GroupBy(static method => method.Key, static method => method.Value, StringComparer.Ordinal).Select(method =>
                 {
-                    for (var i = 0; i < Times; i++)
+                    var times = new double[Times];
+                    foreach (var part in method)
                     {
-                        times[i] += part.Times[i] / minutes;
+                        for (var i = 0; i < Times; i++)
+                        {
+                            times[i] += part.Times[i] / minutes;
+                        }
                     }
-                }
 
-                return new MethodCalls(method.Key, method.Sum(static part => part.Calls) / minutes, times);
-            })];
+                    return new MethodCalls(method.Key, method.Sum(static part => part.Calls) / minutes, times);
+                })];
         }
     }
 
@@ -157,7 +163,8 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     {
         var all = parts.ToList();
         return new ClientCalls(
-            name, all[0].User, all[0].Agent, connections, all.Sum(static part => part.Calls) / minutes, all.Sum(static part => part.Writes) / minutes, all.Sum(static part => part.Reads) / minutes);
+            name, all[0].User, all[0].Agent, connections, all.Sum(static part => part.Calls) / minutes,
+            all.Sum(static part => part.Writes) / minutes, all.Sum(static part => part.Reads) / minutes);
     }
 
     private Client? Find(string connection)

@@ -38,7 +38,8 @@ public sealed class GrpcMetrics
         Streams = new ClientVersions(metrics.ClientRequests, "stream");
         string[] labels = ["grpc_type", "grpc_service", "grpc_method"];
         _started = registry.Counters("grpc_server_started_total", "Total number of RPCs started on the server.", labels);
-        _handled = registry.Counters("grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.", [.. labels, "grpc_code"]);
+        _handled = registry.Counters(
+            "grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.", [.. labels, "grpc_code"]);
         _received = registry.Counters("grpc_server_msg_received_total", "Total number of RPC stream messages received on the server.", labels);
         _sent = registry.Counters("grpc_server_msg_sent_total", "Total number of gRPC stream messages sent by the server.", labels);
         _handling = extensive
@@ -48,7 +49,9 @@ public sealed class GrpcMetrics
         {
             foreach (var method in services().SelectMany(static service => service.Methods))
             {
-                Of($"/{method.Service.FullName}/{method.Name}", TypeOf(method.IsClientStreaming, method.IsServerStreaming), method.Service.FullName, method.Name);
+                Of(
+                    $"/{method.Service.FullName}/{method.Name}", TypeOf(method.IsClientStreaming, method.IsServerStreaming),
+                    method.Service.FullName, method.Name);
             }
 
             return true;

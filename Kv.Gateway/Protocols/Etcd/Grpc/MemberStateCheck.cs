@@ -11,7 +11,8 @@ namespace Kv.Gateway.Grpc;
 /// <remarks>Source: docs/reference/semantics/membership.md §4, docs/reference/semantics/watch.md §8.</remarks>
 internal static class MemberStateCheck
 {
-    private const string StatusCall = "/etcdserverpb.Maintenance/Status", SnapshotCall = "/etcdserverpb.Maintenance/Snapshot", RangeCall = "/etcdserverpb.KV/Range";
+    private const string StatusCall = "/etcdserverpb.Maintenance/Status",
+        SnapshotCall = "/etcdserverpb.Maintenance/Snapshot", RangeCall = "/etcdserverpb.KV/Range";
 
     /// <summary>Returns the error that a call is refused with, or none. HTTP endpoints and services other than etcd's are never refused.</summary>
     public static KvError Refusal(RaftView raft, string path, string? hasLeader)

@@ -17,7 +17,6 @@ namespace Kv.Gateway.Json;
 ///  client ◄──JSON── JsonMessageWriter ◄── JsonTransport ◄── service        the service waits while the client does not read
 /// </code>
 /// </remarks>
-/// <param name="http">The request.</param>
 /// <param name="method">The method that it calls.</param>
 /// <param name="limits">Limits of the request body.</param>
 /// <param name="takesCertificate">Whether the client's certificate identifies the user.</param>
@@ -43,7 +42,8 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
     private bool IsStream => method.IsServerStreaming;
 
     /// <summary>Whether a header is binary gRPC metadata.</summary>
-    public static bool IsBinaryMetadata(string header) => header.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase) && header.EndsWith("-bin", StringComparison.OrdinalIgnoreCase);
+    public static bool IsBinaryMetadata(string header) =>
+        header.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase) && header.EndsWith("-bin", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Sends an error as the response.</summary>
     public static async Task RefuseAsync(HttpContext http, Status status, bool isStream)
@@ -156,7 +156,8 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
         IHeaderDictionary metadata = new HeaderDictionary();
         foreach (var (name, value) in http.Request.Headers)
         {
-            if (name.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase) && !name.AsSpan(MetadataPrefix.Length).StartsWith("grpc-", StringComparison.OrdinalIgnoreCase))
+            if (name.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase)
+                && !name.AsSpan(MetadataPrefix.Length).StartsWith("grpc-", StringComparison.OrdinalIgnoreCase))
             {
                 metadata[name[MetadataPrefix.Length..].ToLowerInvariant()] = value;
             }
@@ -174,7 +175,8 @@ internal sealed class JsonCall(HttpContext http, MethodDescriptor method, JsonLi
 
         if (!takesCertificate)
         {
-            metadata["grpcgateway-accept"] = http.Request.Headers.Accept is { Count: > 0 } accept ? accept : "*/*";  // marks a gateway call, for which etcd ignores the certificate's user
+            // Marks a gateway call, for which etcd ignores the certificate's user.
+            metadata["grpcgateway-accept"] = http.Request.Headers.Accept is { Count: > 0 } accept ? accept : "*/*";
         }
 
         return metadata;

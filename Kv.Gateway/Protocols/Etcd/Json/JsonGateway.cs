@@ -38,14 +38,16 @@ internal sealed class JsonGateway
     /// <param name="logs">For WebSockets.</param>
     /// <param name="takesCertificates">Whether a client's certificate identifies the user, as in a gRPC call. In etcd it does not.</param>
     public JsonGateway(
-        RequestDelegate next, GrpcServer server, HttpAccess access, Func<bool> hasUsers, Func<IEnumerable<GrpcService>> services, JsonLimits limits, ILoggerFactory logs,
+        RequestDelegate next, GrpcServer server, HttpAccess access, Func<bool> hasUsers,
+        Func<IEnumerable<GrpcService>> services, JsonLimits limits, ILoggerFactory logs,
         bool takesCertificates = false)
     {
         (_next, _server, _hasUsers, _limits, _takesCertificates) = (next, server, hasUsers, limits, takesCertificates);
         _routes = new Lazy<FrozenDictionary<string, MethodDescriptor>>(() => JsonRoutes.Of(services()));
         _answer = access.Guard(AnswerAsync);
         _webSockets = new Lazy<RequestDelegate>(() => new WebSocketMiddleware(
-            access.Guard(http => http.WebSockets.IsWebSocketRequest ? WebSocketCall.RunAsync(http, AnswerAsync) : AnswerAsync(http)), Options.Create(new WebSocketOptions()), logs).Invoke);
+            access.Guard(http => http.WebSockets.IsWebSocketRequest ? WebSocketCall.RunAsync(http, AnswerAsync) : AnswerAsync(http)),
+            Options.Create(new WebSocketOptions()), logs).Invoke);
     }
 
     /// <summary>The middleware.</summary>
@@ -64,7 +66,8 @@ internal sealed class JsonGateway
         {
             // Calls made here carry no client certificate. A client that relies on its own gets an error, and is not treated as anonymous.
             return TextResponses.Write(
-                http, StatusCodes.Status400BadRequest, TextResponses.Text, "CommonName of client sending a request against gateway will be ignored and not used as expected\n", noSniff: true);
+                http, StatusCodes.Status400BadRequest, TextResponses.Text,
+                "CommonName of client sending a request against gateway will be ignored and not used as expected\n", noSniff: true);
         }
 
         var path = http.Request.Path.Value!;
@@ -108,9 +111,12 @@ internal sealed class JsonGateway
 
         foreach (var (name, values) in http.Request.Headers)
         {
-            if (JsonCall.IsBinaryMetadata(name) && values.Select(static value => BinaryMetadata.Problem(value ?? "")).FirstOrDefault(static found => found is not null) is { } wrong)
+            if (JsonCall.IsBinaryMetadata(name)
+                && values.Select(static value => BinaryMetadata.Problem(value ?? "")).FirstOrDefault(static found => found is not null) is { } wrong)
             {
-                return RefuseAsync(http, StatusCode.InvalidArgument, $"invalid binary header {CultureInfo.InvariantCulture.TextInfo.ToTitleCase(name.ToLowerInvariant())}: {wrong}");
+                return RefuseAsync(
+                    http, StatusCode.InvalidArgument,
+                    $"invalid binary header {CultureInfo.InvariantCulture.TextInfo.ToTitleCase(name.ToLowerInvariant())}: {wrong}");
             }
         }
 
@@ -118,7 +124,8 @@ internal sealed class JsonGateway
     }
 
     /// <summary>Whether a timeout is below the timer resolution of one millisecond, and so expires before the call begins.</summary>
-    private static bool IsOver(string timeout) => int.Parse(timeout.AsSpan(..^1), CultureInfo.InvariantCulture) < timeout[^1] switch { 'n' => 1_000_000, 'u' => 1_000, _ => 1 };
+    private static bool IsOver(string timeout) =>
+        int.Parse(timeout.AsSpan(..^1), CultureInfo.InvariantCulture) < timeout[^1] switch { 'n' => 1_000_000, 'u' => 1_000, _ => 1 };
 
     private static Task RefuseAsync(HttpContext http, StatusCode code, string text) => JsonCall.RefuseAsync(http, new Status(code, text), isStream: false);
 }

@@ -45,7 +45,10 @@ internal static class JsonMessageReader
         }
         catch (JsonException syntax)
         {
-            throw Invalid(string.Create(CultureInfo.InvariantCulture, $"proto: syntax error (line {syntax.LineNumber + 1}:{syntax.BytePositionInLine + 1}): the request is not valid JSON"));
+            throw Invalid(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"proto: syntax error (line {syntax.LineNumber + 1}:{syntax.BytePositionInLine + 1}): the request is not valid JSON"));
         }
     }
 
@@ -127,10 +130,14 @@ internal static class JsonMessageReader
             (FieldType.String, JsonTokenType.String) => Text(reader, json),
             (FieldType.Bytes, JsonTokenType.String) when TryReadBase64(Text(reader, json), out var bytes) => UnsafeByteOperations.UnsafeWrap(bytes),
             (FieldType.Enum, JsonTokenType.String) => field.EnumType.FindValueByName(Text(reader, json))?.Number,
-            (FieldType.Int32 or FieldType.Enum, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= int.MinValue and <= int.MaxValue and var number => (int)number,
-            (FieldType.UInt32, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= uint.MinValue and <= uint.MaxValue and var number => (uint)number,
-            (FieldType.Int64, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= long.MinValue and <= long.MaxValue and var number => (long)number,
-            (FieldType.UInt64, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= ulong.MinValue and <= ulong.MaxValue and var number => (ulong)number,
+            (FieldType.Int32 or FieldType.Enum, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= int.MinValue
+                and <= int.MaxValue and var number => (int)number,
+            (FieldType.UInt32, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= uint.MinValue
+                and <= uint.MaxValue and var number => (uint)number,
+            (FieldType.Int64, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= long.MinValue and <= long.MaxValue and var number =>
+                (long)number,
+            (FieldType.UInt64, JsonTokenType.Number or JsonTokenType.String) when Number(reader, json) is >= ulong.MinValue
+                and <= ulong.MaxValue and var number => (ulong)number,
             _ => throw Wrong(reader, json, kind.ToString().ToLowerInvariant(), field.Name),
         };
     }
@@ -139,7 +146,9 @@ internal static class JsonMessageReader
     private static decimal? Number(in Utf8JsonReader reader, ReadOnlySpan<byte> json)
     {
         ReadOnlySpan<byte> text = reader.TokenType == JsonTokenType.String ? Encoding.UTF8.GetBytes(Text(reader, json)) : reader.ValueSpan;
-        return IsNumber(text) && decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && decimal.IsInteger(number) ? number : null;
+        return IsNumber(text) && decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && decimal.IsInteger(number)
+            ? number
+            : null;
     }
 
     /// <summary>Whether text is exactly a JSON number: no spaces, no plus sign, no leading zeros.</summary>
@@ -164,7 +173,9 @@ internal static class JsonMessageReader
     /// <summary>Decodes standard or URL-safe base64, with or without padding, ignoring line breaks.</summary>
     private static bool TryReadBase64(string text, out byte[] bytes)
     {
-        var plain = text.AsSpan().ContainsAny("-_\r\n") ? text.Replace('-', '+').Replace('_', '/').Replace("\r", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal) : text;
+        var plain = text.AsSpan().ContainsAny("-_\r\n")
+            ? text.Replace('-', '+').Replace('_', '/').Replace("\r", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal)
+            : text;
         var missing = plain.EndsWith('=') ? 0 : (4 - plain.Length % 4) % 4;
         plain = missing == 0 ? plain : plain.PadRight(plain.Length + missing, '=');
         bytes = new byte[plain.Length / 4 * 3];
@@ -192,7 +203,8 @@ internal static class JsonMessageReader
     private static RpcException Wrong(in Utf8JsonReader reader, ReadOnlySpan<byte> json, string kind, string name)
     {
         var value = Encoding.UTF8.GetString(reader.ValueSpan[..Math.Min(reader.ValueSpan.Length, MaxQuoted)]);
-        return Invalid($"proto: {Place(reader, json)}: invalid value for {kind} field {name}: {(reader.TokenType == JsonTokenType.String ? $"\"{value}\"" : value)}");
+        return Invalid(
+            $"proto: {Place(reader, json)}: invalid value for {kind} field {name}: {(reader.TokenType == JsonTokenType.String ? $"\"{value}\"" : value)}");
     }
 
     /// <summary>Describes the reader's position as etcd does.</summary>

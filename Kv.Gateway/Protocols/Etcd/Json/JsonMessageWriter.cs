@@ -24,7 +24,6 @@ internal sealed class JsonMessageWriter
     /// <summary>Begins the message's object.</summary>
     /// <param name="json">The writer, at a position where a value is allowed.</param>
     /// <param name="message">The message's bytes, valid until the last field is written.</param>
-    /// <param name="type">Its type.</param>
     public JsonMessageWriter(Utf8JsonWriter json, in ReadOnlySequence<byte> message, MessageDescriptor type)
     {
         (_json, _rest) = (json, message);
@@ -235,7 +234,6 @@ internal sealed class JsonMessageWriter
     }
 
     /// <summary>An object that is being written.</summary>
-    /// <param name="Type">Its type.</param>
     /// <param name="Left">Number of bytes of the whole message after this object.</param>
     private sealed record Level(MessageDescriptor Type, long Left)
     {

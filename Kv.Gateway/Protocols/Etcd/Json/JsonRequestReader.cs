@@ -75,7 +75,9 @@ internal sealed class JsonRequestReader(PipeReader body, MessageDescriptor type,
                 scanned = rest.Length;
                 if (scanned > (long)limits.MessageBytes * MaxGrowth)
                 {
-                    throw new RpcException(new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({scanned} bytes of JSON vs. {limits.MessageBytes})"));
+                    throw new RpcException(
+                        new Status(
+                            StatusCode.ResourceExhausted, $"grpc: received message larger than max ({scanned} bytes of JSON vs. {limits.MessageBytes})"));
                 }
 
                 Hold(scanned);

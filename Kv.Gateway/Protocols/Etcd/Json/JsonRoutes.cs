@@ -90,7 +90,8 @@ internal static class JsonRoutes
     {
         var byName = services.ToDictionary(static service => service.FullName);
         return _table.Where(row => byName.ContainsKey(row.Service))
-            .SelectMany(row => row.Methods.SelectMany(method => method.Paths.Select(path => (Path: Root + path, Method: byName[row.Service].FindMethodByName(method.Method)))))
+            .SelectMany(row =>
+                row.Methods.SelectMany(method => method.Paths.Select(path => (Path: Root + path, Method: byName[row.Service].FindMethodByName(method.Method)))))
             .ToFrozenDictionary(static route => route.Path, static route => route.Method, StringComparer.Ordinal);
     }
 }

@@ -13,7 +13,8 @@ using Kv.Gateway.Logging;
 namespace Kv.Gateway.Services;
 
 /// <summary>Implements etcdserverpb.Auth: users, roles and logins. Changes go through the log with hashes instead of passwords.</summary>
-internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, PasswordHasher passwords, ILogger<AuthService> log) : Protos.Etcdserverpb.Auth.AuthBase
+internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, PasswordHasher passwords, ILogger<AuthService> log)
+    : Protos.Etcdserverpb.Auth.AuthBase
 {
     private const string SecretLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const int SecretLength = 16;
@@ -33,7 +34,12 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
     {
         var root = (await authorizer.FindRootAsync(context, linearizable: true).ConfigureAwait(false)).OrThrow();
         authorizer.FindCaller(context, root.Auth).OrThrow();   // as in etcd 3.7: no login is needed, but an invalid token is refused
-        return new AuthStatusResponse { Header = node.Status.Header(root.Kv.CurrentRevision), Enabled = root.Auth.IsEnabled, AuthRevision = root.Auth.Revision };
+        return new AuthStatusResponse
+        {
+            Header = node.Status.Header(root.Kv.CurrentRevision),
+            Enabled = root.Auth.IsEnabled,
+            AuthRevision = root.Auth.Revision,
+        };
     }
 
     /// <summary>Checks a password and issues a token.</summary>
@@ -60,7 +66,11 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             if (authorizer.Jwt is { } jwt)
             {
                 return jwt.CanSign
-                    ? new AuthenticateResponse { Header = node.Status.Header(root.Kv.CurrentRevision), Token = jwt.Sign(new AuthCaller(request.Name, root.Auth.Revision)) }
+                    ? new AuthenticateResponse
+                    {
+                        Header = node.Status.Header(root.Kv.CurrentRevision),
+                        Token = jwt.Sign(new AuthCaller(request.Name, root.Auth.Revision)),
+                    }
                     : throw ErrorMap.Exception(KvError.VerifyOnlyKey);
             }
 
@@ -140,7 +150,8 @@ internal sealed class AuthService(KvNode node, RequestAuthorizer authorizer, Pas
             hashed.HashedPassword = await HashAsync(request.Password).ConfigureAwait(false);
         }
 
-        return await authorizer.ProposeAsync<AuthUserChangePasswordResponse>(new InternalRaftRequest { AuthUserChangePassword = hashed }, context).ConfigureAwait(false);
+        return await authorizer.ProposeAsync<AuthUserChangePasswordResponse>(
+            new InternalRaftRequest { AuthUserChangePassword = hashed }, context).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

@@ -79,7 +79,6 @@ public sealed class ClusterService(KvNode node, RequestAuthorizer authorizer) : 
     /// <summary>
     /// Requires an administrator, after a linearizable read: a lagging member may not know yet that auth is enabled, or that a user has lost the root role.
     /// </summary>
-    /// <param name="context">The call.</param>
     /// <param name="healthError">
     /// Why the cluster is too unhealthy for the change. Reported instead of a timeout, because a linearizable read fails without a quorum.
     /// </param>

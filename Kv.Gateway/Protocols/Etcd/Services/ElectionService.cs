@@ -75,12 +75,14 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
     /// <summary>The leader, without a key-value if there is none.</summary>
     private async Task<LeaderResponse> FindAsync(ByteString name, ServerCallContext context)
     {
-        var found = await waiter.TxnAsync(new TxnRequest { Success = { new RequestOp { RequestRange = Contender.OwnerOf(name) } } }, context).ConfigureAwait(false);
+        var found = await waiter.TxnAsync(
+            new TxnRequest { Success = { new RequestOp { RequestRange = Contender.OwnerOf(name) } } }, context).ConfigureAwait(false);
         return new LeaderResponse { Header = found.Header, Kv = found.Responses[0].ResponseRange.Kvs.FirstOrDefault() };
     }
 
     /// <summary>Streams the leader's proclamations until its key is deleted. If there is no leader, follows the next candidate.</summary>
-    private async Task FollowAsync(ByteString name, LeaderResponse leader, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken over)
+    private async Task FollowAsync(
+        ByteString name, LeaderResponse leader, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken over)
     {
         var gone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var observed = new ObservedLeader(leader.Kv?.Key.ToByteArray());
@@ -98,7 +100,9 @@ public sealed class ElectionService(KvNode node, LockWaiter waiter, Cancellation
                     var change = response[i].Batch[response[i].Index];
                     if (observed.IsProclamation(change))
                     {
-                        await responses.WriteAsync(new LeaderResponse { Header = node.Status.Header(change.ModRevision), Kv = KvMapper.ToKeyValue(change) }, over).ConfigureAwait(false);
+                        await responses.WriteAsync(
+                            new LeaderResponse { Header = node.Status.Header(change.ModRevision), Kv = KvMapper.ToKeyValue(change) },
+                            over).ConfigureAwait(false);
                     }
                 }
 

@@ -69,7 +69,8 @@ public sealed class HealthService : Health.HealthBase
         {
             if (_statuses.Count > MaxListed)
             {
-                return Task.FromException<HealthListResponse>(new RpcException(new Status(StatusCode.ResourceExhausted, $"server health list exceeds maximum capacity: {MaxListed}")));
+                return Task.FromException<HealthListResponse>(
+                    new RpcException(new Status(StatusCode.ResourceExhausted, $"server health list exceeds maximum capacity: {MaxListed}")));
             }
 
             foreach (var (service, status) in _statuses)

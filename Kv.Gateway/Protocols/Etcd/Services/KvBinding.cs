@@ -18,7 +18,9 @@ public static class KvBinding
         new(MethodType.Unary, ServiceName, "Range", MessageMarshaller.Of(RangeRequest.Parser), Written<RangeResponseEncoder>());
 
     private static readonly Method<RangeRequest, RangeStreamResponse> RangeStreamMethod =
-        new(MethodType.ServerStreaming, ServiceName, "RangeStream", MessageMarshaller.Of(RangeRequest.Parser), MessageMarshaller.Of(RangeStreamResponse.Parser));
+        new(
+            MethodType.ServerStreaming, ServiceName, "RangeStream", MessageMarshaller.Of(RangeRequest.Parser),
+            MessageMarshaller.Of(RangeStreamResponse.Parser));
 
     private static readonly Method<PutRequest, PutResponse> PutMethod = Unary("Put", PutRequest.Parser, PutResponse.Parser);
 

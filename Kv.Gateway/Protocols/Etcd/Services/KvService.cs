@@ -173,7 +173,9 @@ public sealed class KvService(KvNode node, RequestAuthorizer authorizer, ILogger
 
         if (took > node.Settings.SlowApply && _slowReads.TryTake(out var unlogged))
         {
-            var response = result.Ok ? string.Create(CultureInfo.InvariantCulture, $"range_response_count:{result.Value.Kvs.Length} size:{Reply(request, result.Value).Size()}") : $"error:{ErrorMap.Text(result.Error)}";
+            var response = result.Ok
+                ? string.Create(CultureInfo.InvariantCulture, $"range_response_count:{result.Value.Kvs.Length} size:{Reply(request, result.Value).Size()}")
+                : $"error:{ErrorMap.Text(result.Error)}";
             log.SlowRead(took, node.Settings.SlowApply, RequestText.Describe(request), response, unlogged);
         }
 

@@ -10,8 +10,11 @@ using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Services;
 
-/// <summary>Implements etcdserverpb.Lease: authorizes requests, proposes grants and revocations, and asks the leader for renewals and remaining times.</summary>
-public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, CancellationToken stopping) : Protos.Etcdserverpb.Lease.LeaseBase
+/// <summary>
+/// Implements etcdserverpb.Lease: authorizes requests, proposes grants and revocations, and asks the leader for renewals and remaining times.
+/// </summary>
+public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, CancellationToken stopping)
+    : Protos.Etcdserverpb.Lease.LeaseBase
 {
     /// <inheritdoc/>
     public override Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
@@ -64,7 +67,8 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
         await authorizer.RequireUserAsync(context).ConfigureAwait(false);
         if (request.Keys)
         {
-            await CheckKeysAsync(context, new LeaseId(request.ID), static (access, leases, lease) => access.CanReadAll(leases.KeysOf(lease))).ConfigureAwait(false);
+            await CheckKeysAsync(
+                context, new LeaseId(request.ID), static (access, leases, lease) => access.CanReadAll(leases.KeysOf(lease))).ConfigureAwait(false);
         }
 
         var lease = await node.Leases.TimeToLiveAsync(new LeaseId(request.ID), request.Keys).ConfigureAwait(false);
@@ -99,7 +103,8 @@ public sealed class LeaseService(KvNode node, RequestAuthorizer authorizer, Lead
     /// <inheritdoc/>
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
-        await CheckKeysAsync(context, LeaseId.None, static (access, leases, _) => access.IsUnlimited || leases.AllKeys.All(access.CanReadAll)).ConfigureAwait(false);
+        await CheckKeysAsync(
+            context, LeaseId.None, static (access, leases, _) => access.IsUnlimited || leases.AllKeys.All(access.CanReadAll)).ConfigureAwait(false);
         IReadOnlyList<LeaseId> leases;
         try
         {

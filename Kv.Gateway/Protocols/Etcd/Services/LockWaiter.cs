@@ -28,7 +28,8 @@ public sealed class LockWaiter(KvNode node, KvService kv, LeaseService leases, R
     /// <param name="gone">The error text if the lease expires or the key is deleted during the wait.</param>
     /// <param name="call">The call. If it is cancelled before it becomes the owner, its key is deleted.</param>
     /// <returns>The owner, and the headers of the responses that entered it into the queue and confirmed its ownership.</returns>
-    internal async Task<(Contender Owner, ResponseHeader Entered, ResponseHeader Owned)> OwnAsync(ByteString name, long lease, ByteString? value, string gone, ServerCallContext call)
+    internal async Task<(Contender Owner, ResponseHeader Entered, ResponseHeader Owned)> OwnAsync(
+        ByteString name, long lease, ByteString? value, string gone, ServerCallContext call)
     {
         var contender = new Contender(name, lease != 0 ? lease : await GrantAsync(call).ConfigureAwait(false));
         var entered = await TxnAsync(contender.Enter(value ?? ByteString.Empty), call).ConfigureAwait(false);

@@ -16,7 +16,8 @@ using Kv.Gateway.Logging;
 namespace Kv.Gateway.Services;
 
 /// <summary>etcdserverpb.Maintenance: status, hashes, snapshot, alarms; nothing here stops reads or writes.</summary>
-public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer, ILogger<MaintenanceService> log) : Protos.Etcdserverpb.Maintenance.MaintenanceBase
+public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer, ILogger<MaintenanceService> log)
+    : Protos.Etcdserverpb.Maintenance.MaintenanceBase
 {
     /// <summary>Header that makes a follower forward a leadership transfer to the leader. The web UI needs it because it can call only one member.</summary>
     internal const string PassesOn = "kv-pass-on";
@@ -132,7 +133,10 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         try
         {
             // Refuse a partial store: restoring its snapshot would silently lose the other keys.
-            return await node.OpenSnapshotAsync(cancel, () => node.PublishedState.Current is { Kv.IsPartial: false } root ? root : throw ErrorMap.Exception(KvError.TakeoverCopying)).ConfigureAwait(false);
+            return await node.OpenSnapshotAsync(
+                cancel, () => node.PublishedState.Current is { Kv.IsPartial: false } root
+                    ? root
+                    : throw ErrorMap.Exception(KvError.TakeoverCopying)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -250,7 +254,11 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         }
 
         var current = node.PublishedState.Current;
-        return new DowngradeResponse { Header = node.Status.Header(current.Kv.CurrentRevision), Version = current.ClusterVersion?[..current.ClusterVersion.LastIndexOf('.')] ?? "" };
+        return new DowngradeResponse
+        {
+            Header = node.Status.Header(current.Kv.CurrentRevision),
+            Version = current.ClusterVersion?[..current.ClusterVersion.LastIndexOf('.')] ?? "",
+        };
     }
 
     private static string AlarmName(AlarmType alarm) => alarm switch

@@ -27,7 +27,8 @@ internal sealed class OpenWatches
     {
         var busiest = _open.Select(static open => (Stream: open.Key, Call: open.Value, Pending: open.Key.PendingEvents)).Where(static open => open.Pending > 0)
             .OrderByDescending(static open => open.Pending).Take(most).ToList();
-        var asked = await Task.WhenAll(busiest.Select(async open => (open.Call, Backlog: await DescribeAsync(open.Stream, clock).ConfigureAwait(false)))).ConfigureAwait(false);
+        var asked = await Task.WhenAll(
+            busiest.Select(async open => (open.Call, Backlog: await DescribeAsync(open.Stream, clock).ConfigureAwait(false)))).ConfigureAwait(false);
         return [.. asked.Where(static one => one.Backlog is { Keys: not null } backlog && (backlog.ReadsHistory || backlog.QueuedBytes >= SlowBytes))
             .OrderByDescending(static one => one.Backlog!.Revisions).Select(static one => (AddressOf(one.Call), one.Backlog!))];
     }

@@ -15,7 +15,8 @@ internal sealed class ReflectionService(Func<IEnumerable<ServiceDescriptor>> ser
 
     /// <inheritdoc/>
     public override Task ServerReflectionInfo(
-        IAsyncStreamReader<V1.ServerReflectionRequest> requestStream, IServerStreamWriter<V1.ServerReflectionResponse> responseStream, ServerCallContext context) =>
+        IAsyncStreamReader<V1.ServerReflectionRequest> requestStream,
+        IServerStreamWriter<V1.ServerReflectionResponse> responseStream, ServerCallContext context) =>
         _answers.Value.ServerReflectionInfo(requestStream, responseStream, context);
 }
 
@@ -26,6 +27,7 @@ internal sealed class AlphaReflectionService(Func<IEnumerable<ServiceDescriptor>
 
     /// <inheritdoc/>
     public override Task ServerReflectionInfo(
-        IAsyncStreamReader<V1Alpha.ServerReflectionRequest> requestStream, IServerStreamWriter<V1Alpha.ServerReflectionResponse> responseStream, ServerCallContext context) =>
+        IAsyncStreamReader<V1Alpha.ServerReflectionRequest> requestStream,
+        IServerStreamWriter<V1Alpha.ServerReflectionResponse> responseStream, ServerCallContext context) =>
         _answers.Value.ServerReflectionInfo(requestStream, responseStream, context);
 }

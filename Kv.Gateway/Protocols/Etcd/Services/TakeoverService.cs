@@ -23,7 +23,9 @@ internal sealed class TakeoverService(KvNode node, RequestAuthorizer authorizer,
     public override async Task<TakeoverStatusResponse> Status(TakeoverStatusRequest request, ServerCallContext context)
     {
         await authorizer.RequireUserAsync(context).ConfigureAwait(false);
-        var (source, failure) = node.PublishedState.Current.Takeover.IsActive ? await _source.GetAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false) : (0, "");
+        var (source, failure) = node.PublishedState.Current.Takeover.IsActive
+            ? await _source.GetAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false)
+            : (0, "");
         var root = node.PublishedState.Current;                // read after the other cluster's revision: changes copied meanwhile do not count as behind
         var status = new TakeoverStatusResponse
         {
@@ -46,11 +48,14 @@ internal sealed class TakeoverService(KvNode node, RequestAuthorizer authorizer,
         var root = await authorizer.RequireAdminAsync(context, linearizable: true).ConfigureAwait(false);
         if (root.Takeover.Phase != TakeoverPhase.Done)
         {
-            await authorizer.ProposeAsync<EmptyResponse>(new InternalRaftRequest { Takeover = new TakeoverStep { Switch = new TakeoverSwitch() } }, context).ConfigureAwait(false);
+            await authorizer.ProposeAsync<EmptyResponse>(
+                new InternalRaftRequest { Takeover = new TakeoverStep { Switch = new TakeoverSwitch() } }, context).ConfigureAwait(false);
             do
             {
                 root = node.PublishedState.Current;
-                root = root.Takeover.IsSwitching ? await node.PublishedState.WaitForAsync(root.AppliedIndex + 1).AsTask().WaitAsync(context.CancellationToken).ConfigureAwait(false) : root;
+                root = root.Takeover.IsSwitching
+                    ? await node.PublishedState.WaitForAsync(root.AppliedIndex + 1).AsTask().WaitAsync(context.CancellationToken).ConfigureAwait(false)
+                    : root;
             }
             while (root.Takeover.IsSwitching);
         }

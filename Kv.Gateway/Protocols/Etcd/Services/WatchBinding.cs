@@ -10,7 +10,6 @@ using WatchResponse = Kv.Actors.Watch.WatchResponse;
 namespace Kv.Gateway.Services;
 
 /// <summary>A watch response with its header, which is written from shared, already encoded events.</summary>
-/// <param name="Response">The response.</param>
 /// <param name="Header">The header fields.</param>
 public sealed record WatchFrame(WatchResponse Response, WatchHeader Header)
 {

@@ -9,7 +9,8 @@ using Kv.Gateway.Grpc;
 namespace Kv.Gateway.Services;
 
 /// <summary>Implements etcdserverpb.Watch: passes requests to a watch stream and its responses to the client, independently of each other.</summary>
-internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, OpenWatches? watches, CancellationToken stopping) : WatchBinding.WatchBase
+internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, LeaderLossMonitor leader, OpenWatches? watches, CancellationToken stopping)
+    : WatchBinding.WatchBase
 {
     private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
 
@@ -38,9 +39,11 @@ internal sealed class WatchService(KvNode node, RequestAuthorizer authorizer, Le
                 }
             }
 
-            await (stream?.Ended ?? Task.Delay(Timeout.InfiniteTimeSpan, over.Token)).ConfigureAwait(false);       // half-closed: the watchers stay, and events continue
+            // half-closed: the watchers stay, and events continue.
+            await (stream?.Ended ?? Task.Delay(Timeout.InfiniteTimeSpan, over.Token)).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested || leaderLost.IsCancellationRequested || !context.CancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (stopping.IsCancellationRequested || leaderLost.IsCancellationRequested || !context.CancellationToken.IsCancellationRequested)
         {
             throw ErrorMap.Exception(leaderLost.IsCancellationRequested ? KvError.NoLeader : KvError.Stopped);
         }

@@ -5,7 +5,8 @@ namespace Kv.Gateway.Http2.Calls;
 
 /// <summary>A bidirectional streaming method.</summary>
 internal sealed class DuplexMethod<TRequest, TResponse>(
-    Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup) : GrpcMethod<TRequest, TResponse>(method, setup)
+    Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup)
+        : GrpcMethod<TRequest, TResponse>(method, setup)
     where TRequest : class
     where TResponse : class
 {

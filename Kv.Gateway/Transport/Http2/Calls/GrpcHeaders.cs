@@ -26,12 +26,14 @@ internal static class GrpcHeaders
         status.StatusCode == StatusCode.OK && trailers is not { Count: > 0 } ? Ok : End(new HpackWriter(), status, trailers);
 
     /// <summary>Headers and status in one block, for a response without messages.</summary>
-    public static byte[] Only(Status status, Metadata? trailers, int httpStatus = 200) => End(new HpackWriter().Status(httpStatus).ContentType(ContentType), status, trailers);
+    public static byte[] Only(Status status, Metadata? trailers, int httpStatus = 200) =>
+        End(new HpackWriter().Status(httpStatus).ContentType(ContentType), status, trailers);
 
     /// <summary>Adds a header to the metadata that the service sees, unless it belongs to HTTP or gRPC.</summary>
     public static void AddTo(Metadata metadata, string name, string value)
     {
-        if (name is "te" or "content-type" or "content-length" or "transfer-encoding" || name.StartsWith("grpc-", StringComparison.Ordinal) || name.AsSpan().ContainsAnyExcept(_metadataName))
+        if (name is "te" or "content-type" or "content-length" or "transfer-encoding" || name.StartsWith("grpc-", StringComparison.Ordinal)
+            || name.AsSpan().ContainsAnyExcept(_metadataName))
         {
             return;
         }

@@ -38,7 +38,6 @@ internal sealed class GrpcServer(IReadOnlyDictionary<string, Action<ServiceBinde
     }
 
     /// <summary>Begins a call.</summary>
-    /// <param name="method">The method.</param>
     /// <param name="transport">Connects the call to its client.</param>
     /// <param name="call">Receives the client's data; null when the call was refused.</param>
     public void Begin(GrpcMethod method, ICallTransport transport, out GrpcCall? call)

@@ -13,7 +13,6 @@ internal sealed class Http2Call : Http2Stream, ICallTransport
     private GrpcCall? _call;                                   // null before the call starts and after its release
     private bool _hasBegun;                                    // headers were sent
 
-    /// <param name="connection">The connection.</param>
     /// <param name="id">Number of the stream.</param>
     /// <param name="head">The request's headers. Their memory is accounted for until <see cref="Release"/>.</param>
     public Http2Call(Http2Connection connection, int id, RequestHead head)

@@ -28,5 +28,4 @@ internal interface ICallObserver
 /// <param name="Started">Timestamp at which its headers arrived.</param>
 /// <param name="Requested">Timestamp at which its unary request arrived; 0 for streams and calls without a request. Time before this is the client's.</param>
 /// <param name="Trace">From <see cref="ICallObserver.Begun"/>.</param>
-/// <param name="Client">Its client.</param>
 internal readonly record struct CallEnd(StatusCode Code, long Started, long Requested, object? Trace, ICallClient Client);

@@ -21,7 +21,6 @@ internal sealed class MessageDecoder : DeserializationContext
     public override int PayloadLength => (int)_payload.Length;
 
     /// <summary>Checks a message by its prefix, before the rest has arrived.</summary>
-    /// <param name="prefix">The prefix.</param>
     /// <param name="encoding">The request's <c>grpc-encoding</c>.</param>
     /// <param name="maxBytes">Largest message that is accepted.</param>
     /// <returns>Null when the message is acceptable.</returns>
@@ -29,7 +28,9 @@ internal sealed class MessageDecoder : DeserializationContext
     {
         if (prefix.Length > maxBytes)
         {
-            return new Status(StatusCode.ResourceExhausted, string.Create(CultureInfo.InvariantCulture, $"grpc: received message larger than max ({prefix.Length} vs. {maxBytes})"));
+            return new Status(
+                StatusCode.ResourceExhausted,
+                string.Create(CultureInfo.InvariantCulture, $"grpc: received message larger than max ({prefix.Length} vs. {maxBytes})"));
         }
 
         if (prefix.Flag > 1)
@@ -107,7 +108,8 @@ internal sealed class MessageDecoder : DeserializationContext
                 if (unpacked.Length > maxBytes)
                 {
                     throw new RpcException(new Status(
-                        StatusCode.ResourceExhausted, string.Create(CultureInfo.InvariantCulture, $"grpc: received message after decompression larger than max {maxBytes}")));
+                        StatusCode.ResourceExhausted,
+                        string.Create(CultureInfo.InvariantCulture, $"grpc: received message after decompression larger than max {maxBytes}")));
                 }
             }
 

@@ -9,7 +9,6 @@ namespace Kv.Gateway.Http2.Calls;
 ///       0     1  flag: 1 for a compressed message
 ///       1     4  length of the message
 /// </code></remarks>
-/// <param name="Flag">The flag.</param>
 /// <param name="Length">Bytes that follow.</param>
 internal readonly record struct MessagePrefix(byte Flag, uint Length)
 {

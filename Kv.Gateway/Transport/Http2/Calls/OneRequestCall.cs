@@ -115,7 +115,7 @@ internal abstract class OneRequestCall<TRequest, TResponse>(GrpcMethod<TRequest,
         Release();
         if (isCompressed || _begun is not null)
         {
-            Count(bytes);                                      // until the call ends. A request in one frame is small, and counting it would slow down every call
+            Count(bytes);   // until the call ends. A request in one frame is small, and counting it would slow down every call
         }
 
         _begun?.Dispose();

@@ -11,7 +11,8 @@ internal sealed class ResponseWriter<TRequest, TResponse>(GrpcMethod<TRequest, T
     public WriteOptions? WriteOptions { get; set; }
 
     /// <inheritdoc/>
-    public Task WriteAsync(TResponse message) => transport.SendMessage(method.Write(message), isFollowed: WriteOptions is { } options && (options.Flags & WriteFlags.BufferHint) != 0);
+    public Task WriteAsync(TResponse message) =>
+        transport.SendMessage(method.Write(message), isFollowed: WriteOptions is { } options && (options.Flags & WriteFlags.BufferHint) != 0);
 
     /// <inheritdoc/>
     public Task WriteAsync(TResponse message, CancellationToken cancellationToken) => WriteAsync(message).WaitAsync(cancellationToken);
@@ -19,14 +20,16 @@ internal sealed class ResponseWriter<TRequest, TResponse>(GrpcMethod<TRequest, T
 
 /// <summary>A server-streaming method.</summary>
 internal sealed class ServerStreamingMethod<TRequest, TResponse>(
-    Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup) : GrpcMethod<TRequest, TResponse>(method, setup)
+    Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup)
+        : GrpcMethod<TRequest, TResponse>(method, setup)
     where TRequest : class
     where TResponse : class
 {
     /// <inheritdoc/>
     public override GrpcCall Call(ICallTransport transport) => new ServerStreamingCall(this, handler, transport);
 
-    private sealed class ServerStreamingCall(GrpcMethod<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler, ICallTransport transport)
+    private sealed class ServerStreamingCall(
+        GrpcMethod<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler, ICallTransport transport)
         : OneRequestCall<TRequest, TResponse>(method, transport)
     {
         private readonly GrpcMethod<TRequest, TResponse> _method = method;

@@ -4,7 +4,8 @@ using Grpc.Core;
 namespace Kv.Gateway.Http2.Calls;
 
 /// <summary>A method of one request and one response.</summary>
-internal sealed class UnaryMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup)
+internal sealed class UnaryMethod<TRequest, TResponse>(
+    Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse> handler, GrpcServerSetup setup)
     : GrpcMethod<TRequest, TResponse>(method, setup)
     where TRequest : class
     where TResponse : class

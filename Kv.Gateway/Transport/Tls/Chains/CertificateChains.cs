@@ -29,13 +29,13 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
     public X509Certificate2Collection Authorities => authorities;
 
     /// <summary>Builds the chains from a certificate to the trusted certificates.</summary>
-    /// <param name="certificate">The certificate.</param>
     /// <param name="sent">The other certificates that the peer sent, which may be intermediates.</param>
     /// <param name="use">The required extended key usage.</param>
     /// <param name="now">The time, UTC.</param>
     /// <param name="chains">Every valid chain, from the certificate to a trusted certificate.</param>
     /// <returns>Null when there is a valid chain; otherwise Go's error text.</returns>
-    public string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection sent, string use, DateTime now, out IReadOnlyList<IReadOnlyList<X509Certificate2>> chains)
+    public string? WhyNot(
+        X509Certificate2 certificate, X509Certificate2Collection sent, string use, DateTime now, out IReadOnlyList<IReadOnlyList<X509Certificate2>> chains)
     {
         chains = [];
         try
@@ -47,7 +47,8 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
                 return invalid;
             }
 
-            if (authorities.Any(one => one.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span)))      // compare the bytes: .NET's Equals compares only issuer and serial number
+            // Compare the bytes: .NET's Equals compares only issuer and serial number.
+            if (authorities.Any(one => one.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span)))
             {
                 search.Found.Add([leaf]);
             }
@@ -91,7 +92,8 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
 
                 if (WhyNotSigned(last, next) is { } unsigned)
                 {
-                    hint ??= $" (possibly because of \"{unsigned}\" while trying to verify candidate authority certificate \"{next.Certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}\")";
+                    hint ??= $" (possibly because of \"{unsigned}\" while trying to verify candidate authority certificate "
+                        + $"\"{next.Certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}\")";
                 }
                 else if (WhyNotValid(next, chain, isTrusted, now) is { } invalid)
                 {
@@ -116,17 +118,21 @@ internal sealed class CertificateChains(X509Certificate2Collection authorities)
         {
             var (from, to) = (one.Certificate.NotBefore.ToUniversalTime(), one.Certificate.NotAfter.ToUniversalTime());
             return one.HasUnknownCritical ? "x509: unhandled critical extension"
-                : now < from || now > to ? $"x509: certificate has expired or is not yet valid: current time {Rfc3339(now)} is {(now < from ? $"before {Rfc3339(from)}" : $"after {Rfc3339(to)}")}"
+                : now < from || now > to
+                    ? $"x509: certificate has expired or is not yet valid: "
+                        + $"current time {Rfc3339(now)} is {(now < from ? $"before {Rfc3339(from)}" : $"after {Rfc3339(to)}")}"
                 : !isTrusted && one.IsAuthority != true ? "x509: certificate is not authorized to sign other certificates"
                 : chain.Count - 1 > one.MaxPath ? "x509: too many intermediates for path length constraint"
-                : one.Constraints is { } constraints ? chain.SelectMany(static below => below.Names).Select(constraints.WhyNot).FirstOrDefault(static wrong => wrong is not null)
+                : one.Constraints is { } constraints
+                    ? chain.SelectMany(static below => below.Names).Select(constraints.WhyNot).FirstOrDefault(static wrong => wrong is not null)
                 : null;
         }
 
         private static string Rfc3339(DateTime time) => time.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
 
         private static string? WhyNotSigned(CertificateInfo certificate, CertificateInfo issuer) =>
-            !issuer.MaySign || !(issuer.IsAuthority ?? issuer.Certificate.Version < 3) ? "x509: invalid signature: parent certificate cannot sign this kind of certificate"
+            !issuer.MaySign || !(issuer.IsAuthority ?? issuer.Certificate.Version < 3)
+                ? "x509: invalid signature: parent certificate cannot sign this kind of certificate"
             : CertificateSignature.WhyNot(certificate.Certificate, issuer.Certificate);
     }
 }

@@ -46,12 +46,15 @@ internal static class CertificateFile
     /// <param name="keepsKey">Whether to load the key as Windows needs it, whose TLS cannot use an in-memory key. Null chooses by the current system.</param>
     /// <exception cref="CryptographicException">There is no key, or it does not match, or .NET does not support its type; the message says what to
     /// do.</exception>
-    public static (X509Certificate2 Own, X509Certificate2Collection Others) ReadOwn(byte[] certificate, byte[]? key, string? password = null, bool? keepsKey = null)
+    public static (X509Certificate2 Own, X509Certificate2Collection Others) ReadOwn(
+        byte[] certificate, byte[]? key, string? password = null, bool? keepsKey = null)
     {
         if (Pem.IsBinary(certificate) && X509Certificate2.GetCertContentType(certificate) == X509ContentType.Pkcs12)
         {
             var all = X509CertificateLoader.LoadPkcs12Collection(certificate, password);
-            return all.FirstOrDefault(static one => one.HasPrivateKey) is { } found ? (found, Without(all, found)) : throw new CryptographicException("it has no private key");
+            return all.FirstOrDefault(static one => one.HasPrivateKey) is { } found
+                ? (found, Without(all, found))
+                : throw new CryptographicException("it has no private key");
         }
 
         var certificates = Read(certificate);
@@ -80,11 +83,13 @@ internal static class CertificateFile
     /// <summary>Prepares a certificate and its intermediates for the handshake.</summary>
     /// <remarks>.NET builds one chain itself and sends it. Self-signed CAs are left out: they would end that chain early, and peers do not need them.</remarks>
     public static SslStreamCertificateContext Context(X509Certificate2 own, X509Certificate2Collection others) =>
-        SslStreamCertificateContext.Create(own, [.. others.Where(static one => !one.SubjectName.RawData.AsSpan().SequenceEqual(one.IssuerName.RawData) || !IsSelfSigned(one))], offline: true);
+        SslStreamCertificateContext.Create(
+            own, [.. others.Where(static one => !one.SubjectName.RawData.AsSpan().SequenceEqual(one.IssuerName.RawData) || !IsSelfSigned(one))], offline: true);
 
     private static bool IsSelfSigned(X509Certificate2 certificate) => CertificateSignature.WhyNot(certificate, certificate) is null;
 
-    private static X509Certificate2Collection Without(X509Certificate2Collection all, X509Certificate2 own) => [.. all.Where(one => !ReferenceEquals(one, own))];
+    private static X509Certificate2Collection Without(X509Certificate2Collection all, X509Certificate2 own) =>
+        [.. all.Where(one => !ReferenceEquals(one, own))];
 
     /// <summary>Round-trips a certificate through PKCS#12, which stores its key where the system's TLS can use it.</summary>
     private static X509Certificate2 Reload(X509Certificate2 certificate)
@@ -164,7 +169,10 @@ internal static class CertificateFile
         {
             Rsa => Import(RSA.Create(), key => key.ImportPkcs8PrivateKey(bytes, out _)),
             EllipticCurve => Import(ECDsa.Create(), key => key.ImportPkcs8PrivateKey(bytes, out _)),
-            var other => throw new CryptographicException($"the private key is of type {(other == Ed25519 ? "Ed25519" : other)}, which .NET cannot use: make an ECDSA or RSA key and a certificate for it"),
+            var other =>
+                throw new CryptographicException(
+                    $"the private key is of type {(other == Ed25519 ? "Ed25519" : other)}, which .NET cannot use: "
+                        + "make an ECDSA or RSA key and a certificate for it"),
         };
     }
 
@@ -195,5 +203,6 @@ internal static class CertificateFile
         }
     }
 
-    private static CryptographicException Encrypted() => new("the private key is encrypted: write it without a password, with openssl pkey -in KEY -out NEWKEY");
+    private static CryptographicException Encrypted() =>
+        new("the private key is encrypted: write it without a password, with openssl pkey -in KEY -out NEWKEY");
 }

@@ -25,7 +25,8 @@ internal sealed class CertificateInfo
         Certificate = certificate;
         try
         {
-            if (certificate.PublicKey.Oid.Value == EllipticCurve && !_curves.Contains(new AsnReader(certificate.PublicKey.EncodedParameters?.RawData ?? [], AsnEncodingRules.DER).ReadObjectIdentifier()))
+            if (certificate.PublicKey.Oid.Value == EllipticCurve
+                && !_curves.Contains(new AsnReader(certificate.PublicKey.EncodedParameters?.RawData ?? [], AsnEncodingRules.DER).ReadObjectIdentifier()))
             {
                 throw new CryptographicException("unsupported elliptic curve");
             }
@@ -106,7 +107,10 @@ internal sealed class CertificateInfo
                 {
                     if (CertificateName.Read(names) is { } name)
                     {
-                        Names.Add(name.Kind != NameKind.Address || name.Bytes.Length is 4 or 16 ? name : throw new CryptographicException($"it names an address of {name.Bytes.Length} bytes"));
+                        Names.Add(
+                            name.Kind != NameKind.Address || name.Bytes.Length is 4 or 16
+                                ? name
+                                : throw new CryptographicException($"it names an address of {name.Bytes.Length} bytes"));
                     }
                 }
 

@@ -38,7 +38,9 @@ internal readonly record struct CertificateName(NameKind Kind, string Text, byte
         }
 
         var kind = (NameKind)tag.TagValue;
-        return kind == NameKind.Address ? new CertificateName(kind, "", names.ReadOctetString(tag)) : new CertificateName(kind, names.ReadCharacterString(UniversalTagNumber.IA5String, tag), []);
+        return kind == NameKind.Address
+            ? new CertificateName(kind, "", names.ReadOctetString(tag))
+            : new CertificateName(kind, names.ReadCharacterString(UniversalTagNumber.IA5String, tag), []);
     }
 
     /// <inheritdoc/>
@@ -107,7 +109,9 @@ internal sealed class NameConstraints
         }
 
         var permitted = _permitted.Where(range => range.Kind == name.Kind).ToList();
-        return permitted.Count == 0 || permitted.Any(range => Matches(name, range, isExcluded: false)) ? null : $"{Unauthorized}: {kind} \"{name}\" is not permitted by any constraint";
+        return permitted.Count == 0 || permitted.Any(range => Matches(name, range, isExcluded: false))
+            ? null
+            : $"{Unauthorized}: {kind} \"{name}\" is not permitted by any constraint";
     }
 
     private static bool Matches(CertificateName name, CertificateName range, bool isExcluded) => name.Kind switch
@@ -123,7 +127,8 @@ internal sealed class NameConstraints
     private static bool IsMailbox(string one, string other)
     {
         var (at, second) = (one.LastIndexOf('@') + 1, other.LastIndexOf('@') + 1);
-        return at == second && one.AsSpan(0, at).SequenceEqual(other.AsSpan(0, at)) && one.AsSpan(at).Equals(other.AsSpan(at), StringComparison.OrdinalIgnoreCase);
+        return at == second && one.AsSpan(0, at).SequenceEqual(other.AsSpan(0, at))
+            && one.AsSpan(at).Equals(other.AsSpan(at), StringComparison.OrdinalIgnoreCase);
     }
 
     private static bool IsWithin(byte[] address, byte[] network) =>

@@ -94,6 +94,7 @@ internal static class CertificateSignature
         policy.CustomTrustStore.Add(issuer);
         chain.Build(certificate);
         return chain.ChainElements.Count > 1 && chain.ChainElements[1].Certificate.RawDataMemory.Span.SequenceEqual(issuer.RawDataMemory.Span)
-            && !chain.ChainElements[0].ChainElementStatus.Any(static status => (status.Status & (X509ChainStatusFlags.NotSignatureValid | X509ChainStatusFlags.PartialChain)) != 0);
+            && !chain.ChainElements[0].ChainElementStatus.Any(static status =>
+                (status.Status & (X509ChainStatusFlags.NotSignatureValid | X509ChainStatusFlags.PartialChain)) != 0);
     }
 }

@@ -47,7 +47,8 @@ internal static class Pem
     {
         var lines = content.Split('\n', StringSplitOptions.TrimEntries).SkipWhile(static line => line.Length == 0).ToList();
         var hasHeaders = lines.Count > 0 && lines[0].Contains(':', StringComparison.Ordinal);
-        var isEncrypted = hasHeaders && lines.Any(static line => line.StartsWith("Proc-Type:", StringComparison.Ordinal) && line.EndsWith("ENCRYPTED", StringComparison.Ordinal));
+        var isEncrypted = hasHeaders
+            && lines.Any(static line => line.StartsWith("Proc-Type:", StringComparison.Ordinal) && line.EndsWith("ENCRYPTED", StringComparison.Ordinal));
         var buffer = new byte[content.Length];
         var isWhole = Convert.TryFromBase64String(string.Concat(hasHeaders ? lines.SkipWhile(static line => line.Length > 0) : lines), buffer, out var length);
         return new PemBlock(label, isEncrypted, isWhole ? buffer[..length] : []);

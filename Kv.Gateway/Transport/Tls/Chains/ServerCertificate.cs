@@ -23,7 +23,8 @@ internal static class ServerCertificate
         options.CertificateChainPolicy = UnverifiedPolicy();
         options.RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
             (certificate is not X509Certificate2 shown ? "tls: server didn't provide a certificate"
-                : authorities.WhyNot(shown, chain?.ChainPolicy.ExtraStore ?? [], CertificateChains.ServerAuth, DateTime.UtcNow, out _) ?? WhyNotOf(shown, host)) is { } wrong
+                : authorities.WhyNot(shown, chain?.ChainPolicy.ExtraStore ?? [], CertificateChains.ServerAuth, DateTime.UtcNow, out _)
+                    ?? WhyNotOf(shown, host)) is { } wrong
             ? throw new AuthenticationException($"tls: failed to verify certificate: {wrong}")
             : true;
     }
@@ -47,7 +48,6 @@ internal static class ServerCertificate
     /// <remarks>
     /// The common name is accepted if the certificate lists no hosts. Go no longer does that, but members and clients of the first release do.
     /// </remarks>
-    /// <param name="certificate">The certificate.</param>
     /// <param name="host">Name or address that was connected to.</param>
     public static string? WhyNotOf(X509Certificate2 certificate, string host)
     {

@@ -7,15 +7,16 @@ namespace Kv.Gateway.Tls.Chains;
 internal static class SystemChains
 {
     /// <summary>Verifies a certificate; returns Go's error text, or null.</summary>
-    /// <param name="certificate">The certificate.</param>
     /// <param name="sent">The other certificates that the peer sent.</param>
     /// <param name="use">The required extended key usage.</param>
     /// <param name="now">The time, UTC.</param>
     /// <param name="serialNumbers">The serial numbers of its chain.</param>
-    public static string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection sent, string use, DateTime now, out IReadOnlyList<ReadOnlyMemory<byte>> serialNumbers)
+    public static string? WhyNot(
+        X509Certificate2 certificate, X509Certificate2Collection sent, string use, DateTime now, out IReadOnlyList<ReadOnlyMemory<byte>> serialNumbers)
     {
         using var chain = new X509Chain();
-        (chain.ChainPolicy.RevocationMode, chain.ChainPolicy.DisableCertificateDownloads, chain.ChainPolicy.VerificationTime) = (X509RevocationMode.NoCheck, true, now);
+        (chain.ChainPolicy.RevocationMode, chain.ChainPolicy.DisableCertificateDownloads, chain.ChainPolicy.VerificationTime) =
+            (X509RevocationMode.NoCheck, true, now);
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(use));
         chain.ChainPolicy.ExtraStore.AddRange(sent);
         if (chain.Build(certificate))
@@ -33,7 +34,8 @@ internal static class SystemChains
         serialNumbers = [];
         var all = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status);
         return (all & X509ChainStatusFlags.NotTimeValid) != 0 ? "x509: certificate has expired or is not yet valid"
-            : (all & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid)) != 0 ? "x509: certificate signed by unknown authority"
+            : (all & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid)) != 0
+                ? "x509: certificate signed by unknown authority"
             : (all & X509ChainStatusFlags.NotValidForUsage) != 0 ? "x509: certificate specifies an incompatible key usage"
             : $"x509: {string.Join("; ", chain.ChainStatus.Select(static status => status.StatusInformation.Trim()))}";
     }

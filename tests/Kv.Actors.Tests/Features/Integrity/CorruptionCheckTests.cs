@@ -19,7 +19,8 @@ public sealed class CorruptionCheckTests
         await cluster.ConvergedAsync();
         Assert.Null(await cluster["a"].FindInconsistencyAsync().WaitAsync(TestCluster.Patience));
         PretendCorruption(cluster, "c");
-        Assert.Equal($"{cluster["a"].Status.Self} found data inconsistency with peers", await cluster["a"].FindInconsistencyAsync().WaitAsync(TestCluster.Patience));
+        Assert.Equal(
+            $"{cluster["a"].Status.Self} found data inconsistency with peers", await cluster["a"].FindInconsistencyAsync().WaitAsync(TestCluster.Patience));
     }
 
     [Theory]
@@ -54,7 +55,9 @@ public sealed class CorruptionCheckTests
         Assert.Contains("its next start sets the data aside", (await cluster[corrupt].Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
         await cluster.StopAsync(corrupt);
         await cluster.StartAsync(corrupt, names);
-        await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current is { Alarms.Count: 0 } root && root.Members.WasRemoved(id) && root.Members.All.All(static member => !member.IsLearner));
+        await TestCluster.UntilAsync(() =>
+            cluster[leader].PublishedState.Current is { Alarms.Count: 0 } root && root.Members.WasRemoved(id)
+                && root.Members.All.All(static member => !member.IsLearner));
         await cluster.PutAsync(leader, "k", "w");
         await cluster.ConvergedAsync();
     }
@@ -88,7 +91,8 @@ public sealed class CorruptionCheckTests
         await corrupt.Ended.WaitAsync(TestCluster.Patience);
         await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.Alarms.Count == 0);
         var compared = cluster[leader].Metrics.KeysCompared.Value;
-        await TestCluster.UntilAsync(() => cluster[leader].Metrics.KeysCompared.Value > compared);         // its process takes a while to end, and the others go on comparing
+        // Its process takes a while to end, and the others go on comparing.
+        await TestCluster.UntilAsync(() => cluster[leader].Metrics.KeysCompared.Value > compared);
         await cluster.PutAsync(leader, "meanwhile", "writes go on");
         var name = cluster.Nodes.Single(node => node.Value == corrupt).Key;
         await cluster.StopAsync(name);
@@ -104,7 +108,13 @@ public sealed class CorruptionCheckTests
         node.Handlers.Serve(PeerRpc.HashKv, body =>
         {
             var error = node.PublishedState.FindHash(HashKVRequest.Parser.ParseFrom(body.Span).Revision, out var hash, out var current);
-            var response = new HashKVResponse { Header = node.Status.Header(current), Hash = ~hash.Hash, CompactRevision = hash.CompactRevision, HashRevision = hash.HashRevision };
+            var response = new HashKVResponse
+            {
+                Header = node.Status.Header(current),
+                Hash = ~hash.Hash,
+                CompactRevision = hash.CompactRevision,
+                HashRevision = hash.HashRevision,
+            };
             return Task.FromResult(new PeerReply(error, error == KvError.None ? response.ToByteArray() : default(ReadOnlyMemory<byte>)));
         });
     }

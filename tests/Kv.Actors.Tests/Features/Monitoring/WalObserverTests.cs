@@ -13,7 +13,8 @@ public sealed class WalObserverTests : PatientTestKit
     public void A_slow_disk_shows_in_both_histograms_that_alerts_read()
     {
         var metrics = new NodeMetrics(new MetricsRegistry());
-        new WalObserver(metrics, new DiskWait(TimeProvider.System), Sys).Committed(records: 1, bytes: 100, write: TimeSpan.FromMilliseconds(1), sync: TimeSpan.FromSeconds(0.6));
+        new WalObserver(metrics, new DiskWait(TimeProvider.System), Sys)
+            .Committed(records: 1, bytes: 100, write: TimeSpan.FromMilliseconds(1), sync: TimeSpan.FromSeconds(0.6));
         foreach (var histogram in (Histogram[])[metrics.WalFsyncDuration, metrics.BackendCommitDuration])
         {
             Assert.Equal(1, histogram.Count);

@@ -130,7 +130,9 @@ public sealed class RejoinTests
         Assert.DoesNotContain("added again", await AskAsync("d", "http://127.0.0.1:9"), StringComparison.Ordinal);
 
         async Task<string> AskAsync(string name, string url) =>
-            Encoding.UTF8.GetString((await cluster[leader].Handlers.AnswerAsync(PeerRpc.Rejoin, new MemberListRequest { PeerUrls = { url }, Name = name }.ToByteArray())).Body.Span);
+            Encoding.UTF8.GetString(
+                (await cluster[leader].Handlers.AnswerAsync(
+                    PeerRpc.Rejoin, new MemberListRequest { PeerUrls = { url }, Name = name }.ToByteArray())).Body.Span);
     }
 
     /// <summary>The API server may be away when the first pod starts.</summary>
@@ -140,7 +142,8 @@ public sealed class RejoinTests
         var asked = 0;
         await using var cluster = new TestCluster(hocon: "kv.cluster { manage = on, size = \"statefulset/n\" }")
         {
-            ReadStatefulSet = (_, _) => ++asked <= 10 ? throw new IOException("no route to host") : Task.FromResult(new WantedMembers(1) { Prefix = "n-", Pods = 1 }),
+            ReadStatefulSet = (_, _) =>
+                ++asked <= 10 ? throw new IOException("no route to host") : Task.FromResult(new WantedMembers(1) { Prefix = "n-", Pods = 1 }),
         };
         var node = await cluster.StartAsync("n-0", ["n-0", "n-1"], more: "kv.raft.election-timeout = 100ms").WaitAsync(TestCluster.Patience);
         Assert.Equal("n-0", Assert.Single(node.PublishedState.Current.Members.All).Name);
@@ -160,7 +163,8 @@ public sealed class RejoinTests
         cluster.LoseData("a");
         cluster.LoseData("b");
         var empty = await Task.WhenAll(cluster.StartAsync("a", _names, publish: false), cluster.StartAsync("b", _names, publish: false));
-        Assert.NotEqual(KvError.None, (await empty[0].Reads.LinearizableAsync(CancellationToken.None)).Error);          // waits for a leader much longer than an election takes
+        // Waits for a leader much longer than an election takes.
+        Assert.NotEqual(KvError.None, (await empty[0].Reads.LinearizableAsync(CancellationToken.None)).Error);
 
         await cluster.StartAsync("c", _names, publish: false);
         foreach (var node in empty)
@@ -206,12 +210,15 @@ public sealed class RejoinTests
         await cluster.StopAsync(one);
         cluster.MoveData(one, "kept");
         cluster.MoveData("x", one);
-        Assert.Contains("of cluster", (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "of cluster", (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
         cluster.MoveData(one, "x");
 
         await cluster.StopAsync(other);
         cluster.MoveData(other, one);
-        Assert.Contains($"mount the volume of {one} there. Nothing was changed", (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"mount the volume of {one} there. Nothing was changed",
+            (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
         cluster.MoveData(one, other);
         cluster.MoveData("kept", one);
         await Task.WhenAll(cluster.StartAsync(one, _names), cluster.StartAsync(other, _names), cluster.StartAsync("x", ["x"]));
@@ -221,5 +228,6 @@ public sealed class RejoinTests
     private static bool HasEnded(KvNode node, string actor) => ((ExtendedActorSystem)node.System).Guardian.GetChild([actor]).IsNobody();
 
     private static List<NodeId> Voters(TestCluster cluster, string on) =>
-        [.. cluster[on].PublishedState.Current.Members.All.Where(static member => !member.IsLearner && InitialCluster.IsBootstrapped(member)).Select(static member => member.Id)];
+        [.. cluster[on].PublishedState.Current.Members.All.Where(static member => !member.IsLearner && InitialCluster.IsBootstrapped(member))
+            .Select(static member => member.Id)];
 }

@@ -30,8 +30,10 @@ public sealed class AuditTrailTests : IDisposable
     {
         var calls = EtcdProtocol.Descriptors().SelectMany(static service => service.Methods).ToList();
         Assert.True(calls.Count > 40);
-        Assert.Equal([], calls.Where(static call => !AuditLine.IsRecorded(call.InputType.ClrType) && !_reads.Contains(call.Name)).Select(static call => call.FullName));
-        Assert.Equal([], calls.Where(static call => AuditLine.IsRecorded(call.InputType.ClrType) && _reads.Contains(call.Name)).Select(static call => call.FullName));
+        Assert.Equal(
+            [], calls.Where(static call => !AuditLine.IsRecorded(call.InputType.ClrType) && !_reads.Contains(call.Name)).Select(static call => call.FullName));
+        Assert.Equal(
+            [], calls.Where(static call => AuditLine.IsRecorded(call.InputType.ClrType) && _reads.Contains(call.Name)).Select(static call => call.FullName));
     }
 
     [Fact]
@@ -81,15 +83,18 @@ public sealed class AuditTrailTests : IDisposable
         }
 
         var lines = (await File.ReadAllLinesAsync(file)).Select(static line => WithoutTimeAndPlace(JsonNode.Parse(line)!.AsObject()));
-        Assert.Equal(["""{"user":"","action":"put","key-base64":"/w==","revision":2}""", """{"user":"","action":"put","path":"/v2/keys/old","status":201}"""], lines);
+        Assert.Equal(
+            ["""{"user":"","action":"put","key-base64":"/w==","revision":2}""", """{"user":"","action":"put","path":"/v2/keys/old","status":201}"""], lines);
     }
 
     [Fact]
     public void A_file_that_cannot_be_written_is_refused_at_the_start_with_the_flag_to_change()
     {
-        var refused = Assert.Throws<IOException>(() => AuditLog.Open(new AuditOptions($"{_folder}/missing/audit.log", null), new NodeMetrics(new MetricsRegistry()), NullLogger.Instance));
+        var refused = Assert.Throws<IOException>(() =>
+            AuditLog.Open(new AuditOptions($"{_folder}/missing/audit.log", null), new NodeMetrics(new MetricsRegistry()), NullLogger.Instance));
         Assert.Equal(
-            $"the audit log cannot be written: open sink \"{_folder}/missing/audit.log\": open {_folder}/missing/audit.log: no such file or directory (choose another file with --audit-log-path)",
+            $"the audit log cannot be written: open sink \"{_folder}/missing/audit.log\": open {_folder}/missing/audit.log: "
+                + "no such file or directory (choose another file with --audit-log-path)",
             refused.Message);
     }
 

@@ -48,7 +48,8 @@ public sealed class JwtTokensTests : IDisposable
         var forged = Encode("""{"exp":9999999999,"revision":99,"username":"root"}""");
         string[] bad =
         [
-            $"{parts[0]}.{forged}.{parts[2]}", $"{parts[0]}.{parts[1]}.", $"{parts[0]}.{parts[1]}", parts[0], "", "..", "a.b.c", $"{parts[0]}.{parts[1]}.{parts[2][..^4]}",
+            $"{parts[0]}.{forged}.{parts[2]}", $"{parts[0]}.{parts[1]}.", $"{parts[0]}.{parts[1]}",
+            parts[0], "", "..", "a.b.c", $"{parts[0]}.{parts[1]}.{parts[2][..^4]}",
             $"{Encode("""{"alg":"none","typ":"JWT"}""")}.{forged}.",
             // The public key is no secret: a token that is its HMAC must not pass for a signature.
             publicKey is null ? "" : Hmac($"{Encode("""{"alg":"HS256","typ":"JWT"}""")}.{forged}", File.ReadAllBytes(publicKey)),
@@ -99,8 +100,10 @@ public sealed class JwtTokensTests : IDisposable
         var (ec, _) = Keys("ES256");
         string[] bad =
         [
-            "jwt,sign-method=RS256", $"jwt,sign-method=HS256,pub-key={publicRsa}", $"jwt,sign-method=RS256,priv-key={ec}", $"jwt,sign-method=ES256,priv-key={rsa}",
-            $"jwt,sign-method=ES384,priv-key={ec}", $"jwt,sign-method=EdDSA,priv-key={rsa}", $"jwt,sign-method=RS256,priv-key={rsa},pub-key={Keys("RS256").Public}",
+            "jwt,sign-method=RS256", $"jwt,sign-method=HS256,pub-key={publicRsa}",
+            $"jwt,sign-method=RS256,priv-key={ec}", $"jwt,sign-method=ES256,priv-key={rsa}",
+            $"jwt,sign-method=ES384,priv-key={ec}", $"jwt,sign-method=EdDSA,priv-key={rsa}",
+            $"jwt,sign-method=RS256,priv-key={rsa},pub-key={Keys("RS256").Public}",
         ];
         Assert.All(bad, token =>
         {
@@ -126,7 +129,8 @@ public sealed class JwtTokensTests : IDisposable
             case "HS":
                 return (Store(Convert.ToHexString(RandomNumberGenerator.GetBytes(3))), null);           // etcd takes short ones
             case "ES":
-                using (var ec = ECDsa.Create(method switch { "ES256" => ECCurve.NamedCurves.nistP256, "ES384" => ECCurve.NamedCurves.nistP384, _ => ECCurve.NamedCurves.nistP521 }))
+                using (var ec = ECDsa.Create(
+                    method switch { "ES256" => ECCurve.NamedCurves.nistP256, "ES384" => ECCurve.NamedCurves.nistP384, _ => ECCurve.NamedCurves.nistP521 }))
                 {
                     return (Store(ec.ExportECPrivateKeyPem()), Store(ec.ExportSubjectPublicKeyInfoPem()));
                 }
@@ -141,7 +145,9 @@ public sealed class JwtTokensTests : IDisposable
             default:
                 using (var rsa = RSA.Create(2048))
                 {
-                    return (Store(method[0] == 'R' ? rsa.ExportRSAPrivateKeyPem() : rsa.ExportPkcs8PrivateKeyPem()), Store(method[0] == 'R' ? rsa.ExportRSAPublicKeyPem() : rsa.ExportSubjectPublicKeyInfoPem()));
+                    return (
+                        Store(method[0] == 'R' ? rsa.ExportRSAPrivateKeyPem() : rsa.ExportPkcs8PrivateKeyPem()),
+                        Store(method[0] == 'R' ? rsa.ExportRSAPublicKeyPem() : rsa.ExportSubjectPublicKeyInfoPem()));
                 }
         }
     }

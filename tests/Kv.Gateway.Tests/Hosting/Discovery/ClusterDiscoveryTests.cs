@@ -39,7 +39,9 @@ public sealed class ClusterDiscoveryTests
                 }
             }
 
-            Assert.True(answers.Count == size && answers.Distinct().Count() == 1 && answers[0].Split(',').Length == size, $"seed {seed}: {string.Join(" | ", answers)} for {size}");
+            Assert.True(
+                answers.Count == size && answers.Distinct().Count() == 1 && answers[0].Split(',').Length == size,
+                $"seed {seed}: {string.Join(" | ", answers)} for {size}");
         }
     }
 

@@ -55,14 +55,18 @@ public sealed class StatefulSetReaderTests
     public async Task Running_outside_a_pod_is_reported()
     {
         var reader = new StatefulSetReader("/nowhere", static _ => null);
-        Assert.Contains("does not run in a Kubernetes pod", (await Assert.ThrowsAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "does not run in a Kubernetes pod", (await Assert.ThrowsAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_pod_without_a_service_account_is_told_which_file_is_missing()
     {
         var reader = new StatefulSetReader("/nowhere", static name => name.EndsWith("PORT", StringComparison.Ordinal) ? "443" : "10.96.0.1");
-        Assert.Contains("/nowhere/ca.crt", (await Assert.ThrowsAnyAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "/nowhere/ca.crt", (await Assert.ThrowsAnyAsync<IOException>(() => reader.ReadAsync("kv", CancellationToken.None))).Message,
+            StringComparison.Ordinal);
     }
 
     private static StatefulSetReader Reader(Certificates authority, OneAnswerServer server)

@@ -23,11 +23,12 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
         }
 
         private Host(string consul)
-            : base("kv.consul.session-ttl-min = 1s", "--enable-consul", $"--listen-consul-urls={consul}", "--listen-consul-dns=127.0.0.1:0") => Consul = new HttpClient(new HttpClientHandler { AllowAutoRedirect = false })
-            {
-                BaseAddress = new Uri(consul),
-                Timeout = ServiceHost.Patience,
-            };
+            : base("kv.consul.session-ttl-min = 1s", "--enable-consul", $"--listen-consul-urls={consul}", "--listen-consul-dns=127.0.0.1:0") =>
+                Consul = new HttpClient(new HttpClientHandler { AllowAutoRedirect = false })
+                {
+                    BaseAddress = new Uri(consul),
+                    Timeout = ServiceHost.Patience,
+                };
 
         /// <summary>A client of Consul's API.</summary>
         public HttpClient Consul { get; }
@@ -86,11 +87,12 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
 
         async Task<string> AskAsync(string target)
         {
-            var answer = await store.ReadAsync(new ConsulRequest(new DefaultHttpContext(), RequestTarget.Read(target)!, 2), [KeyRange.One("consul/test/a"u8.ToArray())], state =>
-            {
-                Interlocked.Increment(ref reads);
-                return ConsulAnswer.Raw(state.Kv.Get("consul/test/a"u8)!.ReadValue());
-            });
+            var answer = await store.ReadAsync(
+                new ConsulRequest(new DefaultHttpContext(), RequestTarget.Read(target)!, 2), [KeyRange.One("consul/test/a"u8.ToArray())], state =>
+                {
+                    Interlocked.Increment(ref reads);
+                    return ConsulAnswer.Raw(state.Kv.Get("consul/test/a"u8)!.ReadValue());
+                });
             return System.Text.Encoding.UTF8.GetString(answer.Body.Span);
         }
     }

@@ -49,7 +49,9 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
         Assert.Equal("false", await PutAsync($"{key}?acquire={second}", "2"));
         await UntilAsync(() => PutAsync($"{key}?acquire={second}", "2"), static answer => answer == "true");
         Assert.Equal(second, (string?)(await GetAsync(key))["Session"]);
-        Assert.Equal("true", (await node.Consul.PutAsync(new Uri($"/v1/session/destroy/{second}", UriKind.Relative), null).ContinueWith(static put => put.Result.Content.ReadAsStringAsync()).Unwrap()));
+        Assert.Equal(
+            "true", (await node.Consul.PutAsync(new Uri($"/v1/session/destroy/{second}", UriKind.Relative), null)
+                .ContinueWith(static put => put.Result.Content.ReadAsStringAsync()).Unwrap()));
         Assert.Null((await GetAsync(key))["Session"]);
     }
 

@@ -162,7 +162,10 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     [Fact]
     public async Task Livez_and_readyz_say_ok()
     {
-        foreach (var path in (string[])["/livez", "/readyz", "/livez/serializable_read", "/readyz/linearizable_read", "/readyz/non_learner", "/readyz/data_corruption"])
+        foreach (var path in (string[])
+        [
+            "/livez", "/readyz", "/livez/serializable_read", "/readyz/linearizable_read", "/readyz/non_learner", "/readyz/data_corruption",
+        ])
         {
             var (status, body, response) = await Get(path);
             Assert.Equal(200, status);
@@ -185,7 +188,8 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         var (status, body, _) = await Get("/readyz");
         Assert.Equal(503, status);
         Assert.Equal(
-            "[-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: no leader\n[-]non_learner failed: not supported for learner\n\n",
+            "[-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: "
+                + "no leader\n[-]non_learner failed: not supported for learner\n\n",
             body);
         Assert.Equal(200, (await Get("/livez")).Status);
         Assert.Equal(200, (await Get("/readyz?exclude=data_corruption&exclude=linearizable_read&exclude=non_learner&exclude=unknown")).Status);

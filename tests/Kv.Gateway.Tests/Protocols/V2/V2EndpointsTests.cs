@@ -22,7 +22,9 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
         Assert.Equal(("expire", "/expires"), ((string)told["action"]!, (string)told["prevNode"]!["key"]!));
         Assert.Equal(404, (int)(await http.GetAsync(Url("expires/a"))).StatusCode);
         await PutAsync("expires/b?value=1");
-        Assert.Equal(["/expires/b"], JsonNode.Parse(await http.GetStringAsync(Url("expires")))!["node"]!["nodes"]!.AsArray().Select(static child => (string)child!["key"]!));
+        Assert.Equal(
+            ["/expires/b"],
+            JsonNode.Parse(await http.GetStringAsync(Url("expires")))!["node"]!["nodes"]!.AsArray().Select(static child => (string)child!["key"]!));
 
         async Task<long> PutAsync(string request)
         {
@@ -78,7 +80,11 @@ public sealed class V2EndpointsTests(V2EndpointsTests.Host node) : IClassFixture
         using var http = new HttpClient { Timeout = ServiceHost.Patience };
         foreach (var version in new[] { HttpVersion.Version11, HttpVersion.Version20 })
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, Url(string.Concat(Enumerable.Repeat("a/", 5000)))) { Version = version, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+            using var request = new HttpRequestMessage(HttpMethod.Get, Url(string.Concat(Enumerable.Repeat("a/", 5000))))
+            {
+                Version = version,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            };
             using var response = await http.SendAsync(request);
             Assert.Equal(HttpStatusCode.RequestUriTooLong, response.StatusCode);
         }

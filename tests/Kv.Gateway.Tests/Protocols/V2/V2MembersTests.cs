@@ -19,7 +19,8 @@ public sealed class V2MembersTests(V2EndpointsTests.Host node) : IClassFixture<V
     [InlineData("PUT", "/5", 404, "No such member: 5", "{\"peerURLs\":[\"http://127.0.0.1:9\"]}")]
     [InlineData("POST", "", 400, "URL scheme must be http, https, unix, or unixs: x", "{\"peerURLs\":[\"x\"]}")]
     [InlineData("POST", "", 415, "Bad Content-Type text/plain, accept application/json", "{}", "text/plain")]
-    public async Task Refusals_have_the_status_and_text_of_etcd(string method, string path, int status, string message, string body = "", string type = "application/json")
+    public async Task Refusals_have_the_status_and_text_of_etcd(
+        string method, string path, int status, string message, string body = "", string type = "application/json")
     {
         var answer = await SendAsync(method, path, body, type);
         Assert.Equal((status, message), (answer.Status, (string)JsonNode.Parse(answer.Body)!["message"]!));
@@ -49,7 +50,10 @@ public sealed class V2MembersTests(V2EndpointsTests.Host node) : IClassFixture<V
         await using var closing = new AuthHost("kv.auth.bcrypt-cost = 4", "--enable-v2");
         await closing.InitializeAsync();
         using var http = new HttpClient(new SocketsHttpHandler { Expect100ContinueTimeout = ServiceHost.Patience }) { Timeout = ServiceHost.Patience };
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{closing.Endpoint}/v2/members") { Content = new LateContent(closing.RootAsync, $"{{\"peerURLs\":[\"{Url()}\"]}}") };
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{closing.Endpoint}/v2/members")
+        {
+            Content = new LateContent(closing.RootAsync, $"{{\"peerURLs\":[\"{Url()}\"]}}"),
+        };
         request.Headers.ExpectContinue = true;
         using var response = await http.SendAsync(request);
         Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);

@@ -58,7 +58,8 @@ public sealed class HttpAccessTests
         public Task<WebSocket> AcceptAsync(WebSocketAcceptContext context) => throw new NotSupportedException("Nobody gets so far.");
     }
 
-    private static async Task<(HttpContext Http, bool IsServed)> AskAsync(HttpAccess access, string host, string scheme, string? origin, IHttpWebSocketFeature? upgrade = null)
+    private static async Task<(HttpContext Http, bool IsServed)> AskAsync(
+        HttpAccess access, string host, string scheme, string? origin, IHttpWebSocketFeature? upgrade = null)
     {
         var http = new DefaultHttpContext();
         (http.Request.Host, http.Request.Scheme, http.Request.Method) = (new HostString(host), scheme, HttpMethods.Get);

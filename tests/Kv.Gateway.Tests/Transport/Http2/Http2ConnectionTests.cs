@@ -64,7 +64,8 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     {
         byte[] sent =
         [
-            .. _preface, .. Frame(Headers, 0, 1, [0x83, 0x86]), .. Frame(Continuation, EndHeaders, 1, [0x84]), .. Frame(Data, 0, 1, "1"u8), .. Frame(Data, EndStream, 1, "0"u8),
+            .. _preface, .. Frame(Headers, 0, 1, [0x83, 0x86]), .. Frame(Continuation, EndHeaders, 1, [0x84]),
+            .. Frame(Data, 0, 1, "1"u8), .. Frame(Data, EndStream, 1, "0"u8),
             .. Frame(Headers, EndHeaders | 8, 3, [2, .. _post, 0, 0]), .. Frame(Data, EndStream | 8, 3, [1, (byte)'7', 0]), .. Frame(Ping, 0, 0, new byte[8]),
         ];
         for (var cut = 1; cut < sent.Length; cut += 3)
@@ -73,7 +74,9 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
             await other.SendAsync(sent[..cut]);
             await other.SendAsync(sent[cut..]);
             var frames = await other.UntilAsync("ping ack");
-            Assert.EndsWith("headers 1, data 1 10, headers 1 end, headers 3, data 3 7, headers 3 end, ping ack", frames.Replace("settings ack, ", "", StringComparison.Ordinal), StringComparison.Ordinal);
+            Assert.EndsWith(
+                "headers 1, data 1 10, headers 1 end, headers 3, data 3 7, headers 3 end, ping ack",
+                frames.Replace("settings ack, ", "", StringComparison.Ordinal), StringComparison.Ordinal);
         }
     }
 
@@ -125,7 +128,11 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     [Fact]
     public async Task Long_answers_take_turns()
     {
-        await SendAsync([.. _preface, .. Frame(WindowUpdate, 0, 0, Number(1_000_000)), .. Frame(Settings, 0, 0, [0, 4, .. Number(1_000_000)]), .. Request(1, 100_000), .. Request(3, 100_000)]);
+        await SendAsync(
+            [
+                .. _preface, .. Frame(WindowUpdate, 0, 0, Number(1_000_000)), .. Frame(Settings, 0, 0, [0, 4, .. Number(1_000_000)]),
+                .. Request(1, 100_000), .. Request(3, 100_000),
+            ]);
         var frames = (await UntilAsync("headers 3 end")).Split(", ").Where(static frame => frame.StartsWith("data", StringComparison.Ordinal)).ToList();
         Assert.Equal("data 1 16384, data 3 16384, data 1 16384, data 3 16384", string.Join(", ", frames.Take(4)));
     }
@@ -198,7 +205,8 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         await UntilAsync("data 101 16183");                  // the connection's window is used up
         for (var i = 0; i < 20; i++)
         {
-            await SendAsync([.. Frame(WindowUpdate, 0, 101, Number(1_000)), .. Frame(WindowUpdate, 0, 0, Number(1_000)), .. Frame(Ping, 0, 0, new byte[8])]);      // as .NET's client does
+            // As .NET's client does.
+            await SendAsync([.. Frame(WindowUpdate, 0, 101, Number(1_000)), .. Frame(WindowUpdate, 0, 0, Number(1_000)), .. Frame(Ping, 0, 0, new byte[8])]);
             Assert.Contains("data 101 1000", await UntilAsync("data 101 1000"), StringComparison.Ordinal);
         }
     }
@@ -231,15 +239,25 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     [Fact]
     public async Task An_unexpected_failure_ends_only_its_own_request()
     {
-        await SendAsync([.. _preface, .. Frame(Headers, EndHeaders, 1, _post), .. Frame(Headers, EndHeaders, 3, _post), .. Frame(Data, EndStream, 3, "no number"u8), .. Frame(Data, EndStream, 1, "5"u8)]);
-        Assert.Equal($"{Begun}, reset 3 2, headers 1, data 1 5, headers 1 end", (await UntilAsync("headers 1 end")).Replace("settings ack, settings ack", "settings ack", StringComparison.Ordinal));
+        await SendAsync(
+            [
+                .. _preface, .. Frame(Headers, EndHeaders, 1, _post), .. Frame(Headers, EndHeaders, 3, _post),
+                .. Frame(Data, EndStream, 3, "no number"u8), .. Frame(Data, EndStream, 1, "5"u8),
+            ]);
+        Assert.Equal(
+            $"{Begun}, reset 3 2, headers 1, data 1 5, headers 1 end",
+            (await UntilAsync("headers 1 end")).Replace("settings ack, settings ack", "settings ack", StringComparison.Ordinal));
         Assert.IsType<FormatException>(_application.Failure);
     }
 
     [Fact]
     public async Task A_stream_window_beyond_the_largest_ends_the_connection_with_its_code()
     {
-        await SendAsync([.. _preface, .. Frame(Headers, EndHeaders, 1, _post), .. Frame(WindowUpdate, 0, 1, Number(int.MaxValue - 65_535)), .. Frame(Settings, 0, 0, [0, 4, .. Number(70_000)])]);
+        await SendAsync(
+            [
+                .. _preface, .. Frame(Headers, EndHeaders, 1, _post), .. Frame(WindowUpdate, 0, 1, Number(int.MaxValue - 65_535)),
+                .. Frame(Settings, 0, 0, [0, 4, .. Number(70_000)]),
+            ]);
         Assert.EndsWith("goaway 1 3 text malformed frame", await ToEndAsync(), StringComparison.Ordinal);
     }
 
@@ -364,7 +382,9 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
         server._application.HoldsData = true;
         await server.SendAsync([.. Enumerable.Range(1, 1_500).SelectMany(static i => Request((2 * i) + 1, 10)), .. Frame(Ping, 0, 0, new byte[8])]);
         var frames = await server.UntilAsync("ping ack");
-        Assert.Equal(500, frames.Split(", ").Count(static frame => frame.StartsWith("reset ", StringComparison.Ordinal) && frame.EndsWith(" 11", StringComparison.Ordinal)));
+        Assert.Equal(
+            500, frames.Split(", ")
+                .Count(static frame => frame.StartsWith("reset ", StringComparison.Ordinal) && frame.EndsWith(" 11", StringComparison.Ordinal)));
     }
 
     /// <summary>Regression: a client that read one byte every 20 s could hold gigabytes indefinitely.</summary>
@@ -405,7 +425,11 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     public async Task An_actor_thread_that_answers_does_not_send_megabytes_itself()
     {
         _application.HoldsData = true;
-        await SendAsync([.. _preface, .. Frame(Settings, 0, 0, [0, 4, .. Number(int.MaxValue)]), .. Frame(WindowUpdate, 0, 0, Number(1_000_000_000)), .. Frame(Ping, 0, 0, new byte[8])]);
+        await SendAsync(
+            [
+                .. _preface, .. Frame(Settings, 0, 0, [0, 4, .. Number(int.MaxValue)]),
+                .. Frame(WindowUpdate, 0, 0, Number(1_000_000_000)), .. Frame(Ping, 0, 0, new byte[8]),
+            ]);
         await SendAsync(Request(1, 0));
         await UntilAsync("ping ack");
         await _application.HoldsOne.Task.WaitAsync(ServiceHost.Patience);
@@ -438,7 +462,8 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
             var ended = await Task.WhenAny(server._running, Task.Delay(ServiceHost.Patience)) == server._running;
             Assert.True(
                 ended && server._running.IsCompletedSuccessfully && server._memory.Held == 0 && server._server.Output.WaitingStreams == 0,
-                $"seed {seed}, round {round}: ended {ended}, {server._memory.Held} bytes held, {server._server.Output.WaitingStreams} streams wait; {server._running.Exception}");
+                $"seed {seed}, round {round}: ended {ended}, {server._memory.Held} bytes held, {server._server.Output.WaitingStreams} streams wait; "
+                    + $"{server._running.Exception}");
         }
     }
 
@@ -556,7 +581,8 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
             Reset => $"reset {head.Stream} {BinaryPrimitives.ReadInt32BigEndian(payload)}",
             Settings => isLast ? "settings ack" : "settings",
             Ping => ((byte)head.Flags & Ack) != 0 ? "ping ack" : "ping",
-            GoAway => $"goaway {BinaryPrimitives.ReadInt32BigEndian(payload)} {BinaryPrimitives.ReadInt32BigEndian(payload.AsSpan(4))}{(payload.Length > 8 ? " text " : "")}{Encoding.ASCII.GetString(payload, 8, payload.Length - 8)}",
+            GoAway => $"goaway {BinaryPrimitives.ReadInt32BigEndian(payload)} "
+                + $"{BinaryPrimitives.ReadInt32BigEndian(payload.AsSpan(4))}{(payload.Length > 8 ? " text " : "")}{Encoding.ASCII.GetString(payload, 8, payload.Length - 8)}",
             WindowUpdate => $"window {head.Stream} +{BinaryPrimitives.ReadInt32BigEndian(payload)}",
             _ => head.ToString(),
         };

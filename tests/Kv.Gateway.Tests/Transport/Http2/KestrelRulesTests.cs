@@ -27,10 +27,14 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
     /// </summary>
     private static readonly HashSet<string> _endsConnection =
     [
-        "5.1: DATA behind the end of a request", "5.1: HEADERS behind the end of a request", "5.1: DATA behind the client's reset", "5.1: DATA and trailers that crossed the server's reset",
-        "6.3: a short PRIORITY", "6.9: a stream's window grows by nothing", "8.1: trailers that are not the end", "8.1: pseudo-header fields in trailers", "8.2.1: upper case in trailers",
-        "8.2.1: upper case", "8.2.1: a line break in a value", "8.2.1: a zero in a value", "8.2.2: a field of HTTP/1.1's connections", "8.3: an unknown pseudo-header field",
-        "8.3: a response's pseudo-header field", "8.3: a pseudo-header field behind others", "8.3.1: two methods", "8.3.1: two paths", "8.3.1: two schemes", "8.3.1: two authorities",
+        "5.1: DATA behind the end of a request", "5.1: HEADERS behind the end of a request", "5.1: DATA behind the client's reset",
+        "5.1: DATA and trailers that crossed the server's reset",
+        "6.3: a short PRIORITY", "6.9: a stream's window grows by nothing", "8.1: trailers that are not the end",
+        "8.1: pseudo-header fields in trailers", "8.2.1: upper case in trailers",
+        "8.2.1: upper case", "8.2.1: a line break in a value", "8.2.1: a zero in a value",
+        "8.2.2: a field of HTTP/1.1's connections", "8.3: an unknown pseudo-header field",
+        "8.3: a response's pseudo-header field", "8.3: a pseudo-header field behind others", "8.3.1: two methods",
+        "8.3.1: two paths", "8.3.1: two schemes", "8.3.1: two authorities",
     ];
 
     /// <summary>Rules on which Kestrel differs, with its response and the RFC's text.</summary>
@@ -54,7 +58,9 @@ public sealed class KestrelRulesTests(KestrelRulesTests.Host kestrel) : IClassFi
     public async Task Kestrel_agrees_or_the_difference_is_known(string rule)
     {
         var (ended, sent) = ProtocolRules.All[rule];
-        var expected = _endsConnection.Contains(rule) ? ended.Replace("reset 1", "goaway", StringComparison.Ordinal) : _otherwise.GetValueOrDefault(rule, ended);
+        var expected = _endsConnection.Contains(rule)
+            ? ended.Replace("reset 1", "goaway", StringComparison.Ordinal)
+            : _otherwise.GetValueOrDefault(rule, ended);
         using var connection = await ConnectAsync(kestrel.Endpoint);
         Assert.Equal(expected, await connection.SendAsync(sent));
         if (!expected.StartsWith("goaway", StringComparison.Ordinal) && rule != FarewellRule)

@@ -32,7 +32,8 @@ internal static class ProtocolRules
         ["4.2: the longest frame"] = (Fine, [.. _open, .. Frame(Data, 0, 1, [0, 0, 0, 0xff, 0, .. new byte[16_379]])]),
         ["4.2: a longer one"] = ("goaway 6", [.. _open, .. Frame(Data, 0, 1, new byte[16_385])]),
         ["4.2: a longer head"] = ("goaway 6", Frame(Headers, EndHeaders, 1, new byte[16_385])),
-        ["4.3.1: a new size of the table before and behind a call"] = (Fine, [.. Frame(Settings, 0, 0, [0, 1, .. Number(0)]), .. _open, .. Frame(Settings, 0, 0, [0, 1, .. Number(65_536)])]),
+        ["4.3.1: a new size of the table before and behind a call"] =
+            (Fine, [.. Frame(Settings, 0, 0, [0, 1, .. Number(0)]), .. _open, .. Frame(Settings, 0, 0, [0, 1, .. Number(65_536)])]),
         ["4.3: a head that is no HPACK"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [0x40])),
         ["4.3: another frame within a head"] = ("goaway 1", [.. Frame(Headers, 0, 1, Range), .. Frame(Priority, 0, 1, new byte[5])]),
         ["4.3: another head within a head"] = ("goaway 1", [.. Frame(Headers, 0, 1, Range), .. Frame(Headers, EndHeaders, 3, Range)]),
@@ -81,7 +82,8 @@ internal static class ProtocolRules
         ["6.5.2: a window beyond the largest"] = ("goaway 3", Frame(Settings, 0, 0, [0, 4, .. Number(int.MinValue)])),
         ["6.5.2: frames shorter than allowed"] = ("goaway 1", Frame(Settings, 0, 0, [0, 5, .. Number(16_383)])),
         ["6.5.2: frames longer than allowed"] = ("goaway 1", Frame(Settings, 0, 0, [0, 5, .. Number(1 << 24)])),
-        ["6.5.2: the bounds of frames and windows"] = (Fine, Frame(Settings, 0, 0, [0, 5, .. Number(16_384), 0, 5, .. Number((1 << 24) - 1), 0, 4, .. Number(int.MaxValue), 0, 4, .. Number(65_535)])),
+        ["6.5.2: the bounds of frames and windows"] =
+            (Fine, Frame(Settings, 0, 0, [0, 5, .. Number(16_384), 0, 5, .. Number((1 << 24) - 1), 0, 4, .. Number(int.MaxValue), 0, 4, .. Number(65_535)])),
         ["6.5.2: no streams, no list, no table, no push"] = (Fine, Frame(Settings, 0, 0, [0, 3, .. Number(0), 0, 1, .. Number(0), 0, 2, .. Number(0)])),
         ["6.5.2: an unknown setting"] = (Fine, Frame(Settings, 0, 0, [0xff, 0xff, .. Number(1)])),
         ["6.6: PUSH_PROMISE"] = ("goaway 1", [.. _open, .. Frame(Push, EndHeaders, 1, [0, 0, 0, 2, .. Range])]),
@@ -100,9 +102,14 @@ internal static class ProtocolRules
         ["6.9.1: a stream's window grows beyond the largest"] = ("reset 1 3", [.. _open, .. Frame(Window, 0, 1, Number(int.MaxValue))]),
         ["6.9.2: settings make a stream's window too large"] =
             ("goaway 3", [.. _open, .. Frame(Window, 0, 1, Number(int.MaxValue - 65_535)), .. Frame(Settings, 0, 0, [0, 4, .. Number(65_536)])]),
-        ["6.9.2: settings make a stream's window negative"] = (Fine, [.. _open, .. Frame(Settings, 0, 0, [0, 4, .. Number(0)]), .. Frame(Settings, 0, 0, [0, 4, .. Number(65_535)])]),
+        ["6.9.2: settings make a stream's window negative"] =
+            (Fine, [.. _open, .. Frame(Settings, 0, 0, [0, 4, .. Number(0)]), .. Frame(Settings, 0, 0, [0, 4, .. Number(65_535)])]),
         ["6.10: a head in many parts, some of them empty"] =
-            (Fine, [.. Frame(Headers, 0, 1, _watch[..7]), .. Frame(Continuation, 0, 1, []), .. Frame(Continuation, 0, 1, _watch[7..9]), .. Frame(Continuation, EndHeaders, 1, _watch[9..])]),
+            (Fine,
+            [
+                .. Frame(Headers, 0, 1, _watch[..7]), .. Frame(Continuation, 0, 1, []),
+                .. Frame(Continuation, 0, 1, _watch[7..9]), .. Frame(Continuation, EndHeaders, 1, _watch[9..]),
+            ]),
         ["6.10: DATA within a head"] = ("goaway 1", [.. Frame(Headers, 0, 1, Range), .. Frame(Continuation, 0, 1, []), .. Frame(Data, End, 1, [])]),
         ["6.10: CONTINUATION of the connection"] = ("goaway 1", [.. Frame(Headers, 0, 1, Range), .. Frame(Continuation, EndHeaders, 0, [])]),
         ["6.10: CONTINUATION behind a head"] = ("goaway 1", [.. _open, .. Frame(Continuation, EndHeaders, 1, [])]),
@@ -128,17 +135,25 @@ internal static class ProtocolRules
         ["8.3.1: two authorities"] = ("reset 1 1", Frame(Headers, EndHeaders | End, 1, [.. Field(":authority", "x"), .. Range])),
 
         ["RFC 7541, 2.3.3: a field that no table has"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [.. Range, 0xc6])),
-        ["2.3.3: a field of the static table, and the newest of the client's own"] = (Fine, Frame(Headers, EndHeaders, 1, [.. _watch, .. Field("x", "1", isIndexed: true), 0xbe])),
-        ["4.1: a field that just fits the table"] = (Fine, Frame(Headers, EndHeaders, 1, [.. _watch, .. Field("x", new string('a', 4096 - 33), isIndexed: true), 0xbe])),
+        ["2.3.3: a field of the static table, and the newest of the client's own"] =
+            (Fine, Frame(Headers, EndHeaders, 1, [.. _watch, .. Field("x", "1", isIndexed: true), 0xbe])),
+        ["4.1: a field that just fits the table"] =
+            (Fine, Frame(Headers, EndHeaders, 1, [.. _watch, .. Field("x", new string('a', 4096 - 33), isIndexed: true), 0xbe])),
         ["4.2: a new size of the table before the fields"] = (Fine, Frame(Headers, EndHeaders, 1, [0x20, 0x3f, 0xe1, 0x1f, .. _watch])),
         ["4.2: a new size of the table behind fields"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [.. Range, 0x20])),
         ["4.3: fields that a smaller table has no room for"] =
-            ("goaway 9", [.. Frame(Headers, EndHeaders, 1, [.. _watch, .. Field("x", "1", isIndexed: true)]), .. Frame(Headers, EndHeaders, 3, [0x20, 0x3f, 0xe1, 0x1f, .. Range, 0xbe])]),
+            ("goaway 9",
+                [
+                    .. Frame(Headers, EndHeaders, 1, [.. _watch, .. Field("x", "1", isIndexed: true)]),
+                    .. Frame(Headers, EndHeaders, 3, [0x20, 0x3f, 0xe1, 0x1f, .. Range, 0xbe]),
+                ]),
         ["4.4: a field larger than the table empties it"] =
-            ("goaway 9", Frame(Headers, EndHeaders, 1, [.. Range, .. Field("x", "1", isIndexed: true), .. Field("y", new string('a', 4096), isIndexed: true), 0xbe])),
+            ("goaway 9",
+                Frame(Headers, EndHeaders, 1, [.. Range, .. Field("x", "1", isIndexed: true), .. Field("y", new string('a', 4096), isIndexed: true), 0xbe])),
         ["4.2: a new size of the table before the fields of the next head"] = (Fine, [.. _open, .. Frame(Headers, EndHeaders, 3, [0x20, .. _watch])]),
         ["5.1: a number too large"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [0xff, .. Enumerable.Repeat((byte)0xff, 12), 0])),
-        ["5.1: a number of more bytes than it needs"] = (Fine, Frame(Headers, EndHeaders, 1, [.. _watch, 0, 1, (byte)'x', 0x7f, 0x80, 0x00, .. new byte[127].Select(static _ => (byte)'a')])),
+        ["5.1: a number of more bytes than it needs"] =
+            (Fine, Frame(Headers, EndHeaders, 1, [.. _watch, 0, 1, (byte)'x', 0x7f, 0x80, 0x00, .. new byte[127].Select(static _ => (byte)'a')])),
         ["5.2: a text longer than the head"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [.. Range, 0, 5, (byte)'x'])),
         ["5.2: more than seven bits of padding"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [0, 0x82, 0x1f, 0xff, 0])),
         ["5.2: padding by zeros"] = ("goaway 9", Frame(Headers, EndHeaders, 1, [0, 0x81, 0x18, 0])),
@@ -150,7 +165,10 @@ internal static class ProtocolRules
     };
 
     private static byte[] Head(string path) =>
-        [.. Field(":method", "POST"), .. Field(":scheme", "http"), .. Field(":path", path), .. Field(":authority", "x"), .. Field("content-type", "application/grpc")];
+        [
+            .. Field(":method", "POST"), .. Field(":scheme", "http"), .. Field(":path", path),
+            .. Field(":authority", "x"), .. Field("content-type", "application/grpc"),
+        ];
 
     private static byte[] Number(int number)
     {

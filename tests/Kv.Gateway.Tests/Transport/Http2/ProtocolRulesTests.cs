@@ -47,7 +47,9 @@ public sealed class ProtocolRulesTests(NodeHost node) : IClassFixture<NodeHost>
         Assert.True(await connection.IsClosedAsync());
     }
 
-    /// <summary>RFC 9113, sections 3.4, 6.5.3 and 6.7: the server's first frame is SETTINGS, it acknowledges the client's, and answers a ping with its bytes.</summary>
+    /// <summary>
+    /// RFC 9113, sections 3.4, 6.5.3 and 6.7: the server's first frame is SETTINGS, it acknowledges the client's, and answers a ping with its bytes.
+    /// </summary>
     [Fact]
     public async Task Settings_are_acknowledged_and_pings_answered()
     {

@@ -13,7 +13,8 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
 
     public static TheoryData<string> Authorities => new(
         "10.0.0.1:2379,10.0.0.2:2379", "", "http://127.0.0.1:2379", "https://a,http://b", " ", "a b", "%2Ftmp%2Fkv.sock", "/tmp/kv.sock", "unix:/tmp/kv.sock",
-        "dns:///a:1", ":2379", "[::1]:2379", "[fe80::1%25eth0]:2379", "[::1", "user@host", "a\tb", "\"<>\\^`{|}", "#?*", "ü:1", "a:b:c", new string('a', 9000), new string(',', 70_000));
+        "dns:///a:1", ":2379", "[::1]:2379", "[fe80::1%25eth0]:2379", "[::1", "user@host", "a\tb", "\"<>\\^`{|}",
+        "#?*", "ü:1", "a:b:c", new string('a', 9000), new string(',', 70_000));
 
     [Theory]
     [MemberData(nameof(Authorities))]
@@ -28,8 +29,9 @@ public sealed class RequestHeadTests(NodeHost node) : IClassFixture<NodeHost>
 
         if (authority.Length < 1000)
         {
-            Assert.Equal(Served, await connection.CallAsync(Head([0xbe])));                                            // the same field again, by its index in HPACK's table
-            Assert.Equal(Served, await connection.CallAsync(Head([.. Integer(0, 4, 62), .. Field("", "a,b")[2..]])));  // its name from there, with another value
+            Assert.Equal(Served, await connection.CallAsync(Head([0xbe])));   // the same field again, by its index in HPACK's table
+            // Its name from there, with another value.
+            Assert.Equal(Served, await connection.CallAsync(Head([.. Integer(0, 4, 62), .. Field("", "a,b")[2..]])));
         }
     }
 

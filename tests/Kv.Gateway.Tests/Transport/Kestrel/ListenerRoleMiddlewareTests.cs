@@ -58,7 +58,8 @@ public sealed class ListenerRoleMiddlewareTests(ListenerRoleMiddlewareTests.Host
         foreach (var address in (string[])[node.MetricsAddress, node.PagesAddress])
         {
             using var channel = GrpcChannel.ForAddress($"http://{address}");
-            await Assert.ThrowsAsync<RpcException>(() => new Protos.Etcdserverpb.KV.KVClient(channel).RangeAsync(new RangeRequest { Key = B("k") }).ResponseAsync);
+            await Assert.ThrowsAsync<RpcException>(() =>
+                new Protos.Etcdserverpb.KV.KVClient(channel).RangeAsync(new RangeRequest { Key = B("k") }).ResponseAsync);
         }
     }
 
@@ -67,7 +68,11 @@ public sealed class ListenerRoleMiddlewareTests(ListenerRoleMiddlewareTests.Host
     {
         Assert.Equal(400, await StatusAsync(node.Endpoint, "/health"));
         using var client = new HttpClient();
-        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{node.Endpoint}/health") { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{node.Endpoint}/health")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
         using var response = await client.SendAsync(request);
         Assert.Equal(HttpStatusCode.UnsupportedMediaType, response.StatusCode);
     }

@@ -37,7 +37,8 @@ public sealed class PeerNetworkTests : IDisposable
     {
         var socket = Path.Combine(_known.Folder, "peer.sock");
         await File.WriteAllTextAsync(socket, "left by a run before");
-        string[] urls = [$"http://127.0.0.1:{FreePorts.Next()}", $"http://[::1]:{FreePorts.Next()}", $"http://localhost:{FreePorts.Next()}", $"unix://{socket}"];
+        string[] urls =
+            [$"http://127.0.0.1:{FreePorts.Next()}", $"http://[::1]:{FreePorts.Next()}", $"http://localhost:{FreePorts.Next()}", $"unix://{socket}"];
         await using var network = await ListenAsync(urls);
         foreach (var url in urls)
         {
@@ -242,7 +243,8 @@ public sealed class PeerNetworkTests : IDisposable
         }
     }
 
-    private static string Tls(string cert, string key, string ca) => $"kv.peer.tls {{ cert-file = \"{cert}\", key-file = \"{key}\", trusted-ca-file = \"{ca}\" }}";
+    private static string Tls(string cert, string key, string ca) =>
+        $"kv.peer.tls {{ cert-file = \"{cert}\", key-file = \"{key}\", trusted-ca-file = \"{ca}\" }}";
 
     private static async Task<PeerNetwork> ListenAsync(string[] urls, string hocon = "")
     {

@@ -61,7 +61,8 @@ public sealed class CertificateChainsTests : IDisposable
         using var renewed = Load(between.AuthorityFile);
         using var outdated = between.Reissue(_root, DateTimeOffset.UnixEpoch.AddYears(40));
         Assert.Equal((null, null), (WhyNot([_root.AuthorityFile], shown, outdated, renewed), WhyNot([_root.AuthorityFile], shown, renewed, outdated)));
-        Assert.StartsWith("x509: certificate has expired or is not yet valid: current time ", WhyNot([_root.AuthorityFile], shown, outdated), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "x509: certificate has expired or is not yet valid: current time ", WhyNot([_root.AuthorityFile], shown, outdated), StringComparison.Ordinal);
     }
 
     /// <summary>.NET treats certificates with the same issuer and serial number as equal, but anyone can copy both into another certificate.</summary>
@@ -73,7 +74,8 @@ public sealed class CertificateChainsTests : IDisposable
         File.WriteAllText(file, trusted.ExportCertificatePem());
         using var secret = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(trusted.SubjectName, secret, HashAlgorithmName.SHA256);
-        using var forged = request.Create(trusted.IssuerName, X509SignatureGenerator.CreateForECDsa(secret), trusted.NotBefore, trusted.NotAfter, trusted.SerialNumberBytes.Span);
+        using var forged = request.Create(
+            trusted.IssuerName, X509SignatureGenerator.CreateForECDsa(secret), trusted.NotBefore, trusted.NotAfter, trusted.SerialNumberBytes.Span);
         Assert.True(forged.Equals(trusted));
         Assert.Equal(Unknown, WhyNot([file], forged));
         Assert.StartsWith(Unknown, WhyNot([_root.AuthorityFile], forged), StringComparison.Ordinal);
@@ -147,7 +149,8 @@ public sealed class CertificateChainsTests : IDisposable
         using var shown = Load(limited.Make("member", name).Cert);
         var why = WhyNot([_root.AuthorityFile], shown, own);
         Assert.Equal(isValid, why is null);
-        Assert.StartsWith(isValid ? "" : "x509: a root or intermediate certificate is not authorized to sign for this name: ", why ?? "", StringComparison.Ordinal);
+        Assert.StartsWith(
+            isValid ? "" : "x509: a root or intermediate certificate is not authorized to sign for this name: ", why ?? "", StringComparison.Ordinal);
     }
 
     private static string? WhyNot(string[] trusted, X509Certificate2 shown, params X509Certificate2[] sent) =>

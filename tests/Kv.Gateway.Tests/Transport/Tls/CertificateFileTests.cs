@@ -22,7 +22,8 @@ public sealed class CertificateFileTests : IDisposable
         using var other = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         foreach (var (request, keys) in ((CertificateRequest, string[])[])
         [
-            (new CertificateRequest("CN=rsa", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1), [rsa.ExportPkcs8PrivateKeyPem(), rsa.ExportRSAPrivateKeyPem()]),
+            (new CertificateRequest("CN=rsa", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1),
+                [rsa.ExportPkcs8PrivateKeyPem(), rsa.ExportRSAPrivateKeyPem()]),
             (new CertificateRequest("CN=ec", ecdsa, HashAlgorithmName.SHA256), [ecdsa.ExportPkcs8PrivateKeyPem(), ecdsa.ExportECPrivateKeyPem()]),
         ])
         {
@@ -32,9 +33,12 @@ public sealed class CertificateFileTests : IDisposable
             {
                 foreach (var (certificate, secret) in ((string, string)[])
                 [
-                    (cert, key), (cert.ReplaceLineEndings("\r\n"), key.ReplaceLineEndings("\r\n")), ($"\uFEFF{cert}", $"\uFEFF{key}"), (cert.ReplaceLineEndings("  \n\n"), key.ReplaceLineEndings("\t\n")),
-                    ($"Certificate:\n    Data: -\n{cert}", $"Bag Attributes\n    friendlyName: kv\n{key}"), ($"{key}\n{cert}", $"{key}\n{cert}"), ($"{cert}\n{key}", $"{cert}\n{key}"),
-                    (cert, $"-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n{key}"), (cert, $"{key}\n{other.ExportECPrivateKeyPem()}"), (cert, $"{other.ExportECPrivateKeyPem()}\n{key}"),
+                    (cert, key), (cert.ReplaceLineEndings("\r\n"), key.ReplaceLineEndings("\r\n")), ($"\uFEFF{cert}", $"\uFEFF{key}"),
+                    (cert.ReplaceLineEndings("  \n\n"), key.ReplaceLineEndings("\t\n")),
+                    ($"Certificate:\n    Data: -\n{cert}", $"Bag Attributes\n    friendlyName: kv\n{key}"),
+                    ($"{key}\n{cert}", $"{key}\n{cert}"), ($"{cert}\n{key}", $"{cert}\n{key}"),
+                    (cert, $"-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n{key}"),
+                    (cert, $"{key}\n{other.ExportECPrivateKeyPem()}"), (cert, $"{other.ExportECPrivateKeyPem()}\n{key}"),
                     (cert, key.Replace("EC PRIVATE", "RSA PRIVATE", StringComparison.Ordinal)), ($"{File.ReadAllText(_known.AuthorityFile)}\n{cert}", key),
                 ])
                 {
@@ -45,7 +49,8 @@ public sealed class CertificateFileTests : IDisposable
 
             foreach (var (certificate, secret) in ((byte[], byte[]?)[])
             [
-                (made.RawData, Encoding.UTF8.GetBytes(keys[0])), ([.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(cert)], [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(keys[0])]),
+                (made.RawData, Encoding.UTF8.GetBytes(keys[0])),
+                ([.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(cert)], [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(keys[0])]),
                 (made.Export(X509ContentType.Pkcs12, "secret"), null),
             ])
             {
@@ -80,7 +85,8 @@ public sealed class CertificateFileTests : IDisposable
 
         using var opened = CertificateFile.ReadOwn(File.ReadAllBytes(file), Encoding.UTF8.GetBytes(encrypted), "secret").Own;
         Assert.True(opened.HasPrivateKey);
-        Assert.Contains("it has no certificate", Assert.Throws<CryptographicException>(() => Read("nothing", File.ReadAllText(ownKey))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "it has no certificate", Assert.Throws<CryptographicException>(() => Read("nothing", File.ReadAllText(ownKey))).Message, StringComparison.Ordinal);
     }
 
     /// <summary>The file may list the CAs in any order, and may include the root.</summary>
@@ -97,5 +103,6 @@ public sealed class CertificateFileTests : IDisposable
         }
     }
 
-    private static (X509Certificate2 Own, X509Certificate2Collection Others) Read(string certificate, string key) => CertificateFile.ReadOwn(Encoding.UTF8.GetBytes(certificate), Encoding.UTF8.GetBytes(key));
+    private static (X509Certificate2 Own, X509Certificate2Collection Others) Read(string certificate, string key) =>
+        CertificateFile.ReadOwn(Encoding.UTF8.GetBytes(certificate), Encoding.UTF8.GetBytes(key));
 }

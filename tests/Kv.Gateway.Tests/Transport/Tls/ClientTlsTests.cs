@@ -31,7 +31,11 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         {
             foreach (var version in (Version[])[HttpVersion.Version11, HttpVersion.Version20])
             {
-                using var request = new HttpRequestMessage(HttpMethod.Get, $"https://127.0.0.1:{port}/{page}") { Version = version, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+                using var request = new HttpRequestMessage(HttpMethod.Get, $"https://127.0.0.1:{port}/{page}")
+                {
+                    Version = version,
+                    VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+                };
                 using var response = await http.SendAsync(request);
                 Assert.Equal((HttpStatusCode.OK, version), (response.StatusCode, response.Version));
             }
@@ -77,7 +81,8 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         byte[] Head(byte[] more) =>
             [0x83, 0x87, .. Field(":path", "/etcdserverpb.KV/Range"), .. more, .. Field("content-type", "application/grpc"), .. Field("te", "trailers")];
         Assert.Equal("200 0", await connection.CallAsync(Head(Field(":authority", "10.0.0.1:2379,10.0.0.2:2379"))));
-        Assert.Equal("200 0", await connection.CallAsync([.. Head([]), .. Enumerable.Range(0, 15).SelectMany(static i => Field($"m{i}", new string('v', 1_000_000)))]));
+        Assert.Equal(
+            "200 0", await connection.CallAsync([.. Head([]), .. Enumerable.Range(0, 15).SelectMany(static i => Field($"m{i}", new string('v', 1_000_000)))]));
         Assert.Equal("reset 1", await connection.CallAsync(Head(Field(":authority", "a\0b"))));
         Assert.Equal("200 0", await connection.CallAsync(Head(Field(":authority", ""))));
     }
@@ -111,7 +116,8 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         foreach (var authority in new[] { host.Known, strangers })
         {
             // OpenSSL itself refuses a one-byte address, but not a text with invalid characters.
-            using var misplaced = host.Connect(authority.Make("misplaced", new X500DistinguishedName("CN=root"), new X509Extension("2.5.29.17", [0x30, 3, 0x87, 4, 1], critical: false)));
+            using var misplaced = host.Connect(
+                authority.Make("misplaced", new X500DistinguishedName("CN=root"), new X509Extension("2.5.29.17", [0x30, 3, 0x87, 4, 1], critical: false)));
             await Assert.ThrowsAsync<RpcException>(() => PutAsync(misplaced));
             using var illegible = host.Connect(authority.Make("illegible", new X500DistinguishedName(subject)));
             await Assert.ThrowsAsync<RpcException>(() => PutAsync(illegible));
@@ -200,11 +206,14 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
             Assert.Equal("etcdserver: permission denied", (await Assert.ThrowsAsync<RpcException>(() => PutAsync(alice))).Status.Detail);
             using var json = new HttpClient(host.Client(host.Known.Make("bob")));
             using var refused = await json.PostAsync(new Uri($"https://{host.Endpoint}/v3/kv/range"), new StringContent("{}"));
-            Assert.Equal("CommonName of client sending a request against gateway will be ignored and not used as expected\n", await refused.Content.ReadAsStringAsync());
+            Assert.Equal(
+                "CommonName of client sending a request against gateway will be ignored and not used as expected\n", await refused.Content.ReadAsStringAsync());
 
             using var visitor = new HttpClient(host.Client(host.Known.Make("root")));
             visitor.DefaultRequestHeaders.Add("kv-page", "1");
-            Assert.Contains("\"name\":\"root\",\"isRoot\":true", await visitor.GetStringAsync(new Uri($"https://{host.Endpoint}/ui/api/overview")), StringComparison.Ordinal);
+            Assert.Contains(
+                "\"name\":\"root\",\"isRoot\":true", await visitor.GetStringAsync(new Uri($"https://{host.Endpoint}/ui/api/overview")),
+                StringComparison.Ordinal);
             using var read = await visitor.PostAsync(new Uri($"https://{host.Endpoint}/ui/v3/kv/range"), new StringContent("""{"key":"YQ=="}"""));
             Assert.Equal(HttpStatusCode.OK, read.StatusCode);
 
@@ -227,7 +236,10 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     public async Task A_foreign_page_cannot_use_the_certificate_of_its_visitor()
     {
         var reader = host.Known.Make("reader");
-        foreach (var (origin, status) in new[] { ("https://elsewhere.example", HttpStatusCode.Forbidden), ("null", HttpStatusCode.Forbidden), ($"https://{host.Endpoint}", HttpStatusCode.OK) })
+        foreach (var (origin, status) in new[]
+        {
+            ("https://elsewhere.example", HttpStatusCode.Forbidden), ("null", HttpStatusCode.Forbidden), ($"https://{host.Endpoint}", HttpStatusCode.OK),
+        })
         {
             using var page = new HttpClient(host.Client(reader));
             page.DefaultRequestHeaders.Add("Origin", origin);

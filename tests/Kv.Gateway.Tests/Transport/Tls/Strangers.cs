@@ -10,7 +10,9 @@ internal static class Strangers
 {
     private const int Count = 2000, Crowds = 5;
 
-    /// <summary>Sends crowds of them to a port, and checks that each is gone within ten seconds, that others are served meanwhile, and that no memory is kept.</summary>
+    /// <summary>
+    /// Sends crowds of them to a port, and checks that each is gone within ten seconds, that others are served meanwhile, and that no memory is kept.
+    /// </summary>
     /// <remarks>
     /// The web server keeps its peak buffers for reuse, and other tests share this process, so memory may grow once. A leak would grow with every
     /// crowd, so a single crowd without growth proves that there is none.

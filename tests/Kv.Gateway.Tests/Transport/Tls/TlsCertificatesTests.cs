@@ -41,7 +41,8 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.StartsWith(Unknown, WhyNot(certificates, friend), StringComparison.Ordinal);
         File.Delete(ca);
         Assert.Contains("cannot be read", WhyNot(certificates, stranger), StringComparison.Ordinal);
-        Assert.Contains("cannot be read", Assert.Throws<InvalidDataException>(() => Of(settings)).Message, StringComparison.Ordinal);      // etcd does not start either
+        // etcd does not start either.
+        Assert.Contains("cannot be read", Assert.Throws<InvalidDataException>(() => Of(settings)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -86,7 +87,8 @@ public sealed class TlsCertificatesTests : IDisposable
                 {
                     using var pair = name.PushSequence();
                     name.WriteObjectIdentifier(element.StartsWith("CN=", StringComparison.Ordinal) ? "2.5.4.3" : "2.5.4.11");
-                    name.WriteEncodedValue([(byte)type, (byte)(element.Length - 3), .. Encoding.ASCII.GetBytes(element[3..])]);      // the writer refuses what authorities write
+                    // The writer refuses what authorities write.
+                    name.WriteEncodedValue([(byte)type, (byte)(element.Length - 3), .. Encoding.ASCII.GetBytes(element[3..])]);
                 }
             }
         }
@@ -102,7 +104,9 @@ public sealed class TlsCertificatesTests : IDisposable
     {
         var certificates = Of(Settings() with { TrustedCaFile = _known.AuthorityFile });
         using var old = Shown(_known.Make("old", DateTimeOffset.UnixEpoch.AddYears(40), "127.0.0.1"));
-        Assert.Matches("^tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time .*Z is after 2010-01-01T00:00:00Z$", WhyNot(certificates, old));
+        Assert.Matches(
+            "^tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time .*Z is after 2010-01-01T00:00:00Z$",
+            WhyNot(certificates, old));
         using var server = Shown(_known.MakeForServers("server", "127.0.0.1"));
         Assert.Equal("tls: failed to verify certificate: x509: certificate specifies an incompatible key usage", WhyNot(certificates, server));
     }
@@ -184,7 +188,10 @@ public sealed class TlsCertificatesTests : IDisposable
     public void A_certificate_is_renewed_as_kubernetes_renews_secrets()
     {
         var folder = Path.Combine(_known.Folder, "secret");
-        foreach (var (version, made) in ((string, (string Cert, string Key))[])[("..1", _known.Make("first", "127.0.0.1")), ("..2", _known.Make("second", "127.0.0.1"))])
+        foreach (var (version, made) in ((string, (string Cert, string Key))[])
+        [
+            ("..1", _known.Make("first", "127.0.0.1")), ("..2", _known.Make("second", "127.0.0.1")),
+        ])
         {
             Directory.CreateDirectory(Path.Combine(folder, version));
             File.Copy(made.Cert, Path.Combine(folder, version, "tls.crt"));
@@ -223,7 +230,8 @@ public sealed class TlsCertificatesTests : IDisposable
         Assert.True(Of(settings with { CertFile = cert, KeyFile = key }).IdentifiesClients);
     }
 
-    private static string? WhyNot(TlsCertificates certificates, X509Certificate2 shown, string from = "127.0.0.1") => certificates.WhyNotClient(shown, [], IPAddress.Parse(from));
+    private static string? WhyNot(TlsCertificates certificates, X509Certificate2 shown, string from = "127.0.0.1") =>
+        certificates.WhyNotClient(shown, [], IPAddress.Parse(from));
 
     private static X509Certificate2 Shown((string Cert, string Key) files) => X509CertificateLoader.LoadCertificateFromFile(files.Cert);
 
@@ -231,7 +239,8 @@ public sealed class TlsCertificatesTests : IDisposable
     private TlsCertificates Of(TlsSettings settings, TimeProvider? clock = null)
     {
         var (cert, key) = settings.IsEmpty && !settings.AutoTls ? _known.Make("own", "127.0.0.1") : (settings.CertFile, settings.KeyFile);
-        return new TlsCertificates(settings with { CertFile = cert, KeyFile = key }, Path.Combine(_known.Folder, "data"), ["127.0.0.1"], clock ?? TimeProvider.System);
+        return new TlsCertificates(
+            settings with { CertFile = cert, KeyFile = key }, Path.Combine(_known.Folder, "data"), ["127.0.0.1"], clock ?? TimeProvider.System);
     }
 
     private static TlsSettings Settings() => new()

@@ -39,7 +39,8 @@ public sealed class TlsHost : ILoggerProvider, ILogger, IAsyncLifetime
         File.Copy(Known.AuthorityFile, Files.Ca);
         Known.Revoke(Files.Crl, pem: true);
         var options = Configured.Options(
-            $"--listen-client-urls=https://{Endpoint},https://127.0.0.1:{OpenPort},http://127.0.0.1:{OpenPort} --advertise-client-urls=https://{Endpoint} --listen-metrics-urls=https://127.0.0.1:{MetricsPort} "
+            $"--listen-client-urls=https://{Endpoint},https://127.0.0.1:{OpenPort},http://127.0.0.1:{OpenPort} "
+            + $"--advertise-client-urls=https://{Endpoint} --listen-metrics-urls=https://127.0.0.1:{MetricsPort} "
             + $"--cert-file={cert} --key-file={key} --trusted-ca-file={Files.Ca} --client-cert-auth --client-crl-file={Files.Crl}");
         _app = GatewayHost.Build(options, () => _node.Node, new NodeMetrics(new MetricsRegistry()), this);
         await _app.StartAsync();
@@ -62,7 +63,8 @@ public sealed class TlsHost : ILoggerProvider, ILogger, IAsyncLifetime
         GrpcChannel.ForAddress($"https://{Endpoint}", new GrpcChannelOptions { HttpHandler = Client(files), DisposeHttpClient = true });
 
     /// <summary>Waits for a line of the log that has the text.</summary>
-    public Task<string> LoggedAsync(string text) => NodeHost.UntilAsync(() => Task.FromResult(Log), log => log.Split('\n').Any(line => line.Contains(text, StringComparison.Ordinal)));
+    public Task<string> LoggedAsync(string text) =>
+        NodeHost.UntilAsync(() => Task.FromResult(Log), log => log.Split('\n').Any(line => line.Contains(text, StringComparison.Ordinal)));
 
     /// <summary>Number of lines of the log that have the text.</summary>
     public int Count(string text) => Log.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));

@@ -33,5 +33,7 @@ public sealed class CheckOwnersTests
 
     private static ServiceEntry Entry(string key, string target) => new(
         new ServiceRecord("1", "web", "a"), key,
-        [new CheckEntry(new CheckDefinition("c", "c", CheckDefinition.HttpType, Interval: TimeSpan.FromSeconds(1), Target: target), "passing", "", default, null, 1, 1)], 1, 1);
+        [new CheckEntry(
+            new CheckDefinition("c", "c", CheckDefinition.HttpType, Interval: TimeSpan.FromSeconds(1), Target: target), "passing", "", default, null, 1, 1)],
+        1, 1);
 }

@@ -8,7 +8,8 @@ namespace Kv.Actors.Tests.Adapters.Consul.Health;
 /// <summary>When checks are called, in virtual time.</summary>
 public sealed class CheckScheduleTests
 {
-    private static readonly CallResult _good = new(CheckDefinition.Passing, ""), _bad = new(CheckDefinition.Critical, ""), _late = new(CheckDefinition.Critical, "", IsLate: true);
+    private static readonly CallResult _good = new(CheckDefinition.Passing, ""), _bad = new(CheckDefinition.Critical, ""),
+        _late = new(CheckDefinition.Critical, "", IsLate: true);
 
     /// <summary>Ten thousand checks that get no answer take half of the places; the others are called in time.</summary>
     [Fact]

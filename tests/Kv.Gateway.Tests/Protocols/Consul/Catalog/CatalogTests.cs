@@ -29,7 +29,8 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         Assert.Single((await GetAsync("health/service/web?passing"))!.AsArray());
         Assert.Equal("fine", (string)(await GetAsync("agent/checks"))!["service:web-1"]!["Output"]!);
         Assert.Equal(["Blue", "v1"], (await GetAsync("catalog/services"))!["Web"]!.AsArray().Select(static tag => (string)tag!).Order(StringComparer.Ordinal));
-        Assert.Single((await GetAsync("catalog/service/web?filter=" + Uri.EscapeDataString("ServiceMeta.secure == \"true\" and ServicePort == 8080")))!.AsArray());
+        Assert.Single(
+            (await GetAsync("catalog/service/web?filter=" + Uri.EscapeDataString("ServiceMeta.secure == \"true\" and ServicePort == 8080")))!.AsArray());
 
         await PutAsync("agent/service/register", """{"ID": "web-1", "Name": "Site", "Port": 1}""");
         Assert.Empty((await GetAsync("catalog/service/web"))!.AsArray());
@@ -76,7 +77,8 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         await node.Kv.PutAsync(new PutRequest { Key = B("services/orders/7a3"), Value = B("https://10.0.0.9:8443") });
         await node.Kv.PutAsync(new PutRequest { Key = B("services/orders/bad"), Value = B("no address") });
         var found = (await GetAsync("health/service/orders?passing"))!.AsArray().Single()!["Service"]!;
-        Assert.Equal(("7a3", "10.0.0.9", 8443, "true"), ((string)found["ID"]!, (string)found["Address"]!, (int)found["Port"]!, (string)found["Meta"]!["secure"]!));
+        Assert.Equal(
+            ("7a3", "10.0.0.9", 8443, "true"), ((string)found["ID"]!, (string)found["Address"]!, (int)found["Port"]!, (string)found["Meta"]!["secure"]!));
         Assert.True((await GetAsync("catalog/services"))!.AsObject().ContainsKey("orders"));
         Assert.Equal("orders", (string)(await GetAsync($"catalog/node/{ServiceCatalog.PlainNode}"))!["Services"]!["7a3"]!["Service"]!);
     }
@@ -116,7 +118,12 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
     [Fact]
     public async Task A_service_that_another_member_knows_is_not_registered_twice()
     {
-        await node.Kv.PutAsync(new PutRequest { Key = B("consul/node/other/"), Value = B("""{"Name": "other", "Address": "10.9.9.9", "Checks": [{"Id": "serfHealth", "Name": "", "Type": "", "Ttl": "00:00:15"}]}""") });
+        await node.Kv.PutAsync(
+            new PutRequest
+            {
+                Key = B("consul/node/other/"),
+                Value = B("""{"Name": "other", "Address": "10.9.9.9", "Checks": [{"Id": "serfHealth", "Name": "", "Type": "", "Ttl": "00:00:15"}]}"""),
+            });
         await PutAsync("catalog/register", """{"Node": "other", "SkipNodeUpdate": true, "Service": {"Service": "moves", "Address": "10.0.0.5", "Port": 80}}""");
         await PutAsync("agent/service/register", """{"Name": "moves", "Address": "10.0.0.5", "Port": 80, "Check": {"TTL": "30s"}}""");
         await PutAsync("agent/check/pass/service:moves");
@@ -146,8 +153,12 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
     [InlineData("agent/service/register", """{"Port": 1}""", 400, "Missing service name")]
     [InlineData("agent/service/register", """{"Name":""", 400, "Request decode failed: unexpected EOF")]
     [InlineData("agent/service/register", """{"Name": "x", "Bogus": 1}""", 400, "Request decode failed: json: unknown field \"Bogus\"")]
-    [InlineData("agent/service/register", """{"Name": "x", "Check": {"HTTP": "http://a"}}""", 400, "Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks")]
-    [InlineData("agent/service/register", """{"Name": "x", "Meta": {"a b": "c"}}""", 400, "Invalid Service Meta: Couldn't load metadata pair ('a b', 'c'): Key contains invalid characters")]
+    [InlineData(
+        "agent/service/register", """{"Name": "x", "Check": {"HTTP": "http://a"}}""", 400,
+        "Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks")]
+    [InlineData(
+        "agent/service/register", """{"Name": "x", "Meta": {"a b": "c"}}""", 400,
+        "Invalid Service Meta: Couldn't load metadata pair ('a b', 'c'): Key contains invalid characters")]
     [InlineData("agent/service/register", """{"Name": "x", "Weights": {"Passing": -1}}""", 400, "Invalid Weights: Passing must be greater than 0")]
     [InlineData("agent/check/register", """{"TTL": "10s"}""", 400, "Missing check name")]
     [InlineData("agent/check/register", """{"Name": "x", "TTL": "abc"}""", 400, "Request decode failed: time: invalid duration abc")]
@@ -164,11 +175,14 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         Assert.Equal((status, text), ((int)response.StatusCode, await response.Content.ReadAsStringAsync()));
     }
 
-    private static IEnumerable<(string Id, string Status)> Statuses(JsonNode checks) => checks.AsArray().Select(static check => ((string)check!["CheckID"]!, (string)check["Status"]!));
+    private static IEnumerable<(string Id, string Status)> Statuses(JsonNode checks) =>
+        checks.AsArray().Select(static check => ((string)check!["CheckID"]!, (string)check["Status"]!));
 
     /// <summary>The address under which Kv.Client's discovery finds a service; null if it does not.</summary>
     private Task<string?> Published(string service) => Task.FromResult(
-        node.Node.PublishedState.Current.Kv.Get(CatalogKeys.Bytes(CatalogKeys.Published(service, "default", service)))?.ReadValue() is { } address ? CatalogKeys.Text(address.Span) : null);
+        node.Node.PublishedState.Current.Kv.Get(CatalogKeys.Bytes(CatalogKeys.Published(service, "default", service)))?.ReadValue() is { } address
+            ? CatalogKeys.Text(address.Span)
+            : null);
 
     private Task<JsonNode?> GetAsync(string path) => node.Consul.GetFromJsonAsync<JsonNode>($"/v1/{path}");
 

@@ -69,7 +69,11 @@ public sealed class DnsResponderTests
     public void Any_packet_is_answered_in_form()
     {
         var random = new Prng(30);
-        string[] names = ["web.service.consul", "many.service.consul", "n1.node.consul", "consul", "0a000001.addr.consul", "x.consul", "_a._b.service.consul", "named.service.consul"];
+        string[] names =
+        [
+            "web.service.consul", "many.service.consul", "n1.node.consul", "consul", "0a000001.addr.consul",
+            "x.consul", "_a._b.service.consul", "named.service.consul",
+        ];
         for (var run = 0; run < (TestLength.IsLong ? 2_000_000 : 50_000); run++)
         {
             var packet = Query(names[random.NextInt(names.Length)], (ushort)(random.NextBool(0.5) ? 33 : random.NextInt(300)), random.NextBool(0.5));
@@ -97,7 +101,8 @@ public sealed class DnsResponderTests
     private static byte[] Query(string name, ushort type, bool withEdns = false)
     {
         byte[] head = [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, (byte)(withEdns ? 1 : 0)];
-        var labels = name.Split('.', StringSplitOptions.RemoveEmptyEntries).SelectMany(static label => Encoding.ASCII.GetBytes(label).Prepend((byte)label.Length));
+        var labels = name.Split('.', StringSplitOptions.RemoveEmptyEntries)
+            .SelectMany(static label => Encoding.ASCII.GetBytes(label).Prepend((byte)label.Length));
         return [.. head, .. labels, 0, (byte)(type >> 8), (byte)type, 0, 1, .. withEdns ? (byte[])[0, 0, 41, 0x10, 0, 0, 0, 0, 0, 0, 0] : []];
     }
 

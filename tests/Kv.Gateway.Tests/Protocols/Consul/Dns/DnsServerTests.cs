@@ -27,12 +27,15 @@ public sealed class DnsServerTests : IAsyncLifetime
     public async Task A_service_has_addresses_and_places()
     {
         var client = Client(_server);
-        Assert.Equal(["10.0.0.1", "10.0.0.2"], (await client.QueryAsync("Web.service.CONSUL", QueryType.A)).Answers.ARecords().Select(static record => $"{record.Address}").Order());
+        Assert.Equal(
+            ["10.0.0.1", "10.0.0.2"],
+            (await client.QueryAsync("Web.service.CONSUL", QueryType.A)).Answers.ARecords().Select(static record => $"{record.Address}").Order());
         Assert.Equal("10.0.0.2", $"{Assert.Single((await client.QueryAsync("blue.web.service.dc1.consul", QueryType.A)).Answers.ARecords()).Address}");
         Assert.Equal("fd00::1", $"{Assert.Single((await client.QueryAsync("web.service.consul", QueryType.AAAA)).Answers.AaaaRecords()).Address}");
         var places = await client.QueryAsync("_web._tcp.service.consul", QueryType.SRV);
         Assert.Equal([80, 81, 82], places.Answers.SrvRecords().Select(static record => (int)record.Port).Order());
-        Assert.Equal([80, 81], (await client.QueryAsync("twice.service.consul", QueryType.SRV)).Answers.SrvRecords().Select(static record => (int)record.Port).Order());
+        Assert.Equal(
+            [80, 81], (await client.QueryAsync("twice.service.consul", QueryType.SRV)).Answers.SrvRecords().Select(static record => (int)record.Port).Order());
         var second = places.Answers.SrvRecords().Single(static record => record.Port == 81);
         Assert.Equal(("0a000002.addr.dc1.consul.", 7), (second.Target.Value, (int)second.Weight));
         Assert.Equal("10.0.0.2", $"{places.Additionals.ARecords().Single(record => record.DomainName.Equals(second.Target)).Address}");
@@ -45,9 +48,12 @@ public sealed class DnsServerTests : IAsyncLifetime
     {
         var client = Client(_server);
         var node = await client.QueryAsync("N1.node.consul", QueryType.ANY);
-        Assert.Equal(("10.0.0.9", "rack=7"), ($"{Assert.Single(node.Answers.ARecords()).Address}", Assert.Single(Assert.Single(node.Answers.TxtRecords()).Text)));
+        Assert.Equal(
+            ("10.0.0.9", "rack=7"), ($"{Assert.Single(node.Answers.ARecords()).Address}", Assert.Single(Assert.Single(node.Answers.TxtRecords()).Text)));
         var soa = await client.QueryAsync("consul", QueryType.SOA);
-        Assert.Equal(("ns.consul.", "hostmaster.consul."), (Assert.Single(soa.Answers.OfType<SoaRecord>()).MName.Value, soa.Answers.OfType<SoaRecord>().Single().RName.Value));
+        Assert.Equal(
+            ("ns.consul.", "hostmaster.consul."),
+            (Assert.Single(soa.Answers.OfType<SoaRecord>()).MName.Value, soa.Answers.OfType<SoaRecord>().Single().RName.Value));
         var servers = await client.QueryAsync("consul", QueryType.NS);
         Assert.Equal("n1.node.dc1.consul.", Assert.Single(servers.Answers.NsRecords()).NSDName.Value);
         Assert.Single(servers.Additionals.ARecords());
@@ -75,7 +81,11 @@ public sealed class DnsServerTests : IAsyncLifetime
     public async Task A_long_answer_comes_by_tcp()
     {
         var whole = await Client(_server).QueryAsync("many.service.consul", QueryType.SRV);
-        Assert.Equal((500, 500), (whole.Answers.Count, whole.Additionals.ARecords().Select(static record => record.DomainName.Value).Intersect(whole.Answers.SrvRecords().Select(static record => record.Target.Value)).Count()));
+        Assert.Equal(
+            (500, 500),
+            (whole.Answers.Count,
+                whole.Additionals.ARecords().Select(static record => record.DomainName.Value)
+                    .Intersect(whole.Answers.SrvRecords().Select(static record => record.Target.Value)).Count()));
     }
 
     [Fact]

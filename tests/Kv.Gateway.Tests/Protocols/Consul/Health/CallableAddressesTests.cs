@@ -38,8 +38,11 @@ public sealed class CallableAddressesTests
         var (one, two) = (IPAddress.Parse("10.1.2.3"), IPAddress.Parse("10.2.0.1"));
         Assert.Equal([one], addresses.Select("shop", [two, one]));
         Assert.False(CallableAddresses.Of(["127.0.0.0/8"], []).Allows(IPAddress.Any));                 // Linux connects to loopback then
-        Assert.Equal("shop (10.2.0.1) may not be called by checks. Members allow it with kv.consul.allowed-check-addresses.", Assert.Throws<IOException>(() => addresses.Select("shop", [two])).Message);
+        Assert.Equal(
+            "shop (10.2.0.1) may not be called by checks. Members allow it with kv.consul.allowed-check-addresses.",
+            Assert.Throws<IOException>(() => addresses.Select("shop", [two])).Message);
         Assert.Equal("shop has no address", Assert.Throws<IOException>(() => addresses.Select("shop", [])).Message);
-        Assert.Contains("10.0.0.0/8", Assert.Throws<InvalidDataException>(static () => CallableAddresses.Of(["10.0.0.0/99"], [])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "10.0.0.0/8", Assert.Throws<InvalidDataException>(static () => CallableAddresses.Of(["10.0.0.0/99"], [])).Message, StringComparison.Ordinal);
     }
 }

@@ -46,7 +46,10 @@ public sealed class CheckCallerTests(NodeHost node) : IClassFixture<NodeHost>, I
         var calling = _caller.CallAsync(Check(CheckDefinition.HttpType, target), default);
         using (var client = await _listener.AcceptTcpClientAsync())
         {
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 302 Found\r\nLocation: http://127.0.0.2:{((IPEndPoint)_listener.LocalEndpoint).Port}/\r\nContent-Length: 0\r\n\r\n"));
+            await client.GetStream()
+                .WriteAsync(
+                    Encoding.ASCII.GetBytes(
+                        $"HTTP/1.1 302 Found\r\nLocation: http://127.0.0.2:{((IPEndPoint)_listener.LocalEndpoint).Port}/\r\nContent-Length: 0\r\n\r\n"));
             Assert.StartsWith($"{target}: 127.0.0.2 may not be called by checks", (await calling).Output, StringComparison.Ordinal);
         }
     }
@@ -55,8 +58,10 @@ public sealed class CheckCallerTests(NodeHost node) : IClassFixture<NodeHost>, I
     public async Task No_answer_in_time_is_critical()
     {
         _listener.Start();                                     // it never accepts
-        var result = await _caller.CallAsync(Check(CheckDefinition.HttpType, $"http://{_listener.LocalEndpoint}/") with { Timeout = TimeSpan.FromMilliseconds(50) }, default);
-        Assert.Equal((CheckDefinition.Critical, true, $"http://{_listener.LocalEndpoint}/ did not answer within 50ms"), (result.Status, result.IsLate, result.Output));
+        var result = await _caller.CallAsync(
+            Check(CheckDefinition.HttpType, $"http://{_listener.LocalEndpoint}/") with { Timeout = TimeSpan.FromMilliseconds(50) }, default);
+        Assert.Equal(
+            (CheckDefinition.Critical, true, $"http://{_listener.LocalEndpoint}/ did not answer within 50ms"), (result.Status, result.IsLate, result.Output));
     }
 
     private static CheckDefinition Check(string type, string target) => new("c", "c", type, Interval: TimeSpan.FromSeconds(1), Target: target);

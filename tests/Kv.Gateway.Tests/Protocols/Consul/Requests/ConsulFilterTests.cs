@@ -38,7 +38,8 @@ public class ConsulFilterTests
     [InlineData("Service matches `(`")]
     [InlineData("and")]
     public void What_is_no_expression_is_refused(string text) =>
-        Assert.StartsWith("Failed to create boolean expression evaluator: ", Assert.Throws<ConsulRefusal>(() => ConsulFilter.Parse(text)).Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Failed to create boolean expression evaluator: ", Assert.Throws<ConsulRefusal>(() => ConsulFilter.Parse(text)).Message, StringComparison.Ordinal);
 
     [Fact]
     public void Deep_nesting_is_refused_before_it_fills_the_stack() =>
@@ -49,7 +50,8 @@ public class ConsulFilterTests
     public void Any_text_is_read_or_refused(int seed)
     {
         var random = new Random(seed);
-        string[] words = ["Service", "==", "!=", "web", " ", "and", "or", "not", "in", "is", "empty", "(", ")", "\"", "`", "[", "]", ".", "contains", "matches", "\\"];
+        string[] words =
+            ["Service", "==", "!=", "web", " ", "and", "or", "not", "in", "is", "empty", "(", ")", "\"", "`", "[", "]", ".", "contains", "matches", "\\"];
         for (var i = 0; i < 20_000; i++)
         {
             var text = string.Concat(Enumerable.Range(0, random.Next(12)).Select(_ => words[random.Next(words.Length)] + (random.Next(2) == 0 ? " " : "")));

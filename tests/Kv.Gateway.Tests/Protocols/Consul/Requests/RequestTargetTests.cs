@@ -64,7 +64,11 @@ public class RequestTargetTests
             var text = new string([.. Enumerable.Range(0, random.Next(20)).Select(_ => "/%?&;=+.aé0F:"[random.Next(13)])]);
             if (RequestTarget.Read(text) is { } read)
             {
-                Assert.Null(RequestTarget.Read(Encoding.UTF8.GetString([.. (read.FindCleanPath() ?? "/").SelectMany(static one => Encoding.UTF8.GetBytes(Uri.EscapeDataString($"{one}")))]).Replace("%2F", "/"))!.FindCleanPath());
+                Assert.Null(
+                    RequestTarget.Read(
+                        Encoding.UTF8.GetString(
+                            [.. (read.FindCleanPath() ?? "/").SelectMany(static one => Encoding.UTF8.GetBytes(Uri.EscapeDataString($"{one}")))])
+                            .Replace("%2F", "/"))!.FindCleanPath());
             }
         }
     }

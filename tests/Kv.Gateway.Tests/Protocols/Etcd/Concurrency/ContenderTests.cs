@@ -92,7 +92,9 @@ public sealed class ContenderTests
             for (var i = 0; i < queue.Count; i++)
             {
                 var standing = Contender.StandingOf(Apply(queue[i].Check()), out var before);
-                Assert.True(standing == (i == 0 ? Standing.Owner : Standing.Waiting) && before == (i == 0 ? null : queue[i - 1].Key), $"seed {seed}, step {step}, place {i}");
+                Assert.True(
+                    standing == (i == 0 ? Standing.Owner : Standing.Waiting) && before == (i == 0 ? null : queue[i - 1].Key),
+                    $"seed {seed}, step {step}, place {i}");
             }
 
             if (queue.Count > 0)
@@ -122,7 +124,9 @@ public sealed class ContenderTests
     private static Contender Of(string name, long lease) => new(ByteString.CopyFromUtf8(name), lease);
 
     private static KeyVersion Change(string key, bool isDeleted = false) =>
-        isDeleted ? KeyVersion.Tombstone(Encoding.UTF8.GetBytes(key), new Revision(2, 0)) : new KeyVersion(Encoding.UTF8.GetBytes(key), Array.Empty<byte>(), new Revision(2, 0), 2, 1, LeaseId.None);
+        isDeleted
+            ? KeyVersion.Tombstone(Encoding.UTF8.GetBytes(key), new Revision(2, 0))
+            : new KeyVersion(Encoding.UTF8.GetBytes(key), Array.Empty<byte>(), new Revision(2, 0), 2, 1, LeaseId.None);
 
     private void Grant(long lease) => _store.Apply(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = lease, TTL = 60 } });
 

@@ -29,12 +29,15 @@ public class GrpcMetricsTests
         Assert.Contains("grpc_server_handled_total{grpc_code=\"OK\",grpc_method=\"Put\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"} 1", lines);
         Assert.Contains("grpc_server_handled_total{grpc_code=\"Canceled\",grpc_method=\"Put\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"} 1", lines);
         Assert.Contains("grpc_server_handled_total{grpc_code=\"Unknown\",grpc_method=\"Put\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"} 1", lines);
-        Assert.Contains("grpc_server_handled_total{grpc_code=\"Unauthenticated\",grpc_method=\"Watch\",grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 0", lines);
+        Assert.Contains(
+            "grpc_server_handled_total{grpc_code=\"Unauthenticated\",grpc_method=\"Watch\",grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 0",
+            lines);
         Assert.Contains("grpc_server_started_total{grpc_method=\"Snapshot\",grpc_service=\"etcdserverpb.Maintenance\",grpc_type=\"server_stream\"} 0", lines);
         Assert.Contains("grpc_server_handling_seconds_count{grpc_method=\"Put\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"} 3", lines);
         Assert.Equal(
-            ["0.005", "0.01", "0.025", "0.05", "0.1", "0.25", "0.5", "1", "2.5", "5", "10", "+Inf"],       // etcd's, so that its alerts and rules can add up both
-            lines.Where(static line => line.StartsWith("grpc_server_handling_seconds_bucket", StringComparison.Ordinal) && line.Contains("\"Put\"", StringComparison.Ordinal))
+            ["0.005", "0.01", "0.025", "0.05", "0.1", "0.25", "0.5", "1", "2.5", "5", "10", "+Inf"],   // etcd's, so that its alerts and rules can add up both
+            lines.Where(static line =>
+                line.StartsWith("grpc_server_handling_seconds_bucket", StringComparison.Ordinal) && line.Contains("\"Put\"", StringComparison.Ordinal))
                 .Select(static line => line.Split("le=\"")[1].Split('"')[0]));
         Assert.Null(metrics.Find("/etcdserverpb.KV/Nothing", mapped: null));
     }
@@ -48,7 +51,8 @@ public class GrpcMetricsTests
             asked++;
             return _services.Services;
         });
-        var watch = new Method<string, string>(MethodType.DuplexStreaming, "etcdserverpb.Watch", "Watch", Marshallers.StringMarshaller, Marshallers.StringMarshaller);
+        var watch = new Method<string, string>(
+            MethodType.DuplexStreaming, "etcdserverpb.Watch", "Watch", Marshallers.StringMarshaller, Marshallers.StringMarshaller);
         metrics.Find("/etcdserverpb.Watch/Watch", watch)!.Started();
         Assert.Equal(0, asked);
         var lines = MetricsText.Write(registry).Split('\n');

@@ -16,7 +16,10 @@ public sealed class MessageMarshallerTests
         byte[] bytes = [.. new RangeRequest { Limit = 7 }.ToByteArray(), 0xf8, 0x07, 0x01];
         Assert.Equal(bytes.Length, RangeRequest.Parser.ParseFrom(bytes).CalculateSize());
         var generated = Marshallers.Create(static message => message.ToByteArray(), RangeRequest.Parser.ParseFrom);
-        foreach (var marshaller in (Marshaller<RangeRequest>[])[MessageMarshaller.Of(RangeRequest.Parser), MessageMarshaller.WithoutUnknownFields(generated, RangeRequest.Parser)])
+        foreach (var marshaller in (Marshaller<RangeRequest>[])
+        [
+            MessageMarshaller.Of(RangeRequest.Parser), MessageMarshaller.WithoutUnknownFields(generated, RangeRequest.Parser),
+        ])
         {
             var read = MessageDecoder.Read(marshaller, new ReadOnlySequence<byte>(bytes), isStream: false);
             Assert.Equal(new RangeRequest { Limit = 7 }, read);

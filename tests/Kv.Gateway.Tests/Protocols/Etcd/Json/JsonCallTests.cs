@@ -91,7 +91,8 @@ public sealed class JsonCallTests
                 Health.BindService(binder, _health);
             }
         });
-        await new JsonCall(http, HealthReflection.Descriptor.Services[0].FindMethodByName(method), new JsonLimits(1024, 100)).RunAsync(server).WaitAsync(ServiceHost.Patience, CancellationToken.None);
+        await new JsonCall(http, HealthReflection.Descriptor.Services[0].FindMethodByName(method), new JsonLimits(1024, 100))
+            .RunAsync(server).WaitAsync(ServiceHost.Patience, CancellationToken.None);
         return http.Response.StatusCode;
     }
 }

@@ -52,7 +52,9 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
     {
         using (var half = await OpenAsync())
         {
-            await WriteAsync(half, $"GET /v3/watch HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {Convert.ToBase64String(new byte[16])}\r\n\r\n");
+            await WriteAsync(
+                half, $"GET /v3/watch HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: "
+                    + $"{Convert.ToBase64String(new byte[16])}\r\n\r\n");
             Assert.StartsWith("HTTP/1.1 101", await ReadAsync(half, 12), StringComparison.Ordinal);
             await half.SendAsync(new byte[] { 0x81, 0xfe, 0xff });     // a masked text frame whose payload is never sent
             Assert.Equal(200, (await PostAsync("/v3/kv/range", """{"key":"d3M="}""")).Http);
@@ -149,7 +151,8 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
     [Fact]
     public async Task Json_calls_are_counted_as_the_grpc_calls_that_they_are()
     {
-        const string Line = """grpc_server_handled_total{grpc_code="NotFound",grpc_method="MemberPromote",grpc_service="etcdserverpb.Cluster",grpc_type="unary"} 1""";
+        const string Line =
+            """grpc_server_handled_total{grpc_code="NotFound",grpc_method="MemberPromote",grpc_service="etcdserverpb.Cluster",grpc_type="unary"} 1""";
         Assert.Equal(404, (await PostAsync("/v3/cluster/member/promote", """{"ID":1}""")).Http);
         Assert.Contains(Line, (await node.GetAsync("/metrics")).Body, StringComparison.Ordinal);
     }
@@ -168,7 +171,8 @@ public sealed class JsonGatewayTests(NodeHost node) : IClassFixture<NodeHost>
         return socket;
     }
 
-    private static Task SendAsync(ClientWebSocket socket, string json) => socket.SendAsync(Encoding.UTF8.GetBytes(json), WebSocketMessageType.Text, endOfMessage: true, CancellationToken.None);
+    private static Task SendAsync(ClientWebSocket socket, string json) =>
+        socket.SendAsync(Encoding.UTF8.GetBytes(json), WebSocketMessageType.Text, endOfMessage: true, CancellationToken.None);
 
     /// <summary>The next message; null when the server closes.</summary>
     private static async Task<JsonNode?> ReceiveAsync(ClientWebSocket socket)

@@ -29,7 +29,8 @@ public sealed class JsonMessageTests
 
     private static readonly MessageDescriptor[] _types = [.. JsonRoutes.Of(
         [.. ServicesReflection.Descriptor.Services, .. LockserviceReflection.Descriptor.Services, .. ElectionserviceReflection.Descriptor.Services])
-        .Values.SelectMany(static method => new[] { method.InputType, method.OutputType }).Distinct().OrderBy(static type => type.FullName, StringComparer.Ordinal)];
+        .Values.SelectMany(static method => new[] { method.InputType, method.OutputType }).Distinct()
+        .OrderBy(static type => type.FullName, StringComparer.Ordinal)];
 
     [Fact]
     public void Random_messages_of_every_type_match_the_Google_formatter_in_both_directions()
@@ -65,7 +66,8 @@ public sealed class JsonMessageTests
         {
             full = false;
             var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));
-            using var requests = new JsonRequestReader(pipe.Reader, RangeRequest.Descriptor, isStream: false, new JsonLimits(1_000_000, _maxMessages), new ClientMemory(memory, TimeProvider.System));
+            using var requests = new JsonRequestReader(
+                pipe.Reader, RangeRequest.Descriptor, isStream: false, new JsonLimits(1_000_000, _maxMessages), new ClientMemory(memory, TimeProvider.System));
             var reading = requests.NextAsync(default).AsTask();
             await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes($"{{\"key\":\"{new string('a', 400_000)}"));
             Assert.Equal(400_008, memory.Held);
@@ -95,7 +97,9 @@ public sealed class JsonMessageTests
     {
         var pipe = new Pipe();
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes(body));
-        using var requests = new JsonRequestReader(pipe.Reader, RangeRequest.Descriptor, isStream: false, new JsonLimits(10, _maxMessages), new ClientMemory(new ResponseMemory(static () => long.MaxValue), TimeProvider.System));
+        using var requests = new JsonRequestReader(
+            pipe.Reader, RangeRequest.Descriptor, isStream: false, new JsonLimits(10, _maxMessages),
+            new ClientMemory(new ResponseMemory(static () => long.MaxValue), TimeProvider.System));
         await Assert.ThrowsAsync<RpcException>(() => requests.NextAsync(default).AsTask());
         await pipe.Writer.CompleteAsync();
         Assert.True((await pipe.Reader.ReadAsync()).IsCompleted);
@@ -110,7 +114,8 @@ public sealed class JsonMessageTests
         var compares = string.Join(',', Enumerable.Repeat("{}", maxOps));
         var puts = string.Join(',', Enumerable.Repeat("""{"request_put":{}}""", maxOps));
         var json = $"{{\"compare\":[{compares}],\"success\":[{puts}],\"failure\":[{puts}]}}";
-        Assert.Equal(maxOps, ((TxnRequest)JsonMessageReader.Read(Encoding.UTF8.GetBytes(json), TxnRequest.Descriptor, JsonLimits.MessagesFor(maxOps))).Failure.Count);
+        Assert.Equal(
+            maxOps, ((TxnRequest)JsonMessageReader.Read(Encoding.UTF8.GetBytes(json), TxnRequest.Descriptor, JsonLimits.MessagesFor(maxOps))).Failure.Count);
     }
 
     [Fact]
@@ -141,9 +146,12 @@ public sealed class JsonMessageTests
     public void Nesting_is_limited_and_an_error_quotes_only_part_of_a_long_value()
     {
         var deep = Encoding.UTF8.GetBytes("{\"x\":" + new string('[', 1_000_000) + new string(']', 1_000_000) + "}");
-        Assert.Equal(StatusCode.InvalidArgument, Assert.Throws<RpcException>(() => JsonMessageReader.Read(deep, RangeRequest.Descriptor, _maxMessages)).StatusCode);
-        var nested = Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("{\"success\":[{\"request_txn\":", 100_000)) + "{}" + string.Concat(Enumerable.Repeat("}]}", 100_000)));
-        Assert.Equal(StatusCode.InvalidArgument, Assert.Throws<RpcException>(() => JsonMessageReader.Read(nested, TxnRequest.Descriptor, _maxMessages)).StatusCode);
+        Assert.Equal(
+            StatusCode.InvalidArgument, Assert.Throws<RpcException>(() => JsonMessageReader.Read(deep, RangeRequest.Descriptor, _maxMessages)).StatusCode);
+        var nested = Encoding.UTF8.GetBytes(
+            string.Concat(Enumerable.Repeat("{\"success\":[{\"request_txn\":", 100_000)) + "{}" + string.Concat(Enumerable.Repeat("}]}", 100_000)));
+        Assert.Equal(
+            StatusCode.InvalidArgument, Assert.Throws<RpcException>(() => JsonMessageReader.Read(nested, TxnRequest.Descriptor, _maxMessages)).StatusCode);
         var digits = Encoding.UTF8.GetBytes("{\"limit\":" + new string('9', 1_000_000) + "}");
         Assert.True(Assert.Throws<RpcException>(() => JsonMessageReader.Read(digits, RangeRequest.Descriptor, _maxMessages)).Status.Detail.Length < 200);
     }

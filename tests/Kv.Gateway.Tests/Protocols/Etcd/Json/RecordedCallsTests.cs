@@ -18,7 +18,8 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
     private static readonly TimeSpan _silence = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Fields that this service returns as etcd 3.6 does but 3.5 did not, and the fields that older error formats add.</summary>
-    private static readonly HashSet<string> _later = ["storageVersion", "kvactorsVersion", "dbSizeQuota", "downgradeInfo", "hash_revision"], _olderError = ["error", "grpc_code", "http_code", "http_status"];
+    private static readonly HashSet<string> _later = ["storageVersion", "kvactorsVersion", "dbSizeQuota", "downgradeInfo", "hash_revision"],
+        _olderError = ["error", "grpc_code", "http_code", "http_status"];
 
     /// <summary>Calls whose response differs, deliberately or because the feature is still missing.</summary>
     private static readonly Dictionary<int, (string Reason, string Answer)> _otherwise = new()
@@ -27,9 +28,13 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
         [121] = ("etcd says nothing to bad JSON in a stream", """{"status":400,"json":[{"error":{"code":3,"message":"$any"}}],"ended":true}"""),
         [132] = ("etcd says nothing to bad JSON in a stream", """{"status":400,"json":[{"error":{"code":3,"message":"$any"}}],"ended":true}"""),
         [133] = ("etcd says nothing to bad JSON in a stream, which here ends it", """{"status":"$any","ended":true}"""),
-        [151] = ("the database is longer than a piece, and 3.6 tells its version", """{"status":200,"json":[{"result":{"remaining_bytes":"$any","blob":"$any","version":"3.6.0"}}],"ended":false}"""),
+        [151] = (
+            "the database is longer than a piece, and 3.6 tells its version",
+            """{"status":200,"json":[{"result":{"remaining_bytes":"$any","blob":"$any","version":"3.6.0"}}],"ended":false}"""),
         [184] = ("a token may have Bearer before it since 3.5.32", """{"status":200,"json":["$any"]}"""),
-        [191] = ("etcd 3.6 has the same text here as everywhere", """{"status":400,"json":[{"error":{"code":3,"message":"etcdserver: user name is empty"}}],"ended":true}"""),
+        [191] = (
+            "etcd 3.6 has the same text here as everywhere",
+            """{"status":400,"json":[{"error":{"code":3,"message":"etcdserver: user name is empty"}}],"ended":true}"""),
     };
 
     private readonly SocketsHttpHandler _handler = new() { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.Zero };
@@ -42,7 +47,8 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
     {
         using var http = new HttpClient(_handler) { BaseAddress = new Uri($"http://{node.Endpoint}"), Timeout = ServiceHost.Patience };
         var different = new List<string>();
-        foreach (var line in await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Protocols", "Etcd", "Json", "etcd-3.5-calls.jsonl")))
+        foreach (var line in await File.ReadAllLinesAsync(
+            Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Protocols", "Etcd", "Json", "etcd-3.5-calls.jsonl")))
         {
             var call = JsonNode.Parse(line.Replace("\"name\": \"n1\"", "\"name\": \"default\"", StringComparison.Ordinal))!;
             var number = (int)call["n"]!;
@@ -50,7 +56,8 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
             var answer = await SendAsync(http, call["request"]!, expected);
             if (expected.AsObject().FirstOrDefault(part => part.Key is not "note" && !IsAlike(part.Value, answer[part.Key])) is { Key: { } key })
             {
-                different.Add($"{number} {call["group"]}, {call["case"]}: {key} is {Shorten(answer[key]?.ToJsonString())} and not {expected[key]?.ToJsonString()}");
+                different.Add(
+                    $"{number} {call["group"]}, {call["case"]}: {key} is {Shorten(answer[key]?.ToJsonString())} and not {expected[key]?.ToJsonString()}");
             }
         }
 
@@ -64,7 +71,9 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
         if (expected["status"] is null)
         {
             using var unanswered = new CancellationTokenSource(_silence);
-            return await Task.WhenAny(sent, Task.Delay(Timeout.Infinite, unanswered.Token)) == sent ? new JsonObject { ["status"] = (int)(await sent).StatusCode } : new JsonObject { ["status"] = null };
+            return await Task.WhenAny(sent, Task.Delay(Timeout.Infinite, unanswered.Token)) == sent
+                ? new JsonObject { ["status"] = (int)(await sent).StatusCode }
+                : new JsonObject { ["status"] = null };
         }
 
         using var response = await sent;
@@ -81,7 +90,9 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
             var text = await body.ReadToEndAsync();
             Save(request["save"], text);
             answer["text"] = text;
-            answer["json"] = expected["json"] is null ? null : new JsonArray([.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonNode.Parse(line))]);
+            answer["json"] = expected["json"] is null
+                ? null
+                : new JsonArray([.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonNode.Parse(line))]);
             return answer;
         }
 
@@ -108,7 +119,8 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
             $"{server.GetLeftPart(UriPartial.Authority)}{request["path"]}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
         if (request["body"] is not null || request["body_base64"] is not null)
         {
-            message.Content = new ByteArrayContent(request["body_base64"] is { } bytes ? Convert.FromBase64String(bytes.ToString()) : Encoding.UTF8.GetBytes(text));
+            message.Content = new ByteArrayContent(
+                request["body_base64"] is { } bytes ? Convert.FromBase64String(bytes.ToString()) : Encoding.UTF8.GetBytes(text));
         }
 
         foreach (var (name, value) in request["headers"]?.AsObject() ?? [])

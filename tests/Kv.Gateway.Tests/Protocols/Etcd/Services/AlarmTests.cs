@@ -51,7 +51,9 @@ public sealed class AlarmTests(AlarmTests.Host node) : IClassFixture<AlarmTests.
         await node.Maintenance.DefragmentAsync(new DefragmentRequest());
 
         await FailsAsync(StatusCode.ResourceExhausted, Text, node.Kv.PutAsync(new PutRequest { Key = B("tiny"), Value = B("v") }));
-        Assert.Equal(alarms, (await node.Maintenance.AlarmAsync(new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Nospace, MemberID = self })).Alarms);
+        Assert.Equal(
+            alarms, (await node.Maintenance.AlarmAsync(
+                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = AlarmType.Nospace, MemberID = self })).Alarms);
         await node.Kv.PutAsync(new PutRequest { Key = B("tiny"), Value = Value });
         Assert.Equal(200, (await node.GetAsync("/health")).Http);
         Assert.Empty((await node.Maintenance.StatusAsync(new StatusRequest())).Errors);

@@ -17,7 +17,8 @@ public sealed class AuthLoadTests
         await using var node = new AuthHost("kv.auth.bcrypt-cost = 11");
         await node.InitializeAsync();
         var root = await node.RootAsync();
-        var guesses = Enumerable.Range(0, 16).Select(i => node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = $"{i}" }).ResponseAsync).ToList();
+        var guesses = Enumerable.Range(0, 16)
+            .Select(i => node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = $"{i}" }).ResponseAsync).ToList();
         for (var i = 0; i < 100; i++)
         {
             await node.Kv.PutAsync(new PutRequest { Key = B($"{i}") }, root);
@@ -42,7 +43,9 @@ public sealed class AuthLoadTests
         var root = await node.RootAsync();
         var began = TimeProvider.System.GetTimestamp();
         var guesses = Enumerable.Range(0, count)
-            .Select(i => Assert.ThrowsAsync<RpcException>(() => node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = i % 2 == 0 ? "root" : $"{i}", Password = $"{i}" }).ResponseAsync)).ToList();
+            .Select(i =>
+                Assert.ThrowsAsync<RpcException>(() =>
+                    node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = i % 2 == 0 ? "root" : $"{i}", Password = $"{i}" }).ResponseAsync)).ToList();
         for (var i = 0; i < 100; i++)
         {
             await node.Kv.PutAsync(new PutRequest { Key = B($"{i}") }, root);
@@ -50,8 +53,10 @@ public sealed class AuthLoadTests
 
         await node.LoginAsync("root");
         var refused = (await Task.WhenAll(guesses)).CountBy(static guess => guess.Status.Detail).ToDictionary();
-        Assert.Equal(count, refused["etcdserver: authentication failed, invalid user ID or password"] + refused.GetValueOrDefault("etcdserver: too many requests"));
-        Assert.InRange(log.Of("invalid authentication request"), 1, 21 + (int)TimeProvider.System.GetElapsedTime(began).TotalSeconds);     // or they would fill the disk
+        Assert.Equal(
+            count, refused["etcdserver: authentication failed, invalid user ID or password"] + refused.GetValueOrDefault("etcdserver: too many requests"));
+        // Or they would fill the disk.
+        Assert.InRange(log.Of("invalid authentication request"), 1, 21 + (int)TimeProvider.System.GetElapsedTime(began).TotalSeconds);
     }
 
     /// <summary>Each change outdates the auth revision of requests in flight. They are checked again, and only forbidden requests fail.</summary>

@@ -94,7 +94,8 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
             "/etcdserverpb.Auth/Authenticate", "/etcdserverpb.Auth/AuthStatus",     // the latter as in etcd 3.7
             "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
         ];
-        var methods = ServicesReflection.Descriptor.Services.SelectMany(static service => service.Methods).Where(static method => !method.IsClientStreaming).ToList();
+        var methods = ServicesReflection.Descriptor.Services.SelectMany(static service => service.Methods)
+            .Where(static method => !method.IsClientStreaming).ToList();
         Assert.True(methods.Count > 35, $"{methods.Count} methods");
         foreach (var method in methods)
         {
@@ -112,7 +113,10 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     {
         await node.RootAsync();
         var (name, text) = (new string('a', 63) + "\U0001F600", new string('a', 1_000_000));
-        foreach (var login in new[] { new AuthenticateRequest { Name = name }, new AuthenticateRequest { Name = text }, new AuthenticateRequest { Name = "root", Password = text } })
+        foreach (var login in new[]
+        {
+            new AuthenticateRequest { Name = name }, new AuthenticateRequest { Name = text }, new AuthenticateRequest { Name = "root", Password = text },
+        })
         {
             await FailsAsync(StatusCode.InvalidArgument, LoginFailed, node.Auth.AuthenticateAsync(login));
         }
@@ -167,9 +171,11 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         await FailsAsync(StatusCode.InvalidArgument, LoginFailed, node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = "nobody", Password = "" }));
         await FailsAsync(StatusCode.InvalidArgument, LoginFailed, node.Auth.AuthenticateAsync(new AuthenticateRequest()));
         await FailsAsync(
-            StatusCode.Unknown, "auth: authentication failed, password was given for no password user", node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = "certified" }));
+            StatusCode.Unknown, "auth: authentication failed, password was given for no password user",
+            node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = "certified" }));
         await FailsAsync(
-            StatusCode.Unknown, "bcrypt: password length exceeds 72 bytes", node.Auth.UserAddAsync(new AuthUserAddRequest { Name = "long", Password = new string('x', 73) }, root));
+            StatusCode.Unknown, "bcrypt: password length exceeds 72 bytes",
+            node.Auth.UserAddAsync(new AuthUserAddRequest { Name = "long", Password = new string('x', 73) }, root));
     }
 
     /// <summary>Names are keys in that file, so such a name would make every checkpoint and snapshot fail.</summary>
@@ -177,9 +183,11 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     public async Task A_name_that_the_database_file_cannot_hold_is_refused()
     {
         var (root, tooLong) = (await node.RootAsync(), new string('\u00fc', 16_385));
-        await FailsAsync(StatusCode.InvalidArgument, "etcdserver: request is too large", node.Auth.RoleAddAsync(new AuthRoleAddRequest { Name = tooLong }, root));
         await FailsAsync(
-            StatusCode.InvalidArgument, "etcdserver: request is too large", node.Auth.UserAddAsync(new AuthUserAddRequest { Name = tooLong, Options = new UserAddOptions { NoPassword = true } }, root));
+            StatusCode.InvalidArgument, "etcdserver: request is too large", node.Auth.RoleAddAsync(new AuthRoleAddRequest { Name = tooLong }, root));
+        await FailsAsync(
+            StatusCode.InvalidArgument, "etcdserver: request is too large",
+            node.Auth.UserAddAsync(new AuthUserAddRequest { Name = tooLong, Options = new UserAddOptions { NoPassword = true } }, root));
         await node.Auth.RoleAddAsync(new AuthRoleAddRequest { Name = tooLong[..^1] }, root);
         using var snapshot = node.Maintenance.Snapshot(new SnapshotRequest(), root);
         Assert.True(await snapshot.ResponseStream.MoveNext(TestContext.Current.CancellationToken));
@@ -208,7 +216,8 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, node.Auth.UserGetAsync(new AuthUserGetRequest { Name = "nobody" }, carl));
         await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, node.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = "nobody" }, carl));
         await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, node.Auth.UserListAsync(new AuthUserListRequest(), carl));
-        await FailsAsync(StatusCode.PermissionDenied, AuthHost.Denied, node.Auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "carl", Role = "root" }, carl));
+        await FailsAsync(
+            StatusCode.PermissionDenied, AuthHost.Denied, node.Auth.UserGrantRoleAsync(new AuthUserGrantRoleRequest { User = "carl", Role = "root" }, carl));
         Assert.Contains("carl", (await node.Auth.UserListAsync(new AuthUserListRequest(), await node.RootAsync())).Users);
         Assert.Contains("carl", (await node.Auth.RoleListAsync(new AuthRoleListRequest(), await node.RootAsync())).Roles);
     }
@@ -224,14 +233,17 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         Assert.Single((await node.Kv.TxnAsync(new TxnRequest { Success = { new RequestOp { RequestRange = own } } }, dora)).Responses);
         foreach (var serializable in (bool[])[false, true])
         {
-            RangeRequest[] reaching = [new() { Key = B("secret") }, new() { Key = B("dora/"), RangeEnd = B("t") }, new() { Key = B("dora/"), RangeEnd = B("\0"), CountOnly = true }];
+            RangeRequest[] reaching =
+                [new() { Key = B("secret") }, new() { Key = B("dora/"), RangeEnd = B("t") }, new() { Key = B("dora/"), RangeEnd = B("\0"), CountOnly = true }];
             foreach (var range in reaching)
             {
                 range.Serializable = serializable;
                 await DeniedAsync(node.Kv.RangeAsync(range, dora));
                 await DeniedAsync(node.Kv.TxnAsync(new TxnRequest { Failure = { new RequestOp { RequestRange = range } } }, dora));
                 using var stream = node.Kv.RangeStream(range, dora);
-                Assert.Equal(StatusCode.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(() => stream.ResponseStream.MoveNext(CancellationToken.None))).StatusCode);
+                Assert.Equal(
+                    StatusCode.PermissionDenied,
+                    (await Assert.ThrowsAsync<RpcException>(() => stream.ResponseStream.MoveNext(CancellationToken.None))).StatusCode);
             }
         }
 
@@ -242,7 +254,8 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         await DeniedAsync(node.Maintenance.DefragmentAsync(new DefragmentRequest(), dora));
         await DeniedAsync(node.Cluster.MemberAddAsync(new MemberAddRequest { PeerURLs = { "http://127.0.0.1:1" } }, dora));
         using var snapshot = node.Maintenance.Snapshot(new SnapshotRequest(), dora);
-        Assert.Equal(StatusCode.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(() => snapshot.ResponseStream.MoveNext(CancellationToken.None))).StatusCode);
+        Assert.Equal(
+            StatusCode.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(() => snapshot.ResponseStream.MoveNext(CancellationToken.None))).StatusCode);
         Assert.NotEmpty((await node.Cluster.MemberListAsync(new MemberListRequest(), dora)).Members);
         Assert.Equal("s", (await node.Kv.RangeAsync(new RangeRequest { Key = B("secret") }, root)).Kvs[0].Value.ToStringUtf8());
     }

@@ -85,13 +85,17 @@ public sealed class BreakInTests(AuthHost node) : IClassFixture<AuthHost>
         {
             foreach (var (path, body) in _tries)
             {
-                using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{node.Endpoint}/v3/{path}") { Content = new StringContent(Encode(body).Replace("REVISION", $"{revision}", StringComparison.Ordinal)) };
+                using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{node.Endpoint}/v3/{path}")
+                {
+                    Content = new StringContent(Encode(body).Replace("REVISION", $"{revision}", StringComparison.Ordinal)),
+                };
                 request.Headers.TryAddWithoutValidation("Authorization", token);
                 using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
                 using var answer = new StreamReader(await response.Content.ReadAsStreamAsync());
                 var first = await answer.ReadLineAsync() ?? "";               // a refused watch leaves its stream open
                 Assert.True(
-                    first.Contains(AuthHost.Denied, StringComparison.Ordinal) || first.Contains(AuthHost.NoUser, StringComparison.Ordinal) || first.Contains(AuthHost.Invalid, StringComparison.Ordinal),
+                    first.Contains(AuthHost.Denied, StringComparison.Ordinal) || first.Contains(AuthHost.NoUser, StringComparison.Ordinal)
+                        || first.Contains(AuthHost.Invalid, StringComparison.Ordinal),
                     $"{path} {body} as {token ?? "nobody"}: {response.StatusCode} {first}");
                 Assert.DoesNotContain(Convert.ToBase64String(Encoding.ASCII.GetBytes(Secret)), first, StringComparison.Ordinal);
             }

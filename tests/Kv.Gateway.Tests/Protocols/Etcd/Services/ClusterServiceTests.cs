@@ -30,7 +30,8 @@ public sealed class ClusterServiceTests : IAsyncLifetime
         add.PeerURLs.AddRange(urls.Split(' ', StringSplitOptions.RemoveEmptyEntries));
         const string Text = "etcdserver: given member URLs are invalid";
         await FailsAsync(StatusCode.InvalidArgument, Text, _node.Cluster.MemberAddAsync(add));
-        await FailsAsync(StatusCode.InvalidArgument, Text, _node.Cluster.MemberUpdateAsync(new MemberUpdateRequest { ID = await SelfAsync(), PeerURLs = { add.PeerURLs } }));
+        await FailsAsync(
+            StatusCode.InvalidArgument, Text, _node.Cluster.MemberUpdateAsync(new MemberUpdateRequest { ID = await SelfAsync(), PeerURLs = { add.PeerURLs } }));
         Assert.Single((await ListAsync()).Members);
     }
 
@@ -71,7 +72,8 @@ public sealed class ClusterServiceTests : IAsyncLifetime
 
         var removed = await _node.Cluster.MemberRemoveAsync(new MemberRemoveRequest { ID = added.Member.ID });
         Assert.Equal((0, await SelfAsync()), (removed.Header.Revision, Assert.Single(removed.Members).ID));
-        await FailsAsync(StatusCode.NotFound, "etcdserver: member not found", _node.Cluster.MemberRemoveAsync(new MemberRemoveRequest { ID = added.Member.ID }));
+        await FailsAsync(
+            StatusCode.NotFound, "etcdserver: member not found", _node.Cluster.MemberRemoveAsync(new MemberRemoveRequest { ID = added.Member.ID }));
         await _node.Kv.PutAsync(new PutRequest { Key = B("still"), Value = B("here") });
     }
 
@@ -98,7 +100,8 @@ public sealed class ClusterServiceTests : IAsyncLifetime
         await FailsAsync(
             StatusCode.Unknown, "etcdserver: re-configuration failed due to not enough started members",
             _node.Cluster.MemberRemoveAsync(new MemberRemoveRequest { ID = await SelfAsync() }));
-        await FailsAsync(StatusCode.Unavailable, "etcdserver: no leader", _node.Cluster.MemberPromoteAsync(new MemberPromoteRequest { ID = await SelfAsync() }));
+        await FailsAsync(
+            StatusCode.Unavailable, "etcdserver: no leader", _node.Cluster.MemberPromoteAsync(new MemberPromoteRequest { ID = await SelfAsync() }));
     }
 
     [Fact]

@@ -48,8 +48,12 @@ public sealed class EtcdTextTests
     {
         await using var host = await StartAsync();
 
-        Assert.Equal((200, "8", $"grpc: received message larger than max ({length} vs. {Limit})"), await StatusAsync(host.PostAsync("/grpc.health.v1.Health/Check", ServiceHost.Frame(new byte[length]))));
-        Assert.Equal((200, "8", $"grpc: received message larger than max ({length} vs. {Limit})"), await StatusAsync(host.PostAsync("/grpc.health.v1.Health/Watch", ServiceHost.Frame(new byte[length]))));
+        Assert.Equal(
+            (200, "8", $"grpc: received message larger than max ({length} vs. {Limit})"),
+            await StatusAsync(host.PostAsync("/grpc.health.v1.Health/Check", ServiceHost.Frame(new byte[length]))));
+        Assert.Equal(
+            (200, "8", $"grpc: received message larger than max ({length} vs. {Limit})"),
+            await StatusAsync(host.PostAsync("/grpc.health.v1.Health/Watch", ServiceHost.Frame(new byte[length]))));
     }
 
     [Fact]
@@ -57,7 +61,9 @@ public sealed class EtcdTextTests
     {
         await using var host = await StartAsync();
 
-        Assert.Equal((200, "8", $"grpc: received message larger than max (2147483647 vs. {Limit})"), await StatusAsync(host.PostAsync("/grpc.health.v1.Health/Check", [0, 127, 255, 255, 255])));
+        Assert.Equal(
+            (200, "8", $"grpc: received message larger than max (2147483647 vs. {Limit})"),
+            await StatusAsync(host.PostAsync("/grpc.health.v1.Health/Check", [0, 127, 255, 255, 255])));
     }
 
     [Fact]
@@ -90,6 +96,7 @@ public sealed class EtcdTextTests
     {
         public override Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context) => Task.FromResult(new HealthCheckResponse());
 
-        public override Task Watch(HealthCheckRequest request, IServerStreamWriter<HealthCheckResponse> responseStream, ServerCallContext context) => Task.CompletedTask;
+        public override Task Watch(HealthCheckRequest request, IServerStreamWriter<HealthCheckResponse> responseStream, ServerCallContext context) =>
+            Task.CompletedTask;
     }
 }

@@ -27,7 +27,8 @@ public sealed class HealthServiceTests
     {
         await using var host = await StartAsync(new HealthService());
 
-        var e = await Assert.ThrowsAsync<RpcException>(async () => await new Health.HealthClient(host.Channel).CheckAsync(new HealthCheckRequest { Service = "nope" }));
+        var e = await Assert.ThrowsAsync<RpcException>(async () =>
+            await new Health.HealthClient(host.Channel).CheckAsync(new HealthCheckRequest { Service = "nope" }));
 
         Assert.Equal((StatusCode.NotFound, "unknown service"), (e.StatusCode, e.Status.Detail));
     }
@@ -60,7 +61,9 @@ public sealed class HealthServiceTests
         var client = new Health.HealthClient(host.Channel);
 
         var list = await client.ListAsync(new HealthListRequest());
-        Assert.Equal(new Dictionary<string, ServingStatus> { [""] = ServingStatus.Serving, ["kv"] = ServingStatus.NotServing }, list.Statuses.ToDictionary(static s => s.Key, static s => s.Value.Status));
+        Assert.Equal(
+            new Dictionary<string, ServingStatus> { [""] = ServingStatus.Serving, ["kv"] = ServingStatus.NotServing },
+            list.Statuses.ToDictionary(static s => s.Key, static s => s.Value.Status));
 
         for (var i = 0; i < 100; i++)
         {

@@ -84,7 +84,9 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
         var enormous = new PutRequest { Key = B("large"), Value = ByteString.CopyFrom(new byte[2_097_152]) };
         await FailsAsync(
             StatusCode.ResourceExhausted,
-            IsBuiltIn ? $"grpc: received message larger than max ({enormous.CalculateSize()} vs. 2097152)" : "Received message exceeds the maximum configured message size.",
+            IsBuiltIn
+                ? $"grpc: received message larger than max ({enormous.CalculateSize()} vs. 2097152)"
+                : "Received message exceeds the maximum configured message size.",
             node.Kv.PutAsync(enormous));
         Assert.Equal(value.Length, (await node.Kv.RangeAsync(new RangeRequest { Key = B("large") })).Kvs[0].Value.Length);
     }
@@ -106,11 +108,15 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
     public async Task Put_keeps_value_or_lease_on_request_and_refuses_contradictory_options()
     {
         const string KeyNotFound = "etcdserver: key not found";
-        await FailsAsync(StatusCode.InvalidArgument, "etcdserver: value is provided", node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), IgnoreValue = true }));
-        await FailsAsync(StatusCode.InvalidArgument, "etcdserver: lease is provided", node.Kv.PutAsync(new PutRequest { Key = B("keep"), Lease = 1, IgnoreLease = true }));
+        await FailsAsync(
+            StatusCode.InvalidArgument, "etcdserver: value is provided",
+            node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), IgnoreValue = true }));
+        await FailsAsync(
+            StatusCode.InvalidArgument, "etcdserver: lease is provided", node.Kv.PutAsync(new PutRequest { Key = B("keep"), Lease = 1, IgnoreLease = true }));
         await FailsAsync(StatusCode.InvalidArgument, KeyNotFound, node.Kv.PutAsync(new PutRequest { Key = B("keep"), IgnoreValue = true }));
         await FailsAsync(StatusCode.InvalidArgument, KeyNotFound, node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), IgnoreLease = true }));
-        await FailsAsync(StatusCode.NotFound, "etcdserver: requested lease not found", node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), Lease = 4711 }));
+        await FailsAsync(
+            StatusCode.NotFound, "etcdserver: requested lease not found", node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), Lease = 4711 }));
 
         var lease = (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })).ID;
         var first = await node.Kv.PutAsync(new PutRequest { Key = B("keep"), Value = B("v"), Lease = lease, PrevKv = true });
@@ -219,7 +225,8 @@ public sealed class KvServiceTests(NodeHost node) : IClassFixture<NodeHost>
         const string Text = "etcdserver: invalid sort option";
         await FailsAsync(StatusCode.InvalidArgument, Text, node.Kv.RangeAsync(new RangeRequest { Key = B("k"), SortOrder = (Order)3 }));
         await FailsAsync(StatusCode.InvalidArgument, Text, node.Kv.RangeAsync(new RangeRequest { Key = B("k"), SortTarget = (Target)5 }));
-        await FailsAsync(StatusCode.InvalidArgument, Text, node.Kv.RangeAsync(new RangeRequest { Key = B("k"), SortTarget = (Target)(-1), Serializable = true }));
+        await FailsAsync(
+            StatusCode.InvalidArgument, Text, node.Kv.RangeAsync(new RangeRequest { Key = B("k"), SortTarget = (Target)(-1), Serializable = true }));
         var txn = new TxnRequest();
         txn.Failure.Add(new RequestOp { RequestRange = new RangeRequest { Key = B("k"), SortOrder = (Order)77 } });
         await FailsAsync(StatusCode.InvalidArgument, Text, node.Kv.TxnAsync(txn));

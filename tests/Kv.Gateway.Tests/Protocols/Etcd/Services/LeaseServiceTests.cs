@@ -37,7 +37,8 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
         foreach (var id in (long[])[77, -3, long.MinValue])
         {
             Assert.Equal(id, (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 100, ID = id })).ID);
-            await FailsAsync(StatusCode.FailedPrecondition, "etcdserver: lease already exists", node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 5, ID = id }));
+            await FailsAsync(
+                StatusCode.FailedPrecondition, "etcdserver: lease already exists", node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 5, ID = id }));
             await node.Kv.PutAsync(new PutRequest { Key = B($"taken/{id}"), Lease = id });
             await node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = id });
             Assert.Empty((await node.Kv.RangeAsync(new RangeRequest { Key = B($"taken/{id}") })).Kvs);

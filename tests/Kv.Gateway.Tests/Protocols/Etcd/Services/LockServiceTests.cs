@@ -70,13 +70,16 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
     {
         await FailsAsync(StatusCode.Unknown, "etcdserver: requested lease not found", Locks.LockAsync(new LockRequest { Name = B("x"), Lease = 987 }));
         await FailsAsync(StatusCode.Unknown, "etcdserver: key is not provided", Locks.UnlockAsync(new UnlockRequest()));
-        await FailsAsync(StatusCode.Unknown, "etcdserver: requested lease not found", Elections.CampaignAsync(new CampaignRequest { Name = B("x"), Lease = 987 }));
+        await FailsAsync(
+            StatusCode.Unknown, "etcdserver: requested lease not found", Elections.CampaignAsync(new CampaignRequest { Name = B("x"), Lease = 987 }));
         await FailsAsync(StatusCode.Unknown, "election: no leader", Elections.LeaderAsync(new LeaderRequest { Name = B("x") }));
         await FailsAsync(StatusCode.Unknown, "\"leader\" field must be provided", Elections.ProclaimAsync(new ProclaimRequest()));
         await FailsAsync(StatusCode.Unknown, "\"leader\" field must be provided", Elections.ResignAsync(new ResignRequest()));
-        await FailsAsync(StatusCode.Unknown, "election: not leader", Elections.ProclaimAsync(new ProclaimRequest { Leader = new LeaderKey { Name = B("x"), Key = B("x/1"), Rev = 5 } }));
+        await FailsAsync(
+            StatusCode.Unknown, "election: not leader",
+            Elections.ProclaimAsync(new ProclaimRequest { Leader = new LeaderKey { Name = B("x"), Key = B("x/1"), Rev = 5 } }));
         await Elections.ResignAsync(new ResignRequest { Leader = new LeaderKey { Name = B("x"), Key = B("x/1"), Rev = 5 } });
-        Assert.Matches("^own/[0-9a-f]+$", (await Locks.LockAsync(new LockRequest { Name = B("own") })).Key.ToStringUtf8());      // without a lease: one of its own
+        Assert.Matches("^own/[0-9a-f]+$", (await Locks.LockAsync(new LockRequest { Name = B("own") })).Key.ToStringUtf8());   // without a lease: one of its own
     }
 
     [Fact]
@@ -112,5 +115,6 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
 
     /// <summary>Waits until a queue has the given number of keys.</summary>
     private Task<long> Queued(string name, long count) => UntilAsync(
-        async () => (await node.Kv.RangeAsync(new RangeRequest { Key = B($"{name}/"), RangeEnd = B($"{name}0"), CountOnly = true })).Count, found => found == count);
+        async () => (await node.Kv.RangeAsync(new RangeRequest { Key = B($"{name}/"), RangeEnd = B($"{name}0"), CountOnly = true })).Count,
+        found => found == count);
 }

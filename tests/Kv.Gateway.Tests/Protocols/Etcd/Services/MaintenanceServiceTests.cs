@@ -7,7 +7,9 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Services;
 
-/// <summary>Tests status, hashes, snapshots, alarms and members over the wire (docs/reference/semantics/membership.md, docs/reference/semantics/kv.md §10).</summary>
+/// <summary>
+/// Tests status, hashes, snapshots, alarms and members over the wire (docs/reference/semantics/membership.md, docs/reference/semantics/kv.md §10).
+/// </summary>
 public sealed class MaintenanceServiceTests(NodeHost node) : IClassFixture<NodeHost>
 {
     [Fact]
@@ -33,7 +35,9 @@ public sealed class MaintenanceServiceTests(NodeHost node) : IClassFixture<NodeH
         var first = (await node.Kv.PutAsync(new PutRequest { Key = B("hash"), Value = B("1") })).Header.Revision;
         var before = await node.Maintenance.HashKVAsync(new HashKVRequest());
         var whole = await node.Maintenance.HashAsync(new HashRequest());
-        Assert.Equal((before.Hash, whole.Hash), ((await node.Maintenance.HashKVAsync(new HashKVRequest { Revision = first })).Hash, (await node.Maintenance.HashAsync(new HashRequest())).Hash));
+        Assert.Equal(
+            (before.Hash, whole.Hash),
+            ((await node.Maintenance.HashKVAsync(new HashKVRequest { Revision = first })).Hash, (await node.Maintenance.HashAsync(new HashRequest())).Hash));
         Assert.Equal(first, before.HashRevision);
 
         var second = (await node.Kv.PutAsync(new PutRequest { Key = B("hash"), Value = B("2") })).Header.Revision;
@@ -126,13 +130,15 @@ public sealed class MaintenanceServiceTests(NodeHost node) : IClassFixture<NodeH
     [Fact]
     public async Task A_downgrade_is_validated_enabled_reported_and_cancelled()
     {
-        await FailsAsync(StatusCode.InvalidArgument, "etcdserver: wrong downgrade target version format", Ask(DowngradeRequest.Types.DowngradeAction.Validate, ""));
+        await FailsAsync(
+            StatusCode.InvalidArgument, "etcdserver: wrong downgrade target version format", Ask(DowngradeRequest.Types.DowngradeAction.Validate, ""));
         await FailsAsync(StatusCode.InvalidArgument, "etcdserver: invalid downgrade target version", Ask(DowngradeRequest.Types.DowngradeAction.Enable, "3.4"));
         await FailsAsync(StatusCode.Unknown, "etcdserver: unknown method", Ask((DowngradeRequest.Types.DowngradeAction)7, "3.5"));
         Assert.Equal("3.6", (await Ask(DowngradeRequest.Types.DowngradeAction.Validate, "3.5.30")).Version);
         Assert.Equal("3.6", (await Ask(DowngradeRequest.Types.DowngradeAction.Enable, "3.5")).Version);
         Assert.Equal(new DowngradeInfo { Enabled = true, TargetVersion = "3.5.0" }, (await node.Maintenance.StatusAsync(new StatusRequest())).DowngradeInfo);
-        await FailsAsync(StatusCode.FailedPrecondition, "etcdserver: cluster has a downgrade job in progress", Ask(DowngradeRequest.Types.DowngradeAction.Enable, "3.5"));
+        await FailsAsync(
+            StatusCode.FailedPrecondition, "etcdserver: cluster has a downgrade job in progress", Ask(DowngradeRequest.Types.DowngradeAction.Enable, "3.5"));
         for (var i = 0; i < 2; i++)
         {
             await Ask(DowngradeRequest.Types.DowngradeAction.Cancel, "");

@@ -99,7 +99,8 @@ public class NodeHost : IAsyncLifetime
     }
 
     /// <summary>Posts <paramref name="body"/> over HTTP/2 as it is.</summary>
-    public async Task<(int Http, string? Status, string? Message, byte[] Body)> PostAsync(string path, byte[] body, string contentType = "application/grpc", string? encoding = null)
+    public async Task<(int Http, string? Status, string? Message, byte[] Body)> PostAsync(
+        string path, byte[] body, string contentType = "application/grpc", string? encoding = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, path)
         {

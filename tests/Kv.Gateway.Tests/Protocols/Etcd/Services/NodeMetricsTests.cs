@@ -18,7 +18,8 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     {
         // Each line has an operation and the amounts that etcd 3.4 adds to its counters (measured on a real etcd; see KV_TEST_ENDPOINT).
         await AddsAsync(puts: 1, () => Put("c1", "v"));
-        await AddsAsync(puts: 1, ranges: 1, txns: 1, act: () => node.Kv.PutAsync(new PutRequest { Key = B("c1"), Value = B("w"), PrevKv = true }).ResponseAsync);
+        await AddsAsync(
+            puts: 1, ranges: 1, txns: 1, act: () => node.Kv.PutAsync(new PutRequest { Key = B("c1"), Value = B("w"), PrevKv = true }).ResponseAsync);
         await AddsAsync(ranges: 1, act: () => node.Kv.RangeAsync(new RangeRequest { Key = B("c"), RangeEnd = B("d") }).ResponseAsync);
         await AddsAsync(ranges: 1, act: () => node.Kv.RangeAsync(new RangeRequest { Key = B("c1"), Serializable = true }).ResponseAsync);
         await AddsAsync(deletes: 1, act: () => node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("c"), RangeEnd = B("d") }).ResponseAsync);
@@ -43,7 +44,8 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     public async Task Put_bytes_count_keys_and_values_inside_transactions_too()
     {
         await MovesAsync("etcd_debugging_mvcc_total_put_size_in_bytes", 2 + 3, () => Put("pb", "123"));
-        await MovesAsync("etcd_debugging_mvcc_total_put_size_in_bytes", 2 + 4, () => node.Kv.TxnAsync(new TxnRequest { Success = { PutOp("pb", "1234") } }).ResponseAsync);
+        await MovesAsync(
+            "etcd_debugging_mvcc_total_put_size_in_bytes", 2 + 4, () => node.Kv.TxnAsync(new TxnRequest { Success = { PutOp("pb", "1234") } }).ResponseAsync);
     }
 
     [Fact]
@@ -52,8 +54,11 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
         await MovesAsync(Applied("Put", true), 1, () => Put("t", "v"));
         await MovesAsync(Applied("Put", false), 1, () => Fails(node.Kv.PutAsync(new PutRequest { Key = B("t"), Lease = 404 })));
         await MovesAsync(Applied("LeaseRevoke", false), 1, () => Fails(node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 404 })));
-        await MovesAsync("etcd_server_range_duration_seconds_count{success=\"true\"}", 1, () => node.Kv.RangeAsync(new RangeRequest { Key = B("t") }).ResponseAsync);
-        await MovesAsync("etcd_server_range_duration_seconds_count{success=\"false\"}", 1, () => Fails(node.Kv.RangeAsync(new RangeRequest { Key = B("t"), Revision = 1 << 20 })));
+        await MovesAsync(
+            "etcd_server_range_duration_seconds_count{success=\"true\"}", 1, () => node.Kv.RangeAsync(new RangeRequest { Key = B("t") }).ResponseAsync);
+        await MovesAsync(
+            "etcd_server_range_duration_seconds_count{success=\"false\"}", 1,
+            () => Fails(node.Kv.RangeAsync(new RangeRequest { Key = B("t"), Revision = 1 << 20 })));
 
         static string Applied(string op, bool success) =>
             $"etcd_server_apply_duration_seconds_count{{op=\"{op}\",success=\"{(success ? "true" : "false")}\",version=\"v3\"}}";
@@ -76,7 +81,8 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
         });
         await MovesAsync("etcd_mvcc_hash_duration_seconds_count", 1, () => node.Maintenance.HashAsync(new HashRequest()).ResponseAsync);
         await MovesAsync("etcd_mvcc_hash_rev_duration_seconds_count", 1, () => node.Maintenance.HashKVAsync(new HashKVRequest()).ResponseAsync);
-        var (saved, synced) = (await node.MetricAsync("etcd_snap_db_save_total_duration_seconds_count"), await node.MetricAsync("etcd_snap_db_fsync_duration_seconds_count"));
+        var (saved, synced) =
+            (await node.MetricAsync("etcd_snap_db_save_total_duration_seconds_count"), await node.MetricAsync("etcd_snap_db_fsync_duration_seconds_count"));
         await MovesAsync("etcd_disk_backend_defrag_duration_seconds_count", 1, () => node.Maintenance.DefragmentAsync(new DefragmentRequest()).ResponseAsync);
         Assert.Equal(0, await node.MetricAsync("etcd_disk_defrag_inflight"));
         Assert.True(await node.MetricAsync("etcd_snap_db_save_total_duration_seconds_count") > saved);
@@ -144,7 +150,12 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
             async () =>
             {
                 await node.Kv.PutAsync(new PutRequest { Key = B("stalled"), Value = value });
-                await node.Kv.CompactAsync(new CompactionRequest { Revision = (await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("stalled") })).Header.Revision, Physical = true });
+                await node.Kv.CompactAsync(
+                    new CompactionRequest
+                    {
+                        Revision = (await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("stalled") })).Header.Revision,
+                        Physical = true,
+                    });
                 return await node.MetricAsync("etcd_debugging_mvcc_pending_events_total");
             },
             static pending => pending > 0);
@@ -154,8 +165,10 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
     public async Task Messages_of_streams_are_counted_one_by_one_and_bytes_are_those_of_messages()
     {
         const string Labels = "{grpc_method=\"Watch\",grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"}";
-        var (received, sent) = (await node.MetricAsync("grpc_server_msg_received_total" + Labels), await node.MetricAsync("grpc_server_msg_sent_total" + Labels));
-        var (bytesIn, bytesOut) = (await node.MetricAsync("etcd_network_client_grpc_received_bytes_total"), await node.MetricAsync("etcd_network_client_grpc_sent_bytes_total"));
+        var (received, sent) =
+            (await node.MetricAsync("grpc_server_msg_received_total" + Labels), await node.MetricAsync("grpc_server_msg_sent_total" + Labels));
+        var (bytesIn, bytesOut) =
+            (await node.MetricAsync("etcd_network_client_grpc_received_bytes_total"), await node.MetricAsync("etcd_network_client_grpc_sent_bytes_total"));
         using var watch = new WatchCall(node, node.Connect());
         for (var i = 0; i < 5; i++)
         {
@@ -214,7 +227,8 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
         var before = await CountsAsync();
         await act();
         var after = await CountsAsync();
-        Assert.Equal((puts, ranges, deletes, txns), (after.Puts - before.Puts, after.Ranges - before.Ranges, after.Deletes - before.Deletes, after.Txns - before.Txns));
+        Assert.Equal(
+            (puts, ranges, deletes, txns), (after.Puts - before.Puts, after.Ranges - before.Ranges, after.Deletes - before.Deletes, after.Txns - before.Txns));
     }
 
     private Task AddsAsync(int puts, Func<Task> act) => AddsAsync(act, puts);

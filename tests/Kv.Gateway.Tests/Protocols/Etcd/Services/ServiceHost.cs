@@ -54,14 +54,20 @@ public sealed class ServiceHost : IAsyncDisposable
     /// <param name="memoryBytes">Memory limit for all clients together.</param>
     /// <param name="maxStreams">Requests that a connection may have open.</param>
     public static async Task<ServiceHost> StartAsync(
-        Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024 * 1024, RequestDelegate? pages = null, long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue)
+        Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024 * 1024, RequestDelegate? pages = null,
+        long memoryBytes = long.MaxValue, uint maxStreams = uint.MaxValue)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         Http2Dispatcher? gateway = null;
         var memory = new ResponseMemory(() => memoryBytes);
         var limits = new Http2ConnectionLimits(maxStreams, TimeSpan.Zero, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, memory);
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Use(next => ProtocolSniffer.Use(next, connection => new Http2Connection(connection, gateway!, limits, TimeProvider.System).RunAsync(), TimeProvider.System))));
+        builder.WebHost.ConfigureKestrel(kestrel =>
+            kestrel.Listen(
+                IPAddress.Loopback, 0,
+                listen => listen.Use(next =>
+                    ProtocolSniffer.Use(
+                        next, connection => new Http2Connection(connection, gateway!, limits, TimeProvider.System).RunAsync(), TimeProvider.System))));
         var app = builder.Build();
         gateway = new Http2Dispatcher(ServerOf(bind, maxReceiveBytes), NullLogger.Instance) { Pipeline = pages ?? TextResponses.NotFound };
         await app.StartAsync();
@@ -69,7 +75,9 @@ public sealed class ServiceHost : IAsyncDisposable
     }
 
     /// <summary>Binds the methods of services to a stub member.</summary>
-    internal static GrpcServer ServerOf(Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024, TimeSpan? slowCall = null, NodeStatus? status = null, TimeProvider? clock = null, ILogger? log = null)
+    internal static GrpcServer ServerOf(
+        Action<ServiceBinderBase> bind, int maxReceiveBytes = 1024, TimeSpan? slowCall = null,
+        NodeStatus? status = null, TimeProvider? clock = null, ILogger? log = null)
     {
         status ??= new NodeStatus(new NodeId(1), new ClusterId(1));
         clock ??= TimeProvider.System;
@@ -77,7 +85,8 @@ public sealed class ServiceHost : IAsyncDisposable
         var names = new ServiceNames();
         bind(names);
         return new GrpcServer(names.Found.ToDictionary(static name => name, _ => bind), new GrpcServerSetup(
-            maxReceiveBytes, CallMonitor.BehindText, clock, new CallMonitor(metrics, slowCall ?? TimeSpan.FromDays(1), () => status, clock, log ?? NullLogger.Instance)));
+            maxReceiveBytes, CallMonitor.BehindText, clock,
+            new CallMonitor(metrics, slowCall ?? TimeSpan.FromDays(1), () => status, clock, log ?? NullLogger.Instance)));
     }
 
     /// <summary>Posts <paramref name="body"/> as it is; gives the HTTP code, grpc-status, grpc-message and the body.</summary>

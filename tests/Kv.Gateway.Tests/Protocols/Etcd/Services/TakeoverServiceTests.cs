@@ -24,7 +24,8 @@ public sealed class TakeoverServiceTests(NodeHost node) : IClassFixture<NodeHost
         await FailsAsync(StatusCode.Unavailable, Copying, node.Cluster.MemberAddAsync(new MemberAddRequest { PeerURLs = { "http://127.0.0.1:1" } }));
         foreach (var action in (AlarmRequest.Types.AlarmAction[])[AlarmRequest.Types.AlarmAction.Activate, AlarmRequest.Types.AlarmAction.Deactivate])
         {
-            await FailsAsync(StatusCode.Unavailable, Copying, node.Maintenance.AlarmAsync(new AlarmRequest { Action = action, Alarm = AlarmType.Corrupt, MemberID = 1 }));
+            await FailsAsync(
+                StatusCode.Unavailable, Copying, node.Maintenance.AlarmAsync(new AlarmRequest { Action = action, Alarm = AlarmType.Corrupt, MemberID = 1 }));
         }
 
         // Status calls still work.

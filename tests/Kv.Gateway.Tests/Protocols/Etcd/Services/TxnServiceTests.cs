@@ -86,7 +86,8 @@ public sealed class TxnServiceTests(NodeHost node) : IClassFixture<NodeHost>
         await Refused(EmptyKey, Then(Nested(Else(Put("")))));
         await Refused(EmptyKey, If(new Compare { Target = Target.Version }));
         await Refused("etcdserver: key not found", Then(new RequestOp()));
-        await Refused("etcdserver: value is provided", Then(new RequestOp { RequestPut = new PutRequest { Key = B("k"), Value = B("v"), IgnoreValue = true } }));
+        await Refused(
+            "etcdserver: value is provided", Then(new RequestOp { RequestPut = new PutRequest { Key = B("k"), Value = B("v"), IgnoreValue = true } }));
         await Refused("etcdserver: lease is provided", Then(new RequestOp { RequestPut = new PutRequest { Key = B("k"), Lease = 3, IgnoreLease = true } }));
         await Refused("etcdserver: key not found", Then(new RequestOp { RequestPut = new PutRequest { Key = B("never"), IgnoreValue = true } }));
         await FailsAsync(
@@ -168,7 +169,8 @@ public sealed class TxnServiceTests(NodeHost node) : IClassFixture<NodeHost>
     public async Task Responses_are_in_order_and_carry_the_revision_at_their_execution()
     {
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("seq/a"), Value = B("0") })).Header.Revision;
-        var done = await node.Kv.TxnAsync(Then(Get("seq/", "seq0"), Delete("seq/none"), Put("seq/b"), Get("seq/", "seq0"), Delete("seq/a"), Nested(Then(Get("seq/", "seq0")))));
+        var done = await node.Kv.TxnAsync(
+            Then(Get("seq/", "seq0"), Delete("seq/none"), Put("seq/b"), Get("seq/", "seq0"), Delete("seq/a"), Nested(Then(Get("seq/", "seq0")))));
         Assert.True(done.Succeeded);
         Assert.Equal(before + 1, done.Header.Revision);
         var inner = done.Responses;

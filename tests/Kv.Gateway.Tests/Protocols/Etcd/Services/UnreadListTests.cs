@@ -21,7 +21,10 @@ public sealed class UnreadListTests(NodeHost node) : IClassFixture<NodeHost>
         }
 
         var request = ServiceHost.Frame(new RangeRequest { Key = ByteString.CopyFromUtf8("list/"), RangeEnd = ByteString.CopyFromUtf8("list0") }.ToByteArray());
-        byte[] head = [.. Field(":method", "POST"), .. Field(":scheme", "http"), .. Field(":path", "/etcdserverpb.KV/Range"), .. Field("content-type", "application/grpc")];
+        byte[] head =
+        [
+            .. Field(":method", "POST"), .. Field(":scheme", "http"), .. Field(":path", "/etcdserverpb.KV/Range"), .. Field("content-type", "application/grpc"),
+        ];
         var clients = new List<RawHttp2>();
         var before = GC.GetTotalMemory(forceFullCollection: true);
         try

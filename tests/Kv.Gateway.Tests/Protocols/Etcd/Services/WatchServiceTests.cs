@@ -29,7 +29,8 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
         Assert.Null(first.Events[0].PrevKv);
         Assert.Equal((two, 2, "1"), (second.Header.Revision, second.Events.Single().Kv.Version, second.Events[0].PrevKv.Value.ToStringUtf8()));
         Assert.Equal(new KeyValue { Key = B("basic/a"), ModRevision = three }, third.Events.Single().Kv);
-        Assert.Equal((Event.Types.EventType.Delete, "2", two), (third.Events[0].Type, third.Events[0].PrevKv.Value.ToStringUtf8(), third.Events[0].PrevKv.ModRevision));
+        Assert.Equal(
+            (Event.Types.EventType.Delete, "2", two), (third.Events[0].Type, third.Events[0].PrevKv.Value.ToStringUtf8(), third.Events[0].PrevKv.ModRevision));
         Assert.True(first.Header.ClusterId != 0 && first.Header.MemberId != 0 && first.Header.RaftTerm != 0);
     }
 
@@ -139,7 +140,9 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
         await node.Kv.CompactAsync(new CompactionRequest { Revision = last });
         Assert.Equal(1, (await watch.CreateAsync(new WatchCreateRequest { Key = B("past"), StartRevision = start })).WatchId);
         var compacted = await watch.NextAsync();
-        Assert.Equal((1, true, false, last, "", 0), (compacted.WatchId, compacted.Canceled, compacted.Created, compacted.CompactRevision, compacted.CancelReason, compacted.Header.Revision));
+        Assert.Equal(
+            (1, true, false, last, "", 0),
+            (compacted.WatchId, compacted.Canceled, compacted.Created, compacted.CompactRevision, compacted.CancelReason, compacted.Header.Revision));
         Assert.Equal(2, (await watch.CreateAsync(new WatchCreateRequest { Key = B("past"), StartRevision = last })).WatchId);
         Assert.Equal("20", (await EventsAsync(watch, 1))[0].Kv.Value.ToStringUtf8());
     }

@@ -30,7 +30,10 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
     [InlineData("00")]                            // field number 0
     public async Task A_message_that_is_no_protobuf_is_an_internal_error(string hex)
     {
-        foreach (var path in (string[])[Range, "/etcdserverpb.KV/Txn", "/etcdserverpb.Lease/LeaseGrant", "/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive"])
+        foreach (var path in (string[])
+        [
+            Range, "/etcdserverpb.KV/Txn", "/etcdserverpb.Lease/LeaseGrant", "/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive",
+        ])
         {
             var (http, status, message, _) = await node.PostAsync(path, ServiceHost.Frame(Convert.FromHexString(hex)));
             Assert.Equal((200, "13"), (http, status));
@@ -72,7 +75,8 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
     [Fact]
     public async Task Fields_of_a_later_version_are_ignored()
     {
-        var (http, status, _, body) = await node.PostAsync(Range, ServiceHost.Frame([.. new RangeRequest { Key = B("k") }.ToByteArray(), 0xA2, 0x06, 0x01, 0x41]));
+        var (http, status, _, body) = await node.PostAsync(
+            Range, ServiceHost.Frame([.. new RangeRequest { Key = B("k") }.ToByteArray(), 0xA2, 0x06, 0x01, 0x41]));
         Assert.Equal((200, "0"), (http, status));
         Assert.NotEqual(0ul, RangeResponse.Parser.ParseFrom(body, 5, body.Length - 5).Header.MemberId);
     }
@@ -158,7 +162,8 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
         Assert.Contains("\"etcdserver\":\"3.6.8\",\"etcdcluster\":\"3.6.0\"", version.Body, StringComparison.Ordinal);
         Assert.Contains("etcd_server_has_leader 1", (await node.GetAsync("/metrics")).Body, StringComparison.Ordinal);
 
-        var posted = await RawAsync("POST /etcdserverpb.KV/Range HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\nConnection: close\r\n\r\n\0\0\0\0\0");
+        var posted = await RawAsync(
+            "POST /etcdserverpb.KV/Range HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\nConnection: close\r\n\r\n\0\0\0\0\0");
         Assert.Matches("^HTTP/1.1 (404|415|426|505) ", posted);
     }
 

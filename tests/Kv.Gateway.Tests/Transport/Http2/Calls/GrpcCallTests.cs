@@ -222,15 +222,19 @@ public sealed class GrpcCallTests
                 await requests.MoveNext(CancellationToken.None);
                 await _served.Task;
             });
-            binder.AddMethod(new Method<string, string>(MethodType.Unary, "etcdserverpb.Test", "One", _text, _text), static (request, _) => Task.FromResult(request));
-            binder.AddMethod(new Method<string, string>(MethodType.DuplexStreaming, "etcdserverpb.Test", "Many", _text, _text), static async (requests, responses, _) =>
-            {
-                if (await requests.MoveNext(CancellationToken.None))
+            binder.AddMethod(
+                new Method<string, string>(MethodType.Unary, "etcdserverpb.Test", "One", _text, _text), static (request, _) => Task.FromResult(request));
+            binder.AddMethod(
+                new Method<string, string>(MethodType.DuplexStreaming, "etcdserverpb.Test", "Many", _text, _text), static async (requests, responses, _) =>
                 {
-                    await responses.WriteAsync(requests.Current);
-                }
-            });
-            binder.AddMethod(new Method<string, string>(MethodType.ServerStreaming, "etcdserverpb.Test", "List", _text, _text), static (request, responses, _) => responses.WriteAsync(request));
+                    if (await requests.MoveNext(CancellationToken.None))
+                    {
+                        await responses.WriteAsync(requests.Current);
+                    }
+                });
+            binder.AddMethod(
+                new Method<string, string>(MethodType.ServerStreaming, "etcdserverpb.Test", "List", _text, _text),
+                static (request, responses, _) => responses.WriteAsync(request));
         },
         slowCall: slowCall,
         status: _status,
