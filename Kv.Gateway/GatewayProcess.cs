@@ -18,7 +18,7 @@ namespace Kv.Gateway;
 /// <summary>Runs the service: the log, signals and exit code around one <see cref="MemberHost"/>.</summary>
 internal static class GatewayProcess
 {
-    /// <summary>The time limit for a graceful stop after the program's files were overwritten. Its code may then hang or fail anywhere.</summary>
+    /// <summary>The time limit for a graceful stop after the program's files were overwritten. Any code may then hang or fail.</summary>
     private static readonly TimeSpan _damagedStopTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Runs until a signal arrives or the node stops.</summary>

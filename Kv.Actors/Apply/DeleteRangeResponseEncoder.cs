@@ -5,7 +5,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Actors.Apply;
 
-/// <summary>A DeleteRangeResponse that is written from the deleted versions. Their values are not read until a client consumes the response.</summary>
+/// <summary>Encodes a DeleteRangeResponse directly from the deleted key versions. Their values are not read until a client consumes the response.</summary>
 /// <remarks>
 /// <code>
 ///  DeleteRangeResponse    1 header   2 deleted   3 prev_kvs

@@ -68,7 +68,7 @@ public static class ForcedCluster
         return settings with { ForceNewCluster = false };
     }
 
-    /// <summary>Records that a forced start is complete. Its data is the only copy left, so the markers against that data are deleted.</summary>
+    /// <summary>Records that a forced start is complete. Its data is the only copy left, so the markers that would reject that data are deleted.</summary>
     internal static void Done(IDisk disk, KvSettings settings)
     {
         UnusableData.Unmark(disk, settings.DataDir);

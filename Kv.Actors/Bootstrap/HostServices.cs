@@ -35,7 +35,7 @@ public sealed record HostServices
     /// <summary>Replaces <see cref="Network"/> in simulations: carries messages between members.</summary>
     public IPeerTransport? Transport { get; init; }
 
-    /// <summary>The application's actor system that is in the Akka cluster, with the node beside it.</summary>
+    /// <summary>For an embedded member: the application's own actor system, which joins the Akka cluster. The node runs in a separate one.</summary>
     internal AkkaSide? Akka { get; init; }
 
     /// <summary>Whether the node only reads a copy of a stopped member's directory. It then accepts incomplete data and applies the whole log.</summary>
@@ -47,7 +47,7 @@ public sealed record HostServices
     /// <summary>Runs work outside actors: on threads, or on the single thread of a simulation.</summary>
     public BackgroundExecutor Executor { get; init; } = BackgroundExecutor.Threads;
 
-    /// <summary>Called with Raft's core when it starts, for invariant checks after every step; they must not change it.</summary>
+    /// <summary>Receives the Raft core when it starts, so that a test can check invariants after every step. The test must not change the core.</summary>
     public Action<RaftCore>? Inspect { get; init; }
 
     /// <summary>Seed of the random numbers; null for one from the current time.</summary>

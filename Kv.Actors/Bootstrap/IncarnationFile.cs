@@ -9,8 +9,8 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Bootstrap;
 
 /// <summary>
-/// The file <c>member/kvactors-run</c>, which holds a member's <see cref="IncarnationRecord"/>. A file of the same name beside the
-/// log holds the incarnation alone.
+/// The file <c>member/kvactors-run</c>, which holds a member's <see cref="IncarnationRecord"/>. A file of the same name in the
+/// log's directory holds only the number of the current incarnation.
 /// </summary>
 internal sealed class IncarnationFile : IDisposable
 {
@@ -98,7 +98,7 @@ internal sealed class IncarnationFile : IDisposable
             ? incarnation
             : 0;
 
-    /// <summary>Reads a record. A damaged record counts as missing, so the member asks the others how far its log had been.</summary>
+    /// <summary>Reads a record. A damaged record counts as missing, so the member asks the others how long its log was.</summary>
     private static IncarnationRecord? Read(IDisk disk, string path, out bool isCopied)
     {
         isCopied = false;

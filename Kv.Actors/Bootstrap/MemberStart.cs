@@ -122,7 +122,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         }
     }
 
-    /// <summary>Begins the incarnation that the questions to other members carry, and cancels <c>--force-new-cluster</c>.</summary>
+    /// <summary>Begins an incarnation, whose number is sent with the requests to other members, and marks <c>--force-new-cluster</c> as done.</summary>
     private void BeginWithoutData()
     {
         var run = BeginIncarnation(isFirst: true);
@@ -141,7 +141,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         return new Outcome(plan.ForcesNewCluster ? Force(plan.Identity) : plan.Identity!, log.After) { Stored = plan.Identity };
     }
 
-    /// <summary>Returns the identity of a forced start. Without a stored identity the flags name the member; a read-only copy needs no real id.</summary>
+    /// <summary>Returns the identity of a forced start. If none is stored, it comes from the flags, or is a dummy for a read-only copy.</summary>
     private MemberIdentity Force(MemberIdentity? identity)
     {
         if (host.IsCopy)
@@ -206,7 +206,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         return new Outcome(identity, log.After) { Stored = identity };
     }
 
-    /// <summary>Saves the doubt before the identity, so that a crash in between cannot leave a member that votes too early.</summary>
+    /// <summary>Saves <see cref="Outcome.Doubt"/>, then the identity. In the other order, a crash in between would let the member vote too early.</summary>
     private async Task<StartedMember> StoreAsync(Outcome outcome)
     {
         var (file, incarnations) = _run!.Value;

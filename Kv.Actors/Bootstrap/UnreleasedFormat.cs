@@ -3,13 +3,13 @@ using Kv.Persistence.Wal;
 
 namespace Kv.Actors.Bootstrap;
 
-/// <summary>The data directories of builds from before the first release, whose format file says 1 too.</summary>
+/// <summary>Detects data directories of early development builds. They have an unsupported format, although their format file also says 1.</summary>
 internal static class UnreleasedFormat
 {
     /// <summary>Refuses such a directory. Changes nothing.</summary>
     /// <remarks>
-    /// They are recognized by their identity, which names no log, and by the name of the file that locked their log. A release writes
-    /// an identity without a log only where the log has yet to be made, and its own lock file has another name.
+    /// Such a directory has an identity without a log id, and a lock file named <c>lock</c> in the log's directory. A release omits the log id
+    /// only before it has created the log, and its lock file has another name.
     /// </remarks>
     /// <param name="walDir">The log's directory.</param>
     /// <exception cref="ForeignDirectoryException">The directory has that format; the message explains how to migrate it.</exception>

@@ -4,7 +4,7 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Extensions;
 
-/// <summary>An extension's actor, its failures and its thread, as <see cref="ExtensionsActor"/> keeps them.</summary>
+/// <summary>The state that <see cref="ExtensionsActor"/> keeps for one extension: its actor, its failures and its thread.</summary>
 internal sealed class RunningExtension
 {
     private static readonly TimeSpan _shortestPause = TimeSpan.FromSeconds(1);
@@ -29,7 +29,7 @@ internal sealed class RunningExtension
         metrics.AllocatedBytes.With(type.Name).From(() => Thread.AllocatedBytes);
     }
 
-    /// <summary>The class.</summary>
+    /// <summary>The extension's actor class.</summary>
     public ExtensionType Type { get; }
 
     /// <summary>Tells whether the thread is blocked.</summary>

@@ -17,7 +17,7 @@ internal sealed record LessorProposals(
     Func<long, IReadOnlyList<LeaseInfo>, Task<KvError>> Checkpoint);
 
 /// <summary>Keeps the leader's lease deadlines: one timer for the earliest, and revocations proposed in batches at a bounded rate.</summary>
-/// <remarks>Accepts <see cref="LessorCommand"/>. Only it changes which leases have deadlines; keep-alives usually go straight to
+/// <remarks>Accepts <see cref="LessorCommand"/>. Only this actor adds and removes deadlines; keep-alives usually go straight to
 /// <see cref="SynchronizedLessor"/>.</remarks>
 internal sealed class LessorActor : HandlerActor, IWithTimers
 {

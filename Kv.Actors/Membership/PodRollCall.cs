@@ -12,8 +12,8 @@ internal sealed class PodRollCall(string self, IReadOnlyCollection<string> initi
 
     /// <summary>Records a pod that requests the member list.</summary>
     /// <param name="name">The pod's name; empty if the pod has data.</param>
-    /// <param name="rejoins">Whether it asks to be admitted. Pods that are not initial members always do; an initial member does only if it knows that the
-    /// cluster exists.</param>
+    /// <param name="rejoins">Whether the pod asks to be admitted. Pods that are not initial members always ask. An initial member asks only if it knows that
+    /// the cluster exists, so it is then not counted as empty.</param>
     public void Note(string name, bool rejoins)
     {
         if (!rejoins || !initialMembers.Contains(name))

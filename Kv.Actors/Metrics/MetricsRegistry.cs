@@ -18,7 +18,7 @@ public enum MetricKind
     Summary,
 }
 
-/// <summary>One metric with its series by label values. Created once, at start; hot paths keep the series, not the labels.</summary>
+/// <summary>A metric, with one series for each combination of label values. Created at start-up; hot paths keep a series instead of looking it up.</summary>
 public abstract class MetricFamily
 {
     private protected MetricFamily(string name, string help, MetricKind kind, string[] labels)

@@ -129,7 +129,7 @@ internal sealed class NodeBootstrapper
         var transport = _host.Transport ?? _transport ?? (IPeerTransport)new NoPeerTransport();
         transport.Attach(system);                              // before anything can fail: a simulation needs the system to notice the end of the process
         await listening.ConfigureAwait(false);
-        _ = system.Materializer();                             // started now, or the first stream would block its thread until it is ready
+        _ = system.Materializer();                             // create it now, so that the first stream does not block its thread waiting for it
 
         var storage = StorageExtension.For(system);
         (storage.Disk, storage.Executor, storage.Clock) = (_disk, _host.Executor, _host.Clock);

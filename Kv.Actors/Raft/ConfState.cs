@@ -4,7 +4,7 @@ namespace Kv.Actors.Raft;
 
 /// <summary>The voters and learners of a Raft group. Immutable; every list is sorted and without duplicates.</summary>
 /// <remarks>
-/// In a joint configuration (<see cref="IsJoint"/>) a decision needs a majority of <see cref="Voters"/> and one of
+/// In a joint configuration (<see cref="IsJoint"/>) a decision needs a majority of <see cref="Voters"/> and a majority of
 /// <see cref="VotersOutgoing"/> (Raft paper §6). A voter about to become a learner waits in <see cref="LearnersNext"/> until
 /// the joint configuration is left.
 /// </remarks>

@@ -19,8 +19,8 @@ public static class Quorum
     /// <summary>Returns the size of a majority of <paramref name="count"/> voters.</summary>
     public static int Size(int count) => (count / 2) + 1;
 
-    /// <summary>Returns the highest value that a majority has reached. An empty set of voters has reached every value.</summary>
-    /// <param name="values">One for each voter; sorted in place. O(n²), for the handful of voters there are.</param>
+    /// <summary>Returns the highest value that a majority has reached. Returns <see cref="ulong.MaxValue"/> if there are no voters.</summary>
+    /// <param name="values">One for each voter. They are sorted in place by insertion sort, which is O(n²) but fast for a few voters.</param>
     /// <remarks>Example: 5 7 2 → 5, since two of the three are at 5 or above.</remarks>
     public static ulong Reached(Span<ulong> values)
     {

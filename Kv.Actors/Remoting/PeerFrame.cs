@@ -14,8 +14,8 @@ internal static class PeerFrame
     public const int HeadBytes = 4;
 
     /// <summary>
-    /// The size limit of a message, independent of this member's own limits. A request that another member has accepted is in the log, and a member that
-    /// refused that entry could never receive later ones.
+    /// The size limit of a message. It does not depend on this member's request limit, because another member may have put a larger request into the log.
+    /// A member that refused that entry could never receive later ones.
     /// </summary>
     public const int MaxBytes = (1 << 30) + (1 << 20);
 

@@ -6,8 +6,8 @@ namespace Kv.Actors.Replication;
 /// Decides how much of the log stays in memory: the latest applied entries, for followers that lag, and more while a member is being sent a snapshot.
 /// </summary>
 /// <remarks>
-/// Entries that stay for long are promoted to the old generation, and leave gaps between the keys when they are freed. A million puts of 1 KiB left 600 MB of
-/// gaps with 15,000 retained entries, and none with a few. So no more entries are retained than are useful.
+/// The garbage collector promotes long-lived entries to the old generation, between the store's keys. When they are freed, they fragment the heap. A million
+/// puts of 1 KiB left 600 MB of gaps with 15,000 retained entries, and none with a few. So no more entries are retained than are useful.
 /// </remarks>
 /// <param name="catchUpEntries">The number of applied entries that are always retained.</param>
 /// <param name="snapshotBytes">The maximum size of the entries retained for a member that is being sent a snapshot; beyond it, that member needs another
@@ -22,7 +22,7 @@ internal sealed class LogRetention(ulong catchUpEntries, long snapshotBytes)
     /// <param name="index">The snapshot's last entry; 0 when no snapshot is being sent any more.</param>
     public void Hold(ulong index) => (_snapshotIndex, _bytesSince) = (index, 0);
 
-    /// <summary>Counts committed entries while a snapshot is being sent. O(entries) then.</summary>
+    /// <summary>Adds up the size of committed entries, in O(entries). Does nothing unless a snapshot is being sent.</summary>
     public void Committed(LogSlice entries)
     {
         if (_snapshotIndex == 0)

@@ -33,7 +33,7 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
         + "The other members stay connected to the first process. To move the member here, "
         + "stop the other process first. To test a copy, start it on other ports with --force-new-cluster, which makes it a cluster of one");
 
-    /// <summary>The member has served before and has lost its data. The outcome is the same as if its start had found that out.</summary>
+    /// <summary>A running member learns that it has served before and lost its data. The outcome is the same as when start-up detects this.</summary>
     internal static NodeExitReason LostData(NodeId member, KvSettings settings) => settings.ManagesMembers
         ? Repaired($"{InitialCluster.AlreadyBootstrapped(member)}, and {settings.DataDir} does not hold the data of {settings.Name}")
         : new(StartMessages.HasServed(member, settings));

@@ -9,7 +9,7 @@ namespace Kv.Actors.Settings;
 /// </summary>
 public sealed record TlsSettings
 {
-    /// <summary>File of the certificate, PEM; empty without.</summary>
+    /// <summary>File of the certificate, PEM; empty for none.</summary>
     public required string CertFile { get; init; }
 
     /// <summary>File of its key, PEM.</summary>
@@ -52,7 +52,7 @@ public sealed record TlsSettings
     public required ImmutableArray<TlsCipherSuite> CipherSuites { get; init; }
 
     /// <summary>
-    /// Whether a connecting client or member must present a certificate: it is required explicitly, or by naming an authority
+    /// Whether a connecting client or member must present a certificate. This is the case if client authentication is on, or if a trusted CA is set
     /// (docs/reference/semantics/membership.md §8).
     /// </summary>
     public bool IsMutual => ClientCertAuth || TrustedCaFile.Length > 0;

@@ -76,7 +76,7 @@ internal sealed class WatchEventCounters
         /// <summary>From the actor: adds events that are being written.</summary>
         public void Taken(long events) => Volatile.Write(ref _taken, _taken + events);
 
-        /// <summary>From the flow: those that were taken are written.</summary>
+        /// <summary>From the flow: marks all events passed to <see cref="Taken"/> as written.</summary>
         public void Written() => Volatile.Write(ref _sent, Volatile.Read(ref _taken));
     }
 }

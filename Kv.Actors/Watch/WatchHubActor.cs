@@ -92,8 +92,8 @@ internal sealed class WatchHubActor : HandlerActor
 
     /// <summary>Creates the actor's <c>Props</c>.</summary>
     /// <param name="limits">Bounds of every stream; validated.</param>
-    /// <param name="published">Returns the root last published; callable from any thread. When the hub starts, the store must have told it of every root that
-    /// it has published.</param>
+    /// <param name="published">Returns the root last published; callable from any thread. The store must notify the hub of every root that it publishes
+    /// after this call.</param>
     /// <param name="metrics">Gets the numbers of watchers and events; null for none.</param>
     /// <param name="executor">Creates the promises that clients wait for; null is <see cref="BackgroundExecutor.Threads"/>.</param>
     /// <param name="dispatcher">Id of the dispatcher that runs the streams and writes to their clients.</param>
@@ -137,7 +137,7 @@ internal sealed class WatchHubActor : HandlerActor
         }
     }
 
-    /// <summary>Runs a change that may affect the number of watchers or of synced ones, and updates the metrics.</summary>
+    /// <summary>Runs an action, then updates the metrics that count watchers, slow watchers and streams.</summary>
     private void Counted(Action change)
     {
         change();

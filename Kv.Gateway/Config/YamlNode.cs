@@ -12,10 +12,10 @@ internal abstract partial record YamlNode(long Line)
     /// <summary>A missing value: <c>key:</c>, <c>~</c>, <c>null</c>.</summary>
     public sealed record Null(long Line) : YamlNode(Line);
 
-    /// <summary><c>true</c>, and without quotes also <c>yes</c>, <c>on</c>, <c>y</c>.</summary>
+    /// <summary>An unquoted boolean: <c>true</c>, <c>yes</c>, <c>on</c>, <c>y</c>, or their opposites.</summary>
     public sealed record Bool(long Line, bool Value) : YamlNode(Line);
 
-    /// <summary>A number without quotes, as decimal digits where it is whole: <c>0x64</c> is 100.</summary>
+    /// <summary>An unquoted number. Integers are converted to decimal digits: <c>0x64</c> becomes 100.</summary>
     public sealed record Number(long Line, string Digits) : YamlNode(Line);
 
     /// <summary>Any other single-line value, and everything in quotes.</summary>

@@ -194,7 +194,7 @@ public class KvClient : IAsyncDisposable, IDisposable
     public virtual Task<KvLease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
         KvLease.GrantAsync(Connection, ttl, cancellationToken);
 
-    /// <summary>Revokes a lease, including those of other clients, and deletes its keys.</summary>
+    /// <summary>Revokes a lease and deletes its keys. The lease may belong to another client.</summary>
     /// <exception cref="KvLeaseNotFoundException">It has already ended.</exception>
     /// <example><code>
     /// if (await kv.GetAsync("services/orders/1") is { LeaseId: not 0 } instance)

@@ -22,7 +22,7 @@ public sealed class KvEventBatch : IReadOnlyList<KvEvent>
 
     internal KvEventBatch(KvEvent[] events, long revision, bool isReset) => (_events, Revision, IsReset) = (events, revision, isReset);
 
-    /// <summary>The revision of the state after the batch. A watch that starts at the next one continues after it.</summary>
+    /// <summary>The store's revision after the batch. To resume after this batch, start a watch at this revision plus one.</summary>
     public long Revision { get; }
 
     /// <summary>Whether the batch has the whole content of the range instead of changes: discard what you know of the range.</summary>

@@ -39,7 +39,7 @@ internal sealed class ConditionalWrite(StoreClient store, IStoreCaller caller, b
             _root = store.LocalState;
             if (await StoreClient.AuthorizeAsync(caller, _root).ConfigureAwait(false) is { Ok: true } local)
             {
-                return local;                                  // otherwise this member may not have applied the caller's permissions yet
+                return local;                                  // a refusal is rechecked below, because the local permissions may be stale
             }
         }
 

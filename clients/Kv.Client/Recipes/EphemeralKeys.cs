@@ -22,7 +22,7 @@ internal static class EphemeralKeys
     public static Task<KvEntryList> ReadOldestFirstAsync(this KvClient client, KvBytes folder, CancellationToken cancellationToken) =>
         client.ListAsync(KvRange.Prefix(folder), _oldestFirst, cancellationToken);
 
-    /// <summary>Waits until a key of a range was written, or deleted, after a revision. It also returns if history was compacted, so read again.</summary>
+    /// <summary>Waits for an event of the given kind in a range after a revision. It also returns after a compaction, so the caller must read again.</summary>
     public static async Task WaitForAsync(this KvClient client, KvRange range, KvEventKind kind, long after, CancellationToken cancellationToken)
     {
         await foreach (var change in client.WatchAsync(range, new KvWatchOptions { FromRevision = after + 1 }, cancellationToken).ConfigureAwait(false))

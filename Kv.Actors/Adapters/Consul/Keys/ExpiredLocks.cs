@@ -18,7 +18,7 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 ///  the delay ends      v             no session      -                 -                   K can be acquired
 /// </code>
 /// The store deletes the lock key when the lease ends. The release is a conditional transaction, so several members may attempt it at the same time:
-/// <see cref="LockCleanupActor"/> does in the background, and <see cref="KvWriter"/> does before it changes the key.
+/// <see cref="LockCleanupActor"/> attempts it in the background, and <see cref="KvWriter"/> attempts it before it changes the key.
 /// </remarks>
 internal sealed class ExpiredLocks(StoreClient store)
 {
@@ -152,7 +152,7 @@ internal sealed class ExpiredLocks(StoreClient store)
         return lease;
     }
 
-    /// <summary>Revokes the lease on time, because leases count whole seconds and have a minimum TTL. If this fails, the lease expires by itself.</summary>
+    /// <summary>Revokes the lease when the delay ends. It would otherwise expire later, because TTLs are whole seconds and have a minimum.</summary>
     private async Task EndDelayAsync(LeaseId lease, TimeSpan delay)
     {
         await store.PauseAsync(delay).ConfigureAwait(false);

@@ -105,7 +105,7 @@ internal sealed class LockCleanupActor : HandlerActor, IWithTimers
             return;
         }
 
-        _deleted.Add(null);                                    // no leader or no space: the scan finds the keys that were taken from the queue
+        _deleted.Add(null);                                    // no leader or no space: retry with a full scan, as the keys have left the queue
         Timers.StartSingleTimer(nameof(ReleaseDue), new ReleaseDue(), _retryDelay);
     }
 

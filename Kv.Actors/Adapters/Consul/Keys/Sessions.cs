@@ -61,7 +61,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
         return await store.RevokeLeaseAsync(session.Lease).ConfigureAwait(false) ?? await expiredLocks.ReleaseAsync(locked).ConfigureAwait(false);
     }
 
-    /// <summary>A member that does not serve Consul's API is not in the catalog, but counts as a healthy node.</summary>
+    /// <summary>Checks the session's node and checks. A member that does not serve Consul's API is not in the catalog, but counts as a healthy node.</summary>
     private static ConsulError? CheckHealth(StoreRoot root, Session session)
     {
         var catalog = new ServiceCatalog(root.Kv);
