@@ -164,7 +164,7 @@ public sealed class DataDirectory : IDisposable
     {
         SetAside(disk, $"{path}/member/snap", static name =>
             name == "db" || name.EndsWith(".snap", StringComparison.Ordinal) || name.EndsWith(".snap.db", StringComparison.Ordinal));
-        SetAside(disk, wal, static name => Etcd.EtcdWal.IsSegment(name) || name is "0.tmp" or "1.tmp");
+        SetAside(disk, wal, static name => DataLayout.IsEtcdSegment(name) || name is "0.tmp" or "1.tmp");
     }
 
     private static void SetAside(IDisk disk, string directory, Func<string, bool> isEtcds)

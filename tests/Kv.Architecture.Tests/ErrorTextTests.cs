@@ -6,7 +6,7 @@ namespace Kv.Architecture.Tests;
 /// <summary>Compares the errors that the gateway sends with the table in the manual, which client authors rely on.</summary>
 public partial class ErrorTextTests
 {
-    [GeneratedRegex("""new\(StatusCode\.(?<code>\w+), "(?<text>.+?)"\)""")]
+    [GeneratedRegex("""new\(\s*StatusCode\.(?<code>\w+),\s+"(?<text>.+?)"\)""")]
     private static partial Regex Sent { get; }
 
     [GeneratedRegex(@"^\| (?<code>[A-Z_]+) \| `(?<text>[^`]+)` \|$", RegexOptions.Multiline)]

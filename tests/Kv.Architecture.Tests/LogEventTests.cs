@@ -7,7 +7,7 @@ namespace Kv.Architecture.Tests;
 /// <summary>Checks log lines and metrics: unique ids and names, help texts, and no secrets.</summary>
 public partial class LogEventTests
 {
-    [GeneratedRegex(@"Write\(log, LogLevel\.\w+, (?<id>\d+),\s*""(?<text>[^""]+)""")]
+    [GeneratedRegex(@"Write\(\s*log,\s+LogLevel\.\w+,\s+(?<id>\d+),\s*""(?<text>[^""]+)""")]
     private static partial Regex LogLine { get; }
 
     [GeneratedRegex(@"registry\.(?:Counters?|Gauges?|Histograms?|CounterFrom|GaugeFrom)\(\s*""(?<name>[^""]+)"",\s*""(?<help>[^""]*)""")]

@@ -136,7 +136,7 @@ public partial class ReferenceConfTests
         FlagLine.Matches(SourceTree.Read("Kv.Gateway/Config/EtcdFlags.cs"))
             .ToDictionary(static found => found.Groups["key"].Value, static found => found.Groups["flag"].Value);
 
-    [GeneratedRegex(@"Yes\(""(?<flag>[\w\-]+)"",[^\n]*?""(?<key>kv\.[\w.\-]+)""")]
+    [GeneratedRegex(@"Yes\(\s*""(?<flag>[\w\-]+)"",[^\n]*?\s*""(?<key>kv\.[\w.\-]+)""")]
     private static partial Regex FlagLine { get; }
 
     /// <summary>Returns the full keys of a file with one key per line and sections in braces. Skips dispatcher blocks, which Akka reads.</summary>

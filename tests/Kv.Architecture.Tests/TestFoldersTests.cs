@@ -25,6 +25,7 @@ public class TestFoldersTests
         ("Kv.Actors/Features/", "Kv.Actors.Node"),
         ("Kv.Gateway/Frontend/ErrorMap.cs", "Kv.Gateway.Grpc"),
         ("Kv.Gateway/Protocols/Status/", "Kv.Gateway.Http"),
+        ("tests/Kv.Gateway.Tests/Protocols/Status/", "Kv.Gateway.Tests.Http"),
         ("Kv.Gateway/Protocols/Consul/Requests/Log.Consul.cs", "Kv.Gateway.Logging"),
     ];
 

@@ -13,7 +13,7 @@ public class LogTests
         var ofProtocols = Directory.GetFiles(Path.Combine(gateway, "Protocols"), "Log.*.cs", SearchOption.AllDirectories);
         Assert.NotEmpty(ofProtocols);
         var source = string.Concat(ofProtocols.Append(Path.Combine(gateway, "Logging", "Log.cs")).Select(File.ReadAllText));
-        var ids = Regex.Matches(source, @"LogLevel\.\w+, (\d+),")
+        var ids = Regex.Matches(source, @"LogLevel\.\w+,\s+(\d+),")
             .Select(m => int.Parse(m.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)).ToList();
         var methods = Regex.Count(source, @"public static void \w+\(this ILogger");
         Assert.True(ids.Count > 10);

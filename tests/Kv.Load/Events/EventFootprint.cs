@@ -56,12 +56,13 @@ internal sealed record EventFootprint(int Events)
         await kv.Maintenance.DefragmentAsync($"http://{server.Client}");
         await Task.Delay(TimeSpan.FromSeconds(10));
         var files = new DirectoryInfo(server.Folder!).EnumerateFiles("*", SearchOption.AllDirectories).Sum(static file => file.Length);
+        var charged = await server.MetricAsync("kvactors_events_bytes");
         Console.WriteLine("| events | stored in | memory of a member | empty | files | against kv.events.quota-bytes |\n|---|---|---|---|---|---|");
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"| {count} | {seconds:0} s | {server.ResidentBytes() / MebiByte:0} MiB | {empty / MebiByte:0} MiB | {files / MebiByte:0} "
-                    + $"MiB | {await server.MetricAsync("kvactors_events_bytes") / MebiByte:0} MiB |"));
+                $"| {count} | {seconds:0} s | {server.ResidentBytes() / MebiByte:0} MiB | {empty / MebiByte:0} MiB |"
+                    + $" {files / MebiByte:0} MiB | {charged / MebiByte:0} MiB |"));
     }
 
     private sealed class Filler : ReceivePersistentActor

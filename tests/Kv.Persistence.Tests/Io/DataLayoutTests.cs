@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Kv.Persistence.Io;
 using Kv.Testing.Processes;
-using Xunit;
 
 namespace Kv.Persistence.Tests.Io;
 

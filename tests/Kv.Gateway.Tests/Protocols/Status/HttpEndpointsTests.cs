@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
-namespace Kv.Gateway.Tests.Status;
+namespace Kv.Gateway.Tests.Http;
 
 /// <summary>Tests the HTTP pages over a real listener, with a node whose state the test sets.</summary>
 public sealed class HttpEndpointsTests : IAsyncLifetime

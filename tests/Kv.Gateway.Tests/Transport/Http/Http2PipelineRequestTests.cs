@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
-using Kv.Gateway.Tests.Http2;
 using Kv.Gateway.Tests.Services;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
