@@ -12,7 +12,8 @@ namespace Kv.Actors.Apply;
 /// </summary>
 /// <remarks><code>
 ///  header:&lt;ID:7 &gt; put:&lt;key:"k1" value_size:2 &gt;
-///  header:&lt;ID:8 &gt; txn:&lt;compare:&lt;target:MOD key:"a" mod_revision:3 &gt; success:&lt;request_put:&lt;key:"a" value_size:1 &gt;&gt; failure:&lt;&gt;&gt;
+///  header:&lt;ID:8 &gt; txn:&lt;compare:&lt;target:MOD key:"a" mod_revision:3 &gt;
+///      success:&lt;request_put:&lt;key:"a" value_size:1 &gt;&gt; failure:&lt;&gt;&gt;
 /// </code></remarks>
 public static class RequestText
 {

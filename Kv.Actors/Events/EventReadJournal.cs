@@ -10,7 +10,8 @@ namespace Kv.Actors.Events;
 
 /// <summary>Akka.Persistence.Query over the replicated store.</summary>
 internal sealed class EventReadJournal
-    : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery
+    : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
+        IEventsByTagQuery, ICurrentEventsByTagQuery
 {
     /// <summary>Number of events read ahead of the consumer. With at least one, a stream completes as soon as its last event is consumed.</summary>
     private const int Ahead = 16;

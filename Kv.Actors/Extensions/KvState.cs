@@ -6,8 +6,9 @@ namespace Kv.Actors.Extensions;
 /// <summary>All keys at one revision. It is immutable and thread-safe. Holding a reference to it keeps all its keys in memory.</summary>
 /// <example><code>
 /// var state = kv.State;
-/// Console.WriteLine($"revision {state.Revision}: {state.Count(KeyRange.Prefix("orders/"))} orders, the last is {state.Last(KeyRange.Prefix("orders/"))?.Key}");
-/// foreach (var order in state.Range(KeyRange.Prefix("orders/"), limit: 10))
+/// var orders = KeyRange.Prefix("orders/");
+/// Console.WriteLine($"revision {state.Revision}: {state.Count(orders)} orders, the last is {state.Last(orders)?.Key}");
+/// foreach (var order in state.Range(orders, limit: 10))
 /// {
 ///     Console.WriteLine(state.Get($"customers/{order.Value}"));
 /// }

@@ -12,7 +12,9 @@ namespace Kv.Actors.Extensions;
 ///         {
 ///             foreach (var change in changes.Items)
 ///             {
-///                 Console.WriteLine(change.IsDelete ? $"{change.Key} is gone at revision {changes.Revision}" : $"{change.Key}: {change.Previous?.Value} became {change.Value}");
+///                 Console.WriteLine(change.IsDelete
+///                     ? $"{change.Key} is gone at revision {changes.Revision}"
+///                     : $"{change.Key}: {change.Previous?.Value} became {change.Value}");
 ///             }
 ///         });
 ///         Receive&lt;KvCompacted>(gap => Console.WriteLine($"changes from {gap.From} to {gap.State.Revision} are not told"));

@@ -5,7 +5,8 @@ namespace Kv.Actors.Membership;
 
 /// <summary>A member, or a change of one, as JSON in etcd's field names: the form in bucket <c>members</c>, log entries and the identity file.</summary>
 /// <remarks><code>
-///  {"id":9,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"],"isPromote":true,"maxLearners":1,"dataVersion":2,"staysOut":true}
+///  {"id":9,"peerURLs":["http://a:2380"],"isLearner":true,"name":"a","clientURLs":["http://a:2379"],
+///   "isPromote":true,"maxLearners":1,"dataVersion":2,"staysOut":true}
 /// </code>
 /// All fields except <c>id</c> and <c>peerURLs</c> are omitted when empty. They are read and written by hand, because building a serializer's metadata would
 /// take longer at each start than processing all the records.

@@ -20,8 +20,12 @@ public static class HelpFormatter
         etcd Version: {EtcdVersion}
         KvActors Version: {OwnVersion}
         .NET Version: {Environment.Version}
-        OS/Arch: {(OperatingSystem.IsLinux() ? "linux" : OperatingSystem.IsMacOS() ? "darwin" : OperatingSystem.IsWindows() ? "windows" : "other")}/{Architecture}
+        OS/Arch: {SystemName}/{Architecture}
         """;
+
+    /// <summary>The operating system in Go's terms.</summary>
+    private static string SystemName =>
+        OperatingSystem.IsLinux() ? "linux" : OperatingSystem.IsMacOS() ? "darwin" : OperatingSystem.IsWindows() ? "windows" : "other";
 
     /// <summary>The processor architecture in Go's terms: amd64, arm64.</summary>
     public static string Architecture => RuntimeInformation.ProcessArchitecture switch

@@ -61,8 +61,9 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
 
         var others = recovery.Others is { Count: > 0 } names ? $"the other members ({string.Join(", ", names)})" : "all other members";
+        var emptyWarning = state.Kv.CurrentRevision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.";
         await output.WriteLineAsync($"""
-            {options.DataDir} holds {Describe(state)}.{(state.Kv.CurrentRevision > 1 ? "" : " No key was ever written here: if this member has lost its volume, answer no.")}
+            {options.DataDir} holds {Describe(state)}.{emptyWarning}
             Its lineage is {MemberRecovery.LineageOf(state)}.{later}
 
             If you continue, {options.Name} becomes a cluster of one:
@@ -94,13 +95,14 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
 
         var backup = recovery.ReadBackup();
+        var existingData = content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back";
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}
 
             If you continue, this member restores it as the cluster {backup.Cluster}, with these members:{Lines("    ", backup.Members)}
             - Run this command with the same backup on each of them. Each must print this cluster id and these members.
             - All changes after revision {backup.Revision} are lost.
-            - {options.DataDir} holds {(content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back")}.
+            - {options.DataDir} holds {existingData}.
             - {(recovery.BumpsRevision ? Bumped : NotBumped)}
 
             """)).ConfigureAwait(false);

@@ -27,7 +27,8 @@ public static class KvHostingExtensions
     /// builder.Services.AddAkka("shop", akka => akka.WithKvPersistence("http://localhost:2379"));
     ///
     /// // The events with a tag, including future ones:
-    /// var events = Akka.Persistence.Query.PersistenceQuery.Get(system).ReadJournalFor&lt;Akka.Persistence.Query.IEventsByTagQuery>(KvHostingExtensions.ReadJournalPath);
+    /// var events = Akka.Persistence.Query.PersistenceQuery.Get(system)
+    ///     .ReadJournalFor&lt;Akka.Persistence.Query.IEventsByTagQuery>(KvHostingExtensions.ReadJournalPath);
     /// var source = events.EventsByTag("order", Akka.Persistence.Query.Offset.NoOffset());
     ///
     /// // For an actor whose system has another journal by default, override JournalPluginId and SnapshotPluginId:

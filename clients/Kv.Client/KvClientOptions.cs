@@ -68,7 +68,10 @@ public sealed class KvClientOptions
     /// // A certificate from a store, with its key there:
     /// using var store = new X509Store(StoreName.My, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
     /// var mine = store.Certificates.Find(X509FindType.FindBySubjectName, "shop", validOnly: true)[0];
-    /// await using var stored = new KvClient(new KvClientOptions { ConfigureTls = tls => tls.ClientCertificateContext = SslStreamCertificateContext.Create(mine, additionalCertificates: null) });
+    /// await using var stored = new KvClient(new KvClientOptions
+    /// {
+    ///     ConfigureTls = tls => tls.ClientCertificateContext = SslStreamCertificateContext.Create(mine, additionalCertificates: null),
+    /// });
     ///
     /// // From a PKCS#12 file no code is needed:
     /// await using var filed = new KvClient(new KvClientOptions { CertificateFile = "/etc/kv/shop.pfx", CertificatePassword = text });

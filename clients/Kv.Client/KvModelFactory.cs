@@ -15,7 +15,8 @@ namespace Kv.Client;
 ///     public override Task&lt;KvEntryList> ListAsync(KvRange range, KvReadOptions? options = null, CancellationToken cancellationToken = default) =>
 ///         Task.FromResult(KvModelFactory.EntryList([KvModelFactory.Entry("prices/apple", "17")], revision: 3));
 ///
-///     public override async IAsyncEnumerable&lt;KvEventBatch> WatchBatchesAsync(KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default)
+///     public override async IAsyncEnumerable&lt;KvEventBatch> WatchBatchesAsync(
+///         KvRange range, KvWatchOptions? options = null, CancellationToken cancellationToken = default)
 ///     {
 ///         yield return KvModelFactory.EventBatch([KvModelFactory.Event(KvEventKind.Put, KvModelFactory.Entry("prices/apple", "18", modRevision: 4))]);
 ///         throw new KvAccessDeniedException("and then the right is taken away");
@@ -26,7 +27,8 @@ namespace Kv.Client;
 ///     private sealed class Refused : KvTransaction
 ///     {
 ///         public override Task&lt;KvTransactionResult> CommitAsync(CancellationToken cancellationToken = default) =>
-///             Task.FromResult(KvModelFactory.TransactionResult(succeeded: false, [KvModelFactory.OperationResult([KvModelFactory.Entry("prices/apple", "19")])]));
+///             Task.FromResult(KvModelFactory.TransactionResult(
+///                 succeeded: false, [KvModelFactory.OperationResult([KvModelFactory.Entry("prices/apple", "19")])]));
 ///     }
 /// }
 /// </code></example>

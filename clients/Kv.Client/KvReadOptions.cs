@@ -6,7 +6,8 @@ namespace Kv.Client;
 
 /// <summary>Options of a read.</summary>
 /// <example><code>
-/// var newest = await kv.ListAsync(KvRange.Prefix("orders/"), new KvReadOptions { OrderBy = KvOrder.CreateRevision, Descending = true, Limit = 10, KeysOnly = true });
+/// var newest = await kv.ListAsync(
+///     KvRange.Prefix("orders/"), new KvReadOptions { OrderBy = KvOrder.CreateRevision, Descending = true, Limit = 10, KeysOnly = true });
 /// var before = await kv.GetAsync("config/color", new KvReadOptions { Revision = newest.Revision - 1 });
 /// var fast = await kv.GetAsync("config/color", new KvReadOptions { AllowStale = true });
 /// </code></example>

@@ -7,10 +7,12 @@ namespace Kv.Client;
 
 /// <summary>The outcome of a transaction, with one result for each executed operation, in order.</summary>
 /// <example><code>
-/// var moved = await kv.Transaction().If(KvCondition.Missing("closed")).Then(KvOperation.Delete("cart/17", returnPrevious: true), KvOperation.Get("price")).CommitAsync();
+/// var moved = await kv.Transaction().If(KvCondition.Missing("closed"))
+///     .Then(KvOperation.Delete("cart/17", returnPrevious: true), KvOperation.Get("price")).CommitAsync();
 /// if (moved.Succeeded)
 /// {
-///     Console.WriteLine($"revision {moved.Revision}: {moved[0].Deleted} deleted, {moved[0].Entries.Count} with their old value; the price is {moved[1].Entries[0].Value}");
+///     Console.WriteLine($"revision {moved.Revision}: {moved[0].Deleted} deleted, {moved[0].Entries.Count} with their old value; "
+///         + $"the price is {moved[1].Entries[0].Value}");
 ///     Console.WriteLine(moved[1].Nested is null);          // the outcome of a transaction inside this one
 /// }
 /// </code></example>

@@ -30,7 +30,8 @@ public static class KvNodeHostingExtensions
         member.AddTo(akka);
         return akka.AddHocon(member.Config, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.EventPlugins, HoconAddMode.Append)              // the application may name other plug-ins
-                                                                                      // In the order in which they are added; startup tasks come after all actors.
+
+            // Actors start in the order in which they are added. Startup tasks run after all of them.
             .StartActors(new ActorStarter((system, _) => member.StartAsync(system)))
             .WithHealthCheck("kv-node", (_, _, _) => Task.FromResult(member.Check()));
     }

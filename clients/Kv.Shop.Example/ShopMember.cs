@@ -27,7 +27,9 @@ internal static class ShopMember
                 kv.data-dir = "{{folder}}/{{number}}"
                 kv.client { listen-urls = ["http://127.0.0.1:{{port + 10 + number}}"], advertise-urls = ["http://127.0.0.1:{{port + 10 + number}}"] }
                 kv.peer { listen-urls = ["http://127.0.0.1:{{port + 20 + number}}"], advertise-urls = ["http://127.0.0.1:{{port + 20 + number}}"] }
-                kv.cluster.initial-members = ["member1=http://127.0.0.1:{{port + 21}}", "member2=http://127.0.0.1:{{port + 22}}", "member3=http://127.0.0.1:{{port + 23}}"]
+                kv.cluster.initial-members = ["member1=http://127.0.0.1:{{port + 21}}",
+                  "member2=http://127.0.0.1:{{port + 22}}",
+                  "member3=http://127.0.0.1:{{port + 23}}"]
                 """)
             .WithShardRegion<Cart>("cart", id => Props.Create(() => new Cart(id)), new ByCart(), new ShardOptions { Role = "shop" }));
         var app = builder.Build();

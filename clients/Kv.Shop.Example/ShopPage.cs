@@ -37,7 +37,8 @@ internal static class ShopPage
         var numbers = customers.Numbers;
         var page = new StringBuilder($"""
             <!doctype html><html lang="en"><meta charset="utf-8"><meta http-equiv="refresh" content="1"><title>Shopping carts</title>
-            <style>body{"{"}font:16px system-ui;margin:2em;max-width:60em{"}"} td,th{"{"}padding:.3em 1em .3em 0;text-align:left{"}"} form{"{"}display:inline{"}"}</style>
+            <style>body{"{"}font:16px system-ui;margin:2em;max-width:60em{"}"}
+            td,th{"{"}padding:.3em 1em .3em 0;text-align:left{"}"} form{"{"}display:inline{"}"}</style>
             <h1>{numbers.Carts} shopping carts on three members</h1>
             <p><b>{numbers.Items}</b> items stored, {numbers.PerSecond} a second. Lost: <b>{numbers.Lost}</b>. Doubled: <b>{numbers.Doubled}</b>.</p>
             <table><tr><th>Member<th>Process<th>Carts<th>
@@ -46,14 +47,16 @@ internal static class ShopPage
         {
             var id = members.IdOf(number);
             page.Append(
-                $"<tr><td>{number}<td>{id?.ToString() ?? "ended"}<td>{(id is { } process ? customers.CartsOn(process) : 0)}<td>{Button(id is null ? "start" : "kill", number)}");
+                $"<tr><td>{number}<td>{id?.ToString() ?? "ended"}<td>{(id is { } process ? customers.CartsOn(process) : 0)}"
+                    + $"<td>{Button(id is null ? "start" : "kill", number)}");
         }
 
         page.Append("</table><h2>Some of them</h2><table><tr><th>Cart<th>Process<th>Items<th>The last ones");
         foreach (var cart in customers.Carts(10))
         {
             page.Append(
-                $"<tr><td>{HtmlEncoder.Default.Encode(cart.Cart)}<td>{cart.Process}<td>{cart.Items.Length}<td>{HtmlEncoder.Default.Encode(string.Join(", ", cart.Items.TakeLast(5)))}");
+                $"<tr><td>{HtmlEncoder.Default.Encode(cart.Cart)}<td>{cart.Process}<td>{cart.Items.Length}"
+                    + $"<td>{HtmlEncoder.Default.Encode(string.Join(", ", cart.Items.TakeLast(5)))}");
         }
 
         return page.Append("</table>").ToString();

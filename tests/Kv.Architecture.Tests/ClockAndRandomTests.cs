@@ -45,7 +45,8 @@ public partial class ClockAndRandomTests
     };
 
     [GeneratedRegex(
-        @"\b(?:DateTime|DateTimeOffset|Stopwatch|Environment\.TickCount(?:64)?|Guid\.NewGuid|new Random|Random\.Shared|Task\.Run|Task\.Delay|Thread|ThreadPool|File|FileStream|Console)\b")]
+        @"\b(?:DateTime|DateTimeOffset|Stopwatch|Environment\.TickCount(?:64)?|Guid\.NewGuid|new Random|Random\.Shared"
+        + @"|Task\.Run|Task\.Delay|Thread|ThreadPool|File|FileStream|Console)\b")]
     private static partial Regex Forbidden { get; }
 
     [Fact]

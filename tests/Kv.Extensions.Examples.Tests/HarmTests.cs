@@ -11,8 +11,9 @@ public sealed class HarmTests
     {
         var hocon = Path.Combine(Directory.CreateTempSubdirectory("kv-harm-").FullName, "harm.conf");
         string[] classes = [nameof(Hoarder), nameof(AsyncVoid), nameof(Threaded), nameof(Echo), nameof(Endless)];
+        var typeNames = classes.Select(static name => $"\"{typeof(HarmTests).Namespace}.{name}, {typeof(HarmTests).Assembly.GetName().Name}\"");
         await File.WriteAllTextAsync(hocon, $"""
-            kv.extensions = [{string.Join(", ", classes.Select(static name => $"\"{typeof(HarmTests).Namespace}.{name}, {typeof(HarmTests).Assembly.GetName().Name}\""))}]
+            kv.extensions = [{string.Join(", ", typeNames)}]
             kv.extension-dir = "{AppContext.BaseDirectory}"
             """);
         // 512 MiB, in hexadecimal. The hoarder would use that up in twenty seconds.

@@ -123,10 +123,13 @@ public sealed partial class InstallTests : IDisposable
             CONFIG
             mkdir -p data bundle/rootfs/dotnet
             mkdir -m 555 foreign
-            in_image() { bwrap --die-with-parent --cap-drop ALL --unshare-user --uid 65532 --gid 65532 --ro-bind bundle/rootfs / --ro-bind {{dotnet}} /dotnet $volume --proc /proc --dev /dev \
-              --clearenv --setenv PATH /usr/local/bin:/usr/bin:/bin --setenv KV_HOCON /etc/kvactors/kvactors.conf --setenv DOTNET_EnableDiagnostics 0 --setenv DOTNET_ROOT /dotnet \
+            in_image() { bwrap --die-with-parent --cap-drop ALL --unshare-user --uid 65532 --gid 65532 --ro-bind bundle/rootfs / \
+              --ro-bind {{dotnet}} /dotnet $volume --proc /proc --dev /dev \
+              --clearenv --setenv PATH /usr/local/bin:/usr/bin:/bin --setenv KV_HOCON /etc/kvactors/kvactors.conf \
+              --setenv DOTNET_EnableDiagnostics 0 --setenv DOTNET_ROOT /dotnet \
               --setenv ETCDCTL_ENDPOINTS 127.0.0.1:{{client}} --setenv ETCDCTL_API 3 "$@"; }
-            urls='--listen-client-urls http://0.0.0.0:{{client}} --advertise-client-urls http://127.0.0.1:{{client}} --listen-peer-urls http://127.0.0.1:{{peer}}'
+            urls='--listen-client-urls http://0.0.0.0:{{client}} --advertise-client-urls http://127.0.0.1:{{client}}'
+            urls+=' --listen-peer-urls http://127.0.0.1:{{peer}}'
             # Without a volume, and with one of somebody else's.
             volume= in_image kvactors $urls > log 2>&1 || grep -o 'mount a volume there' log
             volume='--bind foreign /data' in_image kvactors $urls > log 2>&1 || grep -o 'run chown -R 65532 /data' log

@@ -254,7 +254,8 @@ public sealed partial class KubernetesTests : IDisposable
     /// create.
     /// </summary>
     [GeneratedRegex(
-        """Skipping API|operation was canceled|handshake failed: context canceled|use of closed network connection|Resetting endpoints for master service|namespaces \\"(kube-system|default)\\" not found""")]
+        """Skipping API|operation was canceled|handshake failed: context canceled|use of closed network connection"""
+        + """|Resetting endpoints for master service|namespaces \\"(kube-system|default)\\" not found""")]
     private static partial Regex CausedByEtcdToo { get; }
 
     /// <summary>An open watch.</summary>

@@ -35,6 +35,8 @@ public sealed class PackageTests : IDisposable
             await using var kv = new KvClient("http://127.0.0.1:{{port}}");
             Console.WriteLine((await kv.GetAsync("greeting"))?.Value);
             """);
+        var installAndStart = tool.Replace("--global", "--tool-path ../tools", StringComparison.Ordinal)
+            .Replace("\nkvactors", "\nPATH=$PWD/../tools:$PATH kvactors > ../log 2>&1 &", StringComparison.Ordinal);
         var run = await Command.RunAsync(
             "bash",
             ["-e", "-o", "pipefail", "-c", $$"""
@@ -42,12 +44,13 @@ public sealed class PackageTests : IDisposable
                 for name in ${!MSBuild*} ${!MSBUILD*}; do unset $name; done
                 export MSBUILDDISABLENODEREUSE=1
                 cd '{{_folder}}'
-                pack() { dotnet pack "{{repository}}/$1" --no-build -c {{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}} -o release/nuget -v q "${@:2}" >&2; }
+                pack() { dotnet pack "{{repository}}/$1" --no-build -c {{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}} \
+                  -o release/nuget -v q "${@:2}" >&2; }
                 pack Kv.Gateway -p:KvTool=true -p:Version=0.2.0
                 pack clients/Kv.Client -p:Version=99.0.0
                 cp -r app other
                 cd release
-                {{tool.Replace("--global", "--tool-path ../tools", StringComparison.Ordinal).Replace("\nkvactors", "\nPATH=$PWD/../tools:$PATH kvactors > ../log 2>&1 &", StringComparison.Ordinal)}}
+                {{installAndStart}}
                 trap "kill $!; wait $! || true" EXIT
                 {{client[0]}}
                 cd ../app

@@ -56,7 +56,8 @@ internal sealed class JwtTokens
     public string Sign(AuthCaller user) => _handler.CreateToken(
         string.Create(
             CultureInfo.InvariantCulture,
-            $$"""{"exp":{{(_clock.GetUtcNow() + _life).ToUnixTimeSeconds()}},"revision":{{user.Revision}},"username":"{{JsonEncodedText.Encode(user.User)}}"}"""),
+            $$"""{"exp":{{(_clock.GetUtcNow() + _life).ToUnixTimeSeconds()}},"revision":{{user.Revision}}"""
+                + $$""","username":"{{JsonEncodedText.Encode(user.User)}}"}"""),
         _sign ?? throw new InvalidOperationException("this member has no key to sign with"));
 
     /// <summary>Returns the user of a token; null when it is invalid or has expired.</summary>

@@ -58,7 +58,8 @@ public static class HttpEndpoints
         var cluster = probe.ClusterVersion;
         return TextResponses.Write(
             context, 200, "application/json",
-            $"{{\"etcdserver\":\"{HelpFormatter.EtcdVersion}\",\"etcdcluster\":\"{cluster ?? "not_decided"}\",\"storage\":\"{cluster ?? "unknown"}\",\"kvactors\":\"{HelpFormatter.OwnVersion}\"}}");
+            $"{{\"etcdserver\":\"{HelpFormatter.EtcdVersion}\",\"etcdcluster\":\"{cluster ?? "not_decided"}\","
+                + $"\"storage\":\"{cluster ?? "unknown"}\",\"kvactors\":\"{HelpFormatter.OwnVersion}\"}}");
     };
 
     /// <summary>Serves the Prometheus metrics for any HTTP method, as etcd does.</summary>

@@ -118,7 +118,8 @@ internal sealed class PeerPages(Func<KvNode?> node, RequestDelegate health, Requ
         Identify(context, node);
         await TextResponses.Write(
             context, 200, Json,
-            $"{{\"header\":{{\"revision\":{current}}},\"hash\":{hash.Hash},\"compact_revision\":{hash.CompactRevision},\"hash_revision\":{hash.HashRevision}}}").ConfigureAwait(false);
+            $"{{\"header\":{{\"revision\":{current}}},\"hash\":{hash.Hash},"
+                + $"\"compact_revision\":{hash.CompactRevision},\"hash_revision\":{hash.HashRevision}}}").ConfigureAwait(false);
     }
 
     private static async Task PromoteAsync(HttpContext context, KvNode node, string text)

@@ -126,9 +126,10 @@ internal sealed class TlsHandshake(
             {
                 // Go's words, for http:// where https:// is served.
                 var why = isTls ? failed.GetBaseException().Message : "first record does not look like a TLS handshake";
-                rejected.Log(
-                    $"{connection.RemoteEndPoint}",
-                    $"tls: {why}{(why.Contains("key too small", StringComparison.Ordinal) ? " This system's OpenSSL wants RSA keys of 2048 bits or more in --cert-file" : "")}");
+                var keySizeHint = why.Contains("key too small", StringComparison.Ordinal)
+                    ? " This system's OpenSSL wants RSA keys of 2048 bits or more in --cert-file"
+                    : "";
+                rejected.Log($"{connection.RemoteEndPoint}", $"tls: {why}{keySizeHint}");
             }
         }
 

@@ -43,7 +43,8 @@ internal static partial class PublishedAddress
         }
 
         var own = findOwn();
-        return $"{parts.Groups["scheme"].Value}{(own.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{own}]" : own)}{parts.Groups["port"].Value}{parts.Groups["path"].Value}";
+        return $"{parts.Groups["scheme"].Value}{(own.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{own}]" : own)}"
+            + $"{parts.Groups["port"].Value}{parts.Groups["path"].Value}";
     }
 
     /// <summary>

@@ -55,9 +55,12 @@ public class RequestTextTests
             },
         };
         Assert.Equal(
-            """header:<ID:7 > txn:<compare:<key:"k1" version:0  result:NOT_EQUAL target:CREATE key:"k1" create_revision:3 range_end:"k2"  target:VALUE key:"k1" value_size:1 range_end:"k2" > """
-            + """success:<request_put:<key:"a" value_size:1 > request_delete_range:<key:"x" range_end:"z" >  request_put:<key:"c" value_size:1 prev_kv:true >> """
-            + """failure:<request_range:<key:"k1" range_end:"k2" limit:3 >  request_txn:<compare:<> success:<request_put:<key:"e" value_size:1 >> failure:<>>>>""",
+            """header:<ID:7 > txn:<compare:<key:"k1" version:0  result:NOT_EQUAL target:CREATE key:"k1" create_revision:3 """
+            + """range_end:"k2"  target:VALUE key:"k1" value_size:1 range_end:"k2" > """
+            + """success:<request_put:<key:"a" value_size:1 > request_delete_range:<key:"x" range_end:"z" >  """
+            + """request_put:<key:"c" value_size:1 prev_kv:true >> """
+            + """failure:<request_range:<key:"k1" range_end:"k2" limit:3 >  """
+            + """request_txn:<compare:<> success:<request_put:<key:"e" value_size:1 >> failure:<>>>>""",
             Describe(new InternalRaftRequest { Txn = txn }));
     }
 

@@ -32,7 +32,8 @@ public sealed class PacedExecutorTests : IDisposable
         _processor = new FakeProcessor(_clock);
         var pacer = new ActorPacer(new BusyActorQueue<PacedTurns>(limit: 0, ActorPacer.CheckInterval), Requests, _processor, _clock, _held, NoLogger.Instance);
         var config = ConfigurationFactory.ParseString("""
-            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local, actor.default-dispatcher.executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors" }
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = local }
+            akka.actor.default-dispatcher.executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors"
             own-thread.executor = "Kv.Actors.Node.SingleThreadExecutorConfigurator, Kv.Actors"
             """).WithFallback(ReferenceConfig.ClusterRequirements);
         _system = ActorSystem.Create(

@@ -14,9 +14,8 @@ public sealed class LineageTests
     public void A_lineage_has_this_json()
     {
         var lineage = _restoring with { Id = 0x9e, FirstRevision = 5, Cluster = new ClusterId(0xc1), CreatedAt = 7, Token = "t" };
-        const string Json = """
-            {"id":"000000000000009e","origin":3,"basis":"000000000000004b","ancestors":["000000000000005c"],"firstRevision":5,"cluster":"00000000000000c1","createdAt":7,"token":"t"}
-            """;
+        const string Json = """{"id":"000000000000009e","origin":3,"basis":"000000000000004b","ancestors":["000000000000005c"]"""
+            + ""","firstRevision":5,"cluster":"00000000000000c1","createdAt":7,"token":"t"}""";
         Assert.Equal(Json, lineage.ToJson());
         Assert.Equal(lineage, LineageJson.Parse(Json));
         Assert.Equal(Lineage.None, LineageJson.Parse(Lineage.None.ToJson()));

@@ -44,7 +44,8 @@ public class LogSinkTests
             new("s", "a\"b\n"), new("n", 5), new("big", ulong.MaxValue), new("t", TimeSpan.FromMilliseconds(1500)),
             new("list", (string[])["x", "y"]), new("none", null), new("yes", true)]);
         Assert.Equal(
-            """{"level":"warn","ts":"2026-01-02T03:04:05.678000Z","caller":"GatewayHost:7","msg":"it's <odd>","s":"a\"b\n","n":5,"big":18446744073709551615,"t":"1.5s","list":["x","y"],"none":null,"yes":true}""" + "\n",
+            """{"level":"warn","ts":"2026-01-02T03:04:05.678000Z","caller":"GatewayHost:7","msg":"it's <odd>","s":"a\"b\n","n":5"""
+                + ""","big":18446744073709551615,"t":"1.5s","list":["x","y"],"none":null,"yes":true}""" + "\n",
             text());
     }
 

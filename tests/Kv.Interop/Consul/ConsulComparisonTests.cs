@@ -52,14 +52,20 @@ public sealed class ConsulComparisonTests
         "GET /v1/catalog/datacenters",
         "PUT /v1/txn null", "PUT /v1/txn []", "PUT /v1/txn {", "PUT /v1/txn {}", "PUT /v1/txn", "PUT /v1/txn [{}]",
         "GET /v1/txn", "PUT /v1/txn [{\"KV\":{\"Verb\":\"foo\",\"Key\":\"a\"}}]",
-        "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"aGk=\",\"Flags\":3}},{\"KV\":{\"Verb\":\"get\",\"Key\":\"t1\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":0}},{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"t\"}}]",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"aGk=\",\"Flags\":3}},{\"KV\":{\"Verb\":\"get\",\"Key\":\"t1\"}},"
+            + "{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":0}},{\"KV\":{\"Verb\":\"get-tree\",\"Key\":\"t\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"t1\",\"Value\":\"*\"}}]",
-        "PUT /v1/txn [{\"KV\":{\"Verb\":\"get\",\"Key\":\"none\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":1}},{\"KV\":{\"Verb\":\"delete-cas\",\"Key\":\"t2\",\"Index\":1}},"
-            + "{\"KV\":{\"Verb\":\"check-index\",\"Key\":\"t2\",\"Index\":1}},{\"KV\":{\"Verb\":\"check-index\",\"Key\":\"none\",\"Index\":1}},{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"t2\",\"Session\":\"x\"}},"
-            + "{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"none\",\"Session\":\"x\"}},{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"t2\"}},{\"KV\":{\"Verb\":\"lock\",\"Key\":\"t2\"}},"
-            + $"{{\"KV\":{{\"Verb\":\"lock\",\"Key\":\"t2\",\"Session\":\"{Strange}\"}}}},{{\"KV\":{{\"Verb\":\"unlock\",\"Key\":\"t2\",\"Session\":\"{Strange}\"}}}},{{\"KV\":{{\"Verb\":\"unlock\",\"Key\":\"t2\"}}}}]",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"get\",\"Key\":\"none\"}},{\"KV\":{\"Verb\":\"cas\",\"Key\":\"t2\",\"Value\":\"aGk=\",\"Index\":1}},"
+            + "{\"KV\":{\"Verb\":\"delete-cas\",\"Key\":\"t2\",\"Index\":1}},"
+            + "{\"KV\":{\"Verb\":\"check-index\",\"Key\":\"t2\",\"Index\":1}},{\"KV\":{\"Verb\":\"check-index\",\"Key\":\"none\",\"Index\":1}},"
+            + "{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"t2\",\"Session\":\"x\"}},"
+            + "{\"KV\":{\"Verb\":\"check-session\",\"Key\":\"none\",\"Session\":\"x\"}},{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"t2\"}},"
+            + "{\"KV\":{\"Verb\":\"lock\",\"Key\":\"t2\"}},"
+            + $"{{\"KV\":{{\"Verb\":\"lock\",\"Key\":\"t2\",\"Session\":\"{Strange}\"}}}},"
+            + $"{{\"KV\":{{\"Verb\":\"unlock\",\"Key\":\"t2\",\"Session\":\"{Strange}\"}}}},{{\"KV\":{{\"Verb\":\"unlock\",\"Key\":\"t2\"}}}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"none\"}}]",
-        "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete\",\"Key\":\"t2\"}},{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"t\"}},{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"t1\"}}]",
+        "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete\",\"Key\":\"t2\"}},{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"t\"}},"
+            + "{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"t1\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"\",\"Value\":\"aGk=\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"\"}}]", "GET /v1/kv/?keys",
         $"PUT /v1/txn [{string.Join(',', Enumerable.Repeat("{\"KV\":{\"Verb\":\"set\",\"Key\":\"z\",\"Value\":\"MQ==\"}}", 65))}]",
@@ -74,7 +80,8 @@ public sealed class ConsulComparisonTests
         "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/service/register {\"Name\":\"web\"}",
         "GET /v1/agent/services", "GET /v1/agent/service/none",
         "PUT /v1/agent/service/register "
-        + "{\"ID\":\"api-1\",\"Name\":\"api\",\"Tags\":[\"v1\",\"Primary\"],\"Address\":\"10.0.0.5\",\"Port\":8080,\"Meta\":{\"secure\":\"true\"},\"Weights\":{\"Passing\":5,\"Warning\":2},"
+            + "{\"ID\":\"api-1\",\"Name\":\"api\",\"Tags\":[\"v1\",\"Primary\"],\"Address\":\"10.0.0.5\",\"Port\":8080,"
+            + "\"Meta\":{\"secure\":\"true\"},\"Weights\":{\"Passing\":5,\"Warning\":2},"
             + "\"Check\":{\"TTL\":\"30s\",\"DeregisterCriticalServiceAfter\":\"90m\",\"Notes\":\"beats\"}}",
         "GET /v1/agent/services", "GET /v1/agent/checks", "PUT /v1/agent/check/pass/service:api-1?note=fine", "GET /v1/agent/checks",
         "PUT /v1/agent/check/pass/none", "PUT /v1/agent/check/warn/service:api-1",
@@ -170,8 +177,10 @@ public sealed class ConsulComparisonTests
         yield return "GET /v1/kv/?recurse";
 
         string Operation() =>
-            $"{{\"KV\":{{\"Verb\":\"{Pick("set", "set", "set", "cas", "lock", "unlock", "get", "get-tree", "check-session", "check-not-exists", "delete", "delete-cas", "delete-tree")}\","
-            + $"\"Key\":\"{Pick("a", "b", "c")}\",\"Value\":\"{Pick("MQ==", "Mg==")}\",\"Flags\":{random.Next(2)},\"Index\":{Pick("0", "#a")},\"Session\":\"{Pick("$1", "$2")}\"}}}}";
+            "{\"KV\":{\"Verb\":\""
+            + Pick("set", "set", "set", "cas", "lock", "unlock", "get", "get-tree", "check-session", "check-not-exists", "delete", "delete-cas", "delete-tree")
+            + $"\",\"Key\":\"{Pick("a", "b", "c")}\",\"Value\":\"{Pick("MQ==", "Mg==")}\",\"Flags\":{random.Next(2)},"
+            + $"\"Index\":{Pick("0", "#a")},\"Session\":\"{Pick("$1", "$2")}\"}}}}";
 
         string Pick(params string[] from) => from[random.Next(from.Length)];
     }

@@ -160,7 +160,8 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
     public async Task Traefik_routes_to_registered_services()
     {
         await RegisterAsync($$$"""
-            {"Name": "web", "Address": "127.0.0.1", "Port": {{{_server.Port}}}, "Tags": ["traefik.enable=true", "traefik.http.routers.web.rule=Path(`/version`)"],
+            {"Name": "web", "Address": "127.0.0.1", "Port": {{{_server.Port}}},
+             "Tags": ["traefik.enable=true", "traefik.http.routers.web.rule=Path(`/version`)"],
              "Check": {"HTTP": "http://127.0.0.1:{{{_server.Port}}}/health", "Interval": "1s"}}
             """);
         var (port, config) = (FreePorts.Next(), Path.Combine(_server.Scratch, "traefik.yml"));

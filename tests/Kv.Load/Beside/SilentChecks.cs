@@ -27,7 +27,8 @@ internal sealed class SilentChecks : SideWork
     /// <inheritdoc/>
     public override Task BeginAsync(Target server) => ForEachAsync(i => HttpConnection.Request(
         "PUT", "/v1/agent/service/register",
-        $$"""{"ID": "silent-{{i}}", "Name": "silent-{{i % 100}}", "Check": {"HTTP": "http://{{_silent.LocalEndpoint}}/", "Interval": "10s", "Timeout": "2s"} }"""));
+        $$"""{"ID": "silent-{{i}}", "Name": "silent-{{i % 100}}", "Check": """
+            + $$"""{"HTTP": "http://{{_silent.LocalEndpoint}}/", "Interval": "10s", "Timeout": "2s"} }"""));
 
     /// <inheritdoc/>
     public override Task EndAsync() => ForEachAsync(static i => HttpConnection.Request("PUT", $"/v1/agent/service/deregister/silent-{i}"));

@@ -16,7 +16,8 @@ public abstract record KvRequest
 
         /// <inheritdoc/>
         public override string ToString() =>
-            $"get {KeySpan.Text(Key, End)}{(Limit == 0 ? "" : $" limit {Limit}")}{(Revision == 0 ? "" : $" at revision {Revision}")}{(Serializable ? " serializable" : "")}";
+            $"get {KeySpan.Text(Key, End)}{(Limit == 0 ? "" : $" limit {Limit}")}"
+            + $"{(Revision == 0 ? "" : $" at revision {Revision}")}{(Serializable ? " serializable" : "")}";
     }
 
     /// <summary>Puts a key.</summary>

@@ -272,7 +272,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
         string Condition(string type, bool isTrue) => $$"""{ "type": "{{type}}", "status": "{{isTrue}}" }""";
         return _kube.SendAsync(HttpMethod.Patch, $"{path}/status", JsonNode.Parse($$"""
             { "status": { "phase": "Running", "podIP": "{{pod.Address}}", "podIPs": [{ "ip": "{{pod.Address}}" }],
-              "conditions": [{{Condition("PodScheduled", true)}}, {{Condition("Initialized", true)}}, {{Condition("ContainersReady", pod.IsReady)}}, {{Condition("Ready", pod.IsReady)}}] } }
+              "conditions": [{{Condition("PodScheduled", true)}}, {{Condition("Initialized", true)}},
+                {{Condition("ContainersReady", pod.IsReady)}}, {{Condition("Ready", pod.IsReady)}}] } }
             """), MergePatch);
     }
 

@@ -20,7 +20,8 @@ public static class ThrowawayMachine
         mkdir /mnt/root/judge
         mount --bind "$1" /mnt/root/judge
         printf '%s\n' '[Unit]' 'DefaultDependencies=no' '[Service]' 'Type=oneshot' 'Environment=HOME=/root DEBIAN_FRONTEND=noninteractive ETCDCTL_API=3' \
-          "ExecStart=/bin/bash -c 'cd /judge && bash -e script > output 2> error; echo \$\$? > code; systemctl exit 0 --force --force'" > /mnt/root/etc/systemd/system/judge.service
+          "ExecStart=/bin/bash -c 'cd /judge && bash -e script > output 2> error; echo \$\$? > code; systemctl exit 0 --force --force'" \
+          > /mnt/root/etc/systemd/system/judge.service
         # Nothing of this machine's own starts here, and there is no network to wait for.
         for unit in network-online.target; do printf '[Unit]\nDefaultDependencies=no\n' > /mnt/root/etc/systemd/system/$unit; done
         export container=test

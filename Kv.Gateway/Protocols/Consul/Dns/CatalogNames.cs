@@ -99,7 +99,8 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
     /// <summary>Formats a metadata pair as in RFC 1464. If the name starts with <c>rfc1035-</c>, only the value is written.</summary>
     private static string TextOf(string name, string value) =>
         name.StartsWith("rfc1035-", StringComparison.OrdinalIgnoreCase) ? value
-            : $"{name.Replace("`", "``", StringComparison.Ordinal).Replace("=", "`=", StringComparison.Ordinal)}={value.Replace("`", "``", StringComparison.Ordinal)}";
+            : $"{name.Replace("`", "``", StringComparison.Ordinal).Replace("=", "`=", StringComparison.Ordinal)}="
+                + $"{value.Replace("`", "``", StringComparison.Ordinal)}";
 
     private sealed class Known(long revision)
     {

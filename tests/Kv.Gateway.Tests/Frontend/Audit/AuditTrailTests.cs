@@ -63,7 +63,8 @@ public sealed class AuditTrailTests : IDisposable
         Assert.Equal(
             [
                 """{"user":"alice","action":"put","key":"a/\"1\"","revision":3}""",
-                """{"user":"alice","action":"txn","changes":[{"action":"put","key":"a/2"},{"action":"delete-range","key":"a/3","range-end":"a/9"}],"revision":4}""",
+                """{"user":"alice","action":"txn","changes":[{"action":"put","key":"a/2"},"""
+                    + """{"action":"delete-range","key":"a/3","range-end":"a/9"}],"revision":4}""",
                 """{"user":"alice","action":"put","key":"b","error":"etcdserver: permission denied"}""",
             ],
             lines[^3..].Select(static line => WithoutTimeAndPlace(line)));

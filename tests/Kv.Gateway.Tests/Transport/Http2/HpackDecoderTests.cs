@@ -28,7 +28,8 @@ public sealed class HpackDecoderTests
             ":status=302 cache-control=private date=Mon, 21 Oct 2013 20:13:21 GMT location=https://www.example.com",
             Read(
                 decoder,
-                "3fe1014803333032580770726976617465611d4d6f6e2c203231204f637420323031332032303a31333a323120474d546e1768747470733a2f2f7777772e6578616d706c652e636f6d"));
+                "3fe1014803333032580770726976617465611d4d6f6e2c203231204f637420323031332032303a31333a323120474d54"
+                    + "6e1768747470733a2f2f7777772e6578616d706c652e636f6d"));
         Assert.Equal(
             ":status=307 cache-control=private date=Mon, 21 Oct 2013 20:13:21 GMT location=https://www.example.com",
             Read(decoder, "4803333037c1c0bf"));

@@ -582,7 +582,8 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
             Settings => isLast ? "settings ack" : "settings",
             Ping => ((byte)head.Flags & Ack) != 0 ? "ping ack" : "ping",
             GoAway => $"goaway {BinaryPrimitives.ReadInt32BigEndian(payload)} "
-                + $"{BinaryPrimitives.ReadInt32BigEndian(payload.AsSpan(4))}{(payload.Length > 8 ? " text " : "")}{Encoding.ASCII.GetString(payload, 8, payload.Length - 8)}",
+                + $"{BinaryPrimitives.ReadInt32BigEndian(payload.AsSpan(4))}"
+                + $"{(payload.Length > 8 ? " text " : "")}{Encoding.ASCII.GetString(payload, 8, payload.Length - 8)}",
             WindowUpdate => $"window {head.Stream} +{BinaryPrimitives.ReadInt32BigEndian(payload)}",
             _ => head.ToString(),
         };
