@@ -65,7 +65,7 @@ internal sealed class MembershipPolicy(ClusterNode self)
         }
 
         var isMember = members.Any(member => member.Address == self.Address);
-        return own is null || !isOwnEntry ? Out("the store has ended its lease")
+        return own is null || !isOwnEntry ? Out("its lease has expired or was revoked")
             : own.IsEvicted ? Out("other nodes cannot reach it")
             : isMember ? DecideAsMember(view, own, members, now, isCertain)
             : Join(view, own);
@@ -77,7 +77,7 @@ internal sealed class MembershipPolicy(ClusterNode self)
     {
         if (view.Unreadable is { } key)
         {
-            return new PolicyStep.Wait($"the key {key} is no node's: delete it");
+            return new PolicyStep.Wait($"the key {key} is not a valid node entry: delete it");
         }
 
         if (view.Nodes.FirstOrDefault(node => node.System != self.System) is { } named)
@@ -90,7 +90,7 @@ internal sealed class MembershipPolicy(ClusterNode self)
         if (view.Nodes.FirstOrDefault(node => LineOf(node.Akka) != LineOf(self.Akka)) is { } other)
         {
             return new PolicyStep.Wait(
-                $"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: only versions with the same first two numbers work together");
+                $"the node {other.Address} has Akka.NET {other.Akka}, and this one {self.Akka}: the major and minor versions must match");
         }
 
         if (earlier is not null)
@@ -102,7 +102,7 @@ internal sealed class MembershipPolicy(ClusterNode self)
         return view.Nodes.Count == 0 ? new PolicyStep.Enter(self with { IsIn = true }, null, null)
             : through is null ? new PolicyStep.Wait()
             : new PolicyStep.Enter(self, through, view.Nodes.FirstOrDefault(node => node.Akka != self.Akka) is { } older
-                ? $"the node {older.Address} has Akka.NET {older.Akka}, and this one {self.Akka}: they work together, but should not for long"
+                ? $"the node {older.Address} has Akka.NET {older.Akka}, and this one {self.Akka}: they are compatible, but update the older node soon"
                 : null);
     }
 

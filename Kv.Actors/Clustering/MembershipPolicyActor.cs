@@ -109,7 +109,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 break;
             case Status.Failure failed:
                 EndRequest();
-                _log.Debug("the store does not answer the Akka cluster's node: {0}", failed.Cause.GetBaseException().Message);
+                _log.Debug("an Akka cluster request to the store failed: {0}", failed.Cause.GetBaseException().Message);
                 break;
             case ClusterEvent.CurrentClusterState { Members.Count: 0 }:
                 RestartJoin();
@@ -118,7 +118,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 Leave(_doubt);                                  // it has already joined, and other nodes may depend on it
                 break;
             case ThisActorSystemQuarantinedEvent quarantined:
-                Leave($"{NameOf(quarantined.RemoteAddress)} takes no more messages from it");
+                Leave($"{NameOf(quarantined.RemoteAddress)} has quarantined it");
                 break;
             default:
                 Unhandled(message);
@@ -170,7 +170,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 Ask(WriteAsync(new ClusterWrite(update.Node, 0) { Unchanged = [update.Node] }));
                 break;
             case PolicyStep.Evict asked when _state == State.Idle:
-                _log.Warning("the Akka cluster's node {0} is asked to leave and come back, as others cannot reach it", asked.Node.Address);
+                _log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", asked.Node.Address);
                 Ask(WriteAsync(new ClusterWrite(asked.Node, 0) { Unchanged = asked.Seen.Nodes }));
                 break;
             case PolicyStep.Confirm when _state == State.Idle:
@@ -286,7 +286,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
             var address = AddressOf(member.Address);
             if (_quarantined.Add(member.Uid))
             {
-                _log.Info("the Akka cluster's node {0} has stopped, and is removed", member.Address);
+                _log.Info("Akka cluster node {0} has stopped and is removed", member.Address);
 
                 // Otherwise the failure detector would have to notice first.
                 ((IRemoteActorRefProvider)((ExtendedActorSystem)Context.System).Provider).Quarantine(address, member.Uid);

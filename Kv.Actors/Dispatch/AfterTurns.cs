@@ -1,21 +1,21 @@
 namespace Kv.Actors.Node;
 
 /// <summary>
-/// Work that the thread of the watch actors does when it has run the turns that are ready. The events of many streams of one connection so leave in one write.
+/// Work that the watch actors' thread does after it has run all ready turns. It lets the events of many streams on one connection go out in one write.
 /// </summary>
 public static class AfterTurns
 {
     [ThreadStatic]
     private static Queue<IThreadPoolWorkItem>? t_waiting;
 
-    /// <summary>Queues work on the calling thread; false if that is not such a thread.</summary>
+    /// <summary>Queues work on the calling thread. Returns false if the thread does not accept such work.</summary>
     public static bool TryQueue(IThreadPoolWorkItem work)
     {
         t_waiting?.Enqueue(work);
         return t_waiting is not null;
     }
 
-    /// <summary>Lets the calling thread take such work from now on. It has to call <see cref="Run"/>.</summary>
+    /// <summary>Makes the calling thread accept such work. The thread must call <see cref="Run"/>.</summary>
     internal static void Allow() => t_waiting = new Queue<IThreadPoolWorkItem>();
 
     /// <summary>Does the work that the calling thread has queued.</summary>

@@ -3,7 +3,7 @@ using Akka.Dispatch;
 namespace Kv.Actors.Dispatch;
 
 /// <summary>Runs the turns of user actors as <see cref="PacedTurns"/>, and all other work without throttling.</summary>
-/// <param name="threads">Do the work.</param>
+/// <param name="threads">The executor that runs the work.</param>
 internal sealed class PacedExecutor(ExecutorService threads) : ExecutorService(threads.Id)
 {
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ namespace Kv.Actors.Dispatch;
 
 /// <summary>Runs and measures the turns of one user actor. While the actor is busy, each turn needs the permission of the <see cref="ActorPacer"/>.</summary>
 /// <param name="mailbox">One run of the mailbox is one turn.</param>
-/// <param name="threads">Run the turns.</param>
+/// <param name="threads">The executor that runs the turns.</param>
 /// <param name="pacer">Throttles busy actors.</param>
 internal sealed class PacedTurns(Mailbox mailbox, ActorPath path, ExecutorService threads, ActorPacer pacer) : IRunnable
 {

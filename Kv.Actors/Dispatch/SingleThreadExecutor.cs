@@ -6,26 +6,26 @@ namespace Kv.Actors.Dispatch;
 
 /// <summary>Runs a dispatcher's actors on one dedicated thread, which sleeps while there is nothing to do.</summary>
 /// <remarks>
-/// Akka's fork-join-executor spins before it sleeps: with a lone client that took a third of a cluster's CPU time (<c>put-1</c>, three members).
+/// Akka's fork-join-executor spins before it sleeps. With a single client, that took a third of a cluster's CPU time (<c>put-1</c>, three members).
 /// </remarks>
 internal sealed class SingleThreadExecutor : ExecutorService
 {
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _work = new(initialState: false);
     private Queue<IRunnable> _waiting = new();
-    private readonly bool _givesWay;
+    private readonly bool _isLowPriority;
     private readonly bool _gathersWrites;
     private bool _isAsleep;
     private bool _isOver;
 
     /// <summary>Starts the thread.</summary>
-    /// <param name="id">The dispatcher's, and the thread's name.</param>
-    /// <param name="givesWay">Whether other threads come first when the processors are busy.</param>
-    /// <param name="gathersWrites">Whether it takes work for <see cref="AfterTurns"/>.</param>
-    public SingleThreadExecutor(string id, bool givesWay = false, bool gathersWrites = false)
+    /// <param name="id">The dispatcher's id, which is also the thread's name.</param>
+    /// <param name="isLowPriority">Whether the thread runs at low priority.</param>
+    /// <param name="gathersWrites">Whether the thread accepts work for <see cref="AfterTurns"/>.</param>
+    public SingleThreadExecutor(string id, bool isLowPriority = false, bool gathersWrites = false)
         : base(id)
     {
-        (_givesWay, _gathersWrites) = (givesWay, gathersWrites);
+        (_isLowPriority, _gathersWrites) = (isLowPriority, gathersWrites);
         new Thread(Run) { IsBackground = true, Name = id }.Start();
     }
 
@@ -55,7 +55,7 @@ internal sealed class SingleThreadExecutor : ExecutorService
         Wake(isAsleep);
     }
 
-    /// <summary>Wakes the thread. Called outside the lock, which the thread would have to wait for.</summary>
+    /// <summary>Wakes the thread. Called outside the lock, so that the thread does not have to wait for it.</summary>
     private void Wake(bool isAsleep)
     {
         if (isAsleep)
@@ -66,7 +66,7 @@ internal sealed class SingleThreadExecutor : ExecutorService
 
     private void Run()
     {
-        if (_givesWay)
+        if (_isLowPriority)
         {
             LowPriority.Enter();
         }
@@ -90,7 +90,7 @@ internal sealed class SingleThreadExecutor : ExecutorService
         _work.Dispose();
     }
 
-    /// <summary>Takes the whole queue, in order, in exchange for an empty one.</summary>
+    /// <summary>Swaps the queue for an empty one and returns the queued work in order.</summary>
     private bool TryTake(ref Queue<IRunnable> turns)
     {
         while (true)

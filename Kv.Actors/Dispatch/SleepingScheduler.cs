@@ -8,7 +8,7 @@ namespace Kv.Actors.Node;
 
 /// <summary>Akka's scheduler for the node's own actor system: one thread that sleeps until the next timer is due.</summary>
 /// <remarks>
-/// Akka's default turns a wheel a hundred times a second whether anything is due or not, which is most of what an idle member costs.
+/// Akka's default scheduler ticks a hundred times a second even if no timer is due, which would be most of an idle member's CPU time.
 /// Adding a timer takes O(log n). Cancelled timers are removed once they outnumber the others.
 /// </remarks>
 public sealed class SleepingScheduler : SchedulerBase, IDisposable
@@ -18,7 +18,7 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
 
     private readonly object _gate = new();                     // Monitor can wait, Lock cannot
     private readonly PriorityQueue<Scheduled, (TimeSpan Due, long Number)> _timers = new();
-    private long _number;                                      // timers of one moment run in the order in which they came
+    private long _number;                                      // timers with the same due time run in the order of scheduling
     private int _purgeAt = FewTimers;
     private bool _isStopped;
 
@@ -35,7 +35,7 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
     /// <inheritdoc/>
     protected override DateTimeOffset TimeNow => DateTimeOffset.Now;
 
-    /// <summary>Ends the thread; timers that have not run never do. Akka calls it when the actor system has ended.</summary>
+    /// <summary>Stops the thread and drops pending timers. Akka calls it when the actor system has terminated.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -130,7 +130,7 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
             {
                 lock (_gate)
                 {
-                    // After a pause of the process the times that were missed are not made up for.
+                    // Runs that were missed during a pause of the process are skipped.
                     Enqueue(timer with { Due = TimeSpan.FromTicks(Math.Max((timer.Due + timer.Interval).Ticks, HighResMonotonicClock.Ticks)) });
                 }
             }
@@ -163,10 +163,10 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
     }
 
     /// <summary>A timer.</summary>
-    /// <param name="Due">When it runs next, by <see cref="HighResMonotonicClock"/>.</param>
+    /// <param name="Due">The time of the next run, by <see cref="HighResMonotonicClock"/>.</param>
     /// <param name="Interval">Time between two runs; <see cref="Timeout.InfiniteTimeSpan"/> for one run only.</param>
-    /// <param name="Action">What it does.</param>
-    /// <param name="Cancelable">Ends it.</param>
+    /// <param name="Action">The action to run.</param>
+    /// <param name="Cancelable">Cancels the timer.</param>
     private sealed record Scheduled(TimeSpan Due, TimeSpan Interval, Action Action, ICancelable? Cancelable)
     {
         public bool IsCancelled => Cancelable is { IsCancellationRequested: true };

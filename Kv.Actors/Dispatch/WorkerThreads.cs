@@ -4,11 +4,11 @@ using Kv.Persistence.Threading;
 namespace Kv.Actors.Dispatch;
 
 /// <summary>
-/// Runs a dispatcher's actors on threads of their own, apart from the process's thread pool, and gives way to the store. There are as many as processors.
+/// Runs a dispatcher's actors on dedicated threads, one per processor, outside the process's thread pool. The threads yield to the store.
 /// </summary>
 /// <remarks>
-/// If work waits and none of them takes any for a tenth of a second, because actors block them, one more is started. A thread that
-/// has been idle for a while ends.
+/// If actors block all threads, so that queued work is not taken for a tenth of a second, one more thread is started. A thread that
+/// has been idle for a while exits.
 /// </remarks>
 internal sealed class WorkerThreads : ExecutorService
 {
@@ -25,8 +25,8 @@ internal sealed class WorkerThreads : ExecutorService
     private bool _hasTaken;
     private bool _isOver;
 
-    /// <summary>Starts no thread yet.</summary>
-    /// <param name="id">The dispatcher's, and the threads' name.</param>
+    /// <summary>Creates the executor. Threads are started on demand.</summary>
+    /// <param name="id">The dispatcher's id, which is also the name of the threads.</param>
     public WorkerThreads(string id)
         : base(id) => _check = new Timer(static threads => ((WorkerThreads)threads!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
 

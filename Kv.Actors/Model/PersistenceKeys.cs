@@ -1,22 +1,22 @@
 namespace Kv.Actors.Model;
 
-/// <summary>The places of Akka.Persistence's data in the store, and whose quota they count against.</summary>
+/// <summary>The keys of Akka.Persistence's data in the store, and the quota that each counts against.</summary>
 /// <remarks>
 /// <code>
-///  akka/events/PID/0000000000000017                an event                          events' quota
-///  akka/event-tags/TAG/SECTION/PID/0000000000000017   finds it by a tag                 events' quota
-///  akka/snapshots/PID/0000000000000017             a snapshot                        events' quota, and an eighth more
-///  akka/snapshot-parts/PID/0000000000000017/ID/N   a part of a large one             the same
-///  akka/persistence-ids/PID, akka/writers/PID      one each for a persistent actor   the store's
+///  akka/events/PID/0000000000000017                   an event                   event quota
+///  akka/event-tags/TAG/SECTION/PID/0000000000000017   its entry in a tag index   event quota
+///  akka/snapshots/PID/0000000000000017                a snapshot                 event quota plus an eighth
+///  akka/snapshot-parts/PID/0000000000000017/ID/N      part of a large snapshot   event quota plus an eighth
+///  akka/persistence-ids/PID, akka/writers/PID         one per persistent actor   store quota
 /// </code>
-/// The client has this file in its own assembly, too.
+/// This file is also compiled into the client's assembly.
 /// </remarks>
 internal static class PersistenceKeys
 {
     /// <summary>Events, by persistence id and sequence number.</summary>
     public const string Events = "akka/events/";
 
-    /// <summary>The index of tags.</summary>
+    /// <summary>The tag index.</summary>
     public const string Tags = "akka/event-tags/";
 
     /// <summary>Snapshots, or their descriptions.</summary>
@@ -31,7 +31,7 @@ internal static class PersistenceKeys
     /// <summary>A key for each persistence id, which every recovery changes.</summary>
     public const string Writers = "akka/writers/";
 
-    /// <summary>The key whose revision numbers the sections of the index of tags.</summary>
+    /// <summary>The key whose revision numbers the sections of the tag index.</summary>
     public const string Section = "akka/tag-section/";
 
     /// <summary>Returns the account that a key's bytes belong to.</summary>
@@ -45,12 +45,12 @@ internal static class PersistenceKeys
 /// <summary>The quota that a key's bytes count against.</summary>
 internal enum SpaceAccount
 {
-    /// <summary>The store's own, which raises an alarm.</summary>
+    /// <summary>The store's quota. Exceeding it raises an alarm.</summary>
     Store,
 
-    /// <summary>That of persisted events.</summary>
+    /// <summary>The quota of persisted events.</summary>
     Events,
 
-    /// <summary>That of persisted events, with room for snapshots when it is full: whoever has one can delete events.</summary>
+    /// <summary>The quota of persisted events plus a margin, so that an actor can still save a snapshot and then delete events.</summary>
     Snapshots,
 }

@@ -132,7 +132,7 @@ public static class ReferenceConfig
     private static readonly Config s_clusterDefaults = ConfigurationFactory.ParseString("""
         akka {
           actor {
-            # Not the process's thread pool, in which clients are served.
+            # Keeps these actors off the process's thread pool, which serves clients.
             default-dispatcher {
               executor = "Kv.Actors.Node.WorkerThreadsConfigurator, Kv.Actors"
               throughput = 30
@@ -165,7 +165,7 @@ public static class ReferenceConfig
           scheduler.implementation = "Kv.Actors.Node.SleepingScheduler, Kv.Actors"
           coordinated-shutdown {
             run-by-clr-shutdown-hook = off
-            # Where all nodes stop at once, one waits in vain for somebody to take its singletons over.
+            # If all nodes stop at once, no node is left to take over the singletons, so keep the wait short.
             phases.cluster-exiting.timeout = 3s
           }
           log-dead-letters = off
@@ -181,7 +181,7 @@ public static class ReferenceConfig
         akka {
           actor {
             serializers {
-              # The package's own "json" makes any type that bytes name: its place is taken, by name and by number, by one that makes extensions' messages only.
+              # Akka's "json" serializer creates any type that a message names. This one has the same name and id, and creates only extension messages.
               json = "Kv.Actors.Extensions.MessageSerializer, Kv.Actors"
             }
             serialization-bindings {
@@ -201,9 +201,9 @@ public static class ReferenceConfig
     private static Config RequiredForRemoting(KvSettings settings) => ConfigurationFactory.ParseString($$"""
         akka {
           actor {
-            # Of what Akka itself can say to an actor elsewhere members say nothing, and take nothing: neither PoisonPill, Kill,
-            # failures and questions for paths (misc), nor stop, restart and watch (system-msg), nor types by name (proto), nor
-            # actors to be made here (daemon-create).
+            # Members neither send nor accept Akka's built-in remote messages: PoisonPill, Kill, failures and path
+            # lookups (misc), stop, restart and watch (system-msg), types by name (proto), and
+            # remote deployment (daemon-create).
             serializers {
               akka-misc = "Kv.Actors.Remoting.DisabledSerializer, Kv.Actors"
               akka-system-msg = "Kv.Actors.Remoting.DisabledSerializer, Kv.Actors"
@@ -218,7 +218,7 @@ public static class ReferenceConfig
             }
           }
           remote {
-            # Whoever reaches the port is a stranger first. These are all that members select on each other, and what extensions do.
+            # Every connection is untrusted at first. Members and extensions select only these paths on other members.
             untrusted-mode = on
             trusted-selection-paths = [{{string.Join(", ", _selected.Concat(settings.ExtensionPaths).Select(Quote))}}]
           }
@@ -237,7 +237,7 @@ public static class ReferenceConfig
             run-coordinated-shutdown-when-down = off
             log-info = off
           }
-          # Whoever stops tells the cluster of systems, but does not wait for it: Raft has handed over already.
+          # A stopping member notifies the Akka cluster, but does not wait for it: Raft has already handed over leadership.
           coordinated-shutdown.phases {
             cluster-leave.timeout = 1s
             cluster-exiting.timeout = 1s

@@ -6,18 +6,18 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>Loads the keys of the newest checkpoint at a start, while its checksum is verified and the log is read.</summary>
+/// <summary>Loads the keys of the newest checkpoint at start-up, while its checksum is verified and the log is read.</summary>
 /// <remarks>
 /// <code>
 ///  log         read        ──────┐
-///  checkpoint  verify      ──────┼──► recovery takes the keys, if the checkpoint was found good and is the one that it begins with
+///  checkpoint  verify      ──────┼──► recovery takes the keys, if the checkpoint is valid and recovery starts from it
 ///              load keys   ──────┘
 /// </code>
-/// Of a million keys each of the last two takes a second. Nobody sees the keys before; those of a damaged file are dropped.
+/// With a million keys, verifying and loading take a second each. The keys are not visible until then, and are dropped if the file is damaged.
 /// </remarks>
 internal sealed class CheckpointPreload
 {
-    /// <summary>Size from which on a file is worth a thread.</summary>
+    /// <summary>The smallest file that is worth loading on a separate thread.</summary>
     internal const long MinBytes = 4 << 20;
 
     private const int PieceBytes = 256 << 10;
@@ -29,9 +29,9 @@ internal sealed class CheckpointPreload
     /// <summary>Begins to load the newest checkpoint.</summary>
     /// <param name="directory">The directory of checkpoints.</param>
     /// <param name="persistenceId">The persistence id of the state.</param>
-    /// <param name="values">Says whether the values stay in the file.</param>
+    /// <param name="values">Decides whether the values stay in the file.</param>
     /// <param name="executor">Runs the load.</param>
-    /// <returns>Null without a checkpoint, for a small one, and without a thread to do it on.</returns>
+    /// <returns>Null if there is no checkpoint, if it is small, or if no thread is available.</returns>
     public static CheckpointPreload? Begin(IDisk disk, string directory, string persistenceId, ValuePlacement values, BackgroundExecutor executor)
     {
         if (!executor.HasThreads || CheckpointFile.List(disk, directory, persistenceId) is not [{ IsCompressed: false } newest, ..]
@@ -44,10 +44,10 @@ internal sealed class CheckpointPreload
     }
 
     /// <summary>
-    /// Waits for the end of the load and returns the store with all keys, as <see cref="IncrementalSnapshotLoader.TakeStore"/> does. To be called once.
+    /// Waits for the load to finish and returns the store with all keys, as <see cref="IncrementalSnapshotLoader.TakeStore"/> does. Call it once.
     /// </summary>
-    /// <param name="checkpoint">The one that recovery begins with, verified.</param>
-    /// <returns>Null when another one was loaded, or nothing that can be used.</returns>
+    /// <param name="checkpoint">The verified checkpoint that recovery starts from.</param>
+    /// <returns>Null if another checkpoint was loaded, or the result is unusable.</returns>
     public MvccStore? TakeStore(OpenCheckpoint checkpoint)
     {
         ArgumentNullException.ThrowIfNull(checkpoint);
@@ -55,7 +55,7 @@ internal sealed class CheckpointPreload
         return checkpoint.Path == _path ? loaded?.GetAwaiter().GetResult()?.TakeStore(checkpoint.Reader) : null;
     }
 
-    /// <summary>Drops the keys if nobody has taken them: recovery began with something else.</summary>
+    /// <summary>Drops the keys if recovery has not taken them.</summary>
     public void Drop() => Interlocked.Exchange(ref _loaded, null);
 
     private static bool IsLarge(IDisk disk, string path)
@@ -67,7 +67,7 @@ internal sealed class CheckpointPreload
         }
         catch (IOException)
         {
-            return false;                                      // whoever verifies the file meets the same error, and reports it
+            return false;                                      // verification gets the same error, and reports it
         }
     }
 

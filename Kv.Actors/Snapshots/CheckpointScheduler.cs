@@ -5,7 +5,7 @@ namespace Kv.Actors.Snapshots;
 /// <summary>Whether a checkpoint is wanted, and whether one is being written.</summary>
 public enum CheckpointPhase
 {
-    /// <summary>Neither.</summary>
+    /// <summary>No checkpoint is due or being written.</summary>
     Idle,
 
     /// <summary>A checkpoint is due.</summary>
@@ -20,23 +20,23 @@ public enum CheckpointPhase
 
 /// <summary>Decides when a checkpoint is written: one at a time, when the log has grown enough or on request.</summary>
 /// <remarks><code>
-///         log has grown, or asked for          Begin                    End
+///         log has grown, or requested          Begin                    End
 ///   Idle ────────────────────────────► Due ──────────► Writing ─────────────────► Idle
-///                                       ▲                 │ asked for
+///                                       ▲                 │ requested
 ///                                       └────── End ── WritingAndDue
 /// </code>
-/// A request that comes while one is being written waits for the next, as the current one may lack the caller's latest writes.
-/// One that fails is tried again when the log has grown by the policy's minimum, then by twice as much, and so on up to what the
-/// policy asks for anyway: the disk may have been full for a moment only, and may as well stay so.
+/// A request that arrives while a checkpoint is being written waits for the next one, because the current one may lack the caller's latest writes.
+/// A failed checkpoint is retried when the log has grown by the policy's minimum, then by twice as much, and so on up to the policy's
+/// regular threshold. The disk may have been full only briefly, or may stay full.
 /// <para>
-/// The log between the two newest checkpoints is kept, and is as large as the state. So when the store rests after a load, one more checkpoint is
-/// written, which lets that log go. It needs a later entry, or it would only replace the newest.
+/// The log between the two newest checkpoints is kept, and is as large as the state. So when the store is idle after a load, one more checkpoint is
+/// written, which allows that log to be deleted. It needs a later entry, or it would only replace the newest checkpoint.
 /// </para>
 /// </remarks>
-/// <param name="policy">By how much the log has to grow.</param>
+/// <param name="policy">Defines how much the log must grow between checkpoints.</param>
 internal sealed class CheckpointScheduler(CheckpointPolicy policy)
 {
-    /// <summary>The store rests if its log has grown by less than this part of the policy's minimum within <see cref="Rest"/>.</summary>
+    /// <summary>The store is idle if its log has grown by less than this fraction of the policy's minimum within <see cref="Rest"/>.</summary>
     private const int RestingPart = 64;
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(15);
 
@@ -44,17 +44,17 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     private readonly List<TaskCompletionSource> _served = [];
     private long _entries;
     private long _bytes;
-    private long _keptBytes;                                   // of the log between the two newest checkpoints
-    private (TimeSpan Time, long Bytes) _watched;              // since the last look at whether the store rests
-    private int _failures;                                     // since the last that was stored
+    private long _keptBytes;                                   // size of the log between the two newest checkpoints
+    private (TimeSpan Time, long Bytes) _watched;              // since the last check for idleness
+    private int _failures;                                     // since the last successful checkpoint
 
     /// <summary>The current phase.</summary>
     public CheckpointPhase Phase { get; private set; }
 
     /// <summary>Records applied entries, which may make a checkpoint due.</summary>
-    /// <param name="entries">How many.</param>
+    /// <param name="entries">The number of entries.</param>
     /// <param name="bytes">Their size in the log.</param>
-    /// <param name="stateBytes">Size of the state as of the last one.</param>
+    /// <param name="stateBytes">The size of the state after the last entry.</param>
     public void Applied(long entries, long bytes, long stateBytes)
     {
         (_entries, _bytes, _watched.Bytes) = (_entries + entries, _bytes + bytes, _watched.Bytes + bytes);
@@ -81,8 +81,8 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         _watched = default;
     }
 
-    /// <summary>Requests a checkpoint, whatever the policy says.</summary>
-    /// <param name="done">Completed once it is on disk, failed with an <see cref="IOException"/> when it cannot be written; null where nobody waits.</param>
+    /// <summary>Requests a checkpoint, regardless of the policy.</summary>
+    /// <param name="done">Completes once the checkpoint is on disk, or fails with an <see cref="IOException"/>; null if the caller does not wait.</param>
     public void Ask(TaskCompletionSource? done = null)
     {
         if (done is not null)
@@ -93,8 +93,8 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         Phase = Phase is CheckpointPhase.Idle or CheckpointPhase.Due ? CheckpointPhase.Due : CheckpointPhase.WritingAndDue;
     }
 
-    /// <summary>Begins the checkpoint that is due, of the newest state.</summary>
-    /// <exception cref="InvalidOperationException">None is due.</exception>
+    /// <summary>Begins the due checkpoint, with the newest state.</summary>
+    /// <exception cref="InvalidOperationException">No checkpoint is due.</exception>
     public void Begin()
     {
         if (Phase != CheckpointPhase.Due)
@@ -128,7 +128,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         Phase = Phase == CheckpointPhase.WritingAndDue ? CheckpointPhase.Due : CheckpointPhase.Idle;
     }
 
-    /// <summary>Cancels all requests, as nothing will be written any more.</summary>
+    /// <summary>Cancels all requests, because no more checkpoints will be written.</summary>
     public void Stop()
     {
         foreach (var done in _served.Concat(_later))

@@ -2,25 +2,25 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>Tracks the checkpoint that a start begins with, and the events and snapshots that are obsolete.</summary>
+/// <summary>Tracks the checkpoint that recovery starts from, and the events and snapshots that are obsolete.</summary>
 /// <remarks>
-/// Two checkpoints are kept, and every event since the older of them: should the newer file be found damaged, the older one still serves.
+/// Two checkpoints are kept, with every event since the older one, which is the fallback if the newer file is damaged.
 /// <code>
-///  start   Begin(checkpoint)  Replayed(event) …  Require(last event)      a log with a hole is refused
-///  run     Saving(state)  →  Saved(number): what may go now
+///  start   Begin(checkpoint)  Replayed(event) …  Require(last event)      a log with a gap is refused
+///  run     Saving(state)  →  Saved(number): returns the obsolete data
 /// </code>
-/// Numbers are the journal's: those of Akka's events and snapshots, not Raft's indexes.
+/// The numbers are the journal's sequence numbers of Akka's events and snapshots, not Raft indexes.
 /// </remarks>
 internal sealed class CheckpointTracker
 {
-    private long _replayedTo;              // while recovering: the last event that was, or that a checkpoint holds
-    private long _newest;                  // the number of the newest checkpoint, and Raft's index of it
+    private long _replayedTo;              // during recovery: the last event that was replayed or is in the checkpoint
+    private long _newest;                  // the sequence number and the Raft index of the newest checkpoint
     private ulong _newestIndex;
 
-    /// <summary>The checkpoint that is being written, or was last.</summary>
+    /// <summary>The checkpoint that is being written, or was written last.</summary>
     public SnapshotMeta Meta { get; private set; } = SnapshotMeta.Empty;
 
-    /// <summary>Records the checkpoint that recovery begins with.</summary>
+    /// <summary>Records the checkpoint that recovery starts from.</summary>
     /// <param name="sequenceNr">The last event in it.</param>
     /// <param name="meta">The state in it.</param>
     public void Begin(long sequenceNr, SnapshotMeta meta)
@@ -31,22 +31,22 @@ internal sealed class CheckpointTracker
     }
 
     /// <summary>Records the next event of a recovery.</summary>
-    /// <exception cref="InvalidDataException">Those before it are gone.</exception>
+    /// <exception cref="InvalidDataException">Earlier events are missing.</exception>
     public void Replayed(long sequenceNr)
     {
         Require(sequenceNr - 1);
         _replayedTo = Math.Max(_replayedTo, sequenceNr);
     }
 
-    /// <summary>Refuses a log with a hole: a missing term or vote must not count as one that never was.</summary>
-    /// <exception cref="InvalidDataException">Events between what was recovered and <paramref name="sequenceNr"/> are gone.</exception>
+    /// <summary>Refuses a log with a gap, because a lost term or vote must not be treated as if it had never existed.</summary>
+    /// <exception cref="InvalidDataException">Events between the last recovered event and <paramref name="sequenceNr"/> are missing.</exception>
     public void Require(long sequenceNr)
     {
         if (sequenceNr > _replayedTo)
         {
             throw new InvalidDataException(
                 $"events {_replayedTo + 1} to {sequenceNr} of the log are gone, and no checkpoint that can be read holds them: this member has lost data; "
-                    + "remove it and add it anew");
+                    + "remove it and add it again");
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class CheckpointTracker
 
     /// <summary>Records that the checkpoint is durable and returns what it makes obsolete.</summary>
     /// <param name="sequenceNr">The last event in it.</param>
-    /// <returns>What no start needs from here on.</returns>
+    /// <returns>The data that recovery no longer needs.</returns>
     public Obsolete Saved(long sequenceNr)
     {
         if (sequenceNr == _newest)
@@ -70,6 +70,6 @@ internal sealed class CheckpointTracker
 
     /// <summary>The events and snapshots that the older of the two newest checkpoints has made obsolete.</summary>
     /// <param name="EventsUpTo">Events of the journal up to that number; 0 for none.</param>
-    /// <param name="SnapshotsUpTo">Snapshots that leaders sent, up to that index; 0 for none.</param>
+    /// <param name="SnapshotsUpTo">Snapshots received from leaders, up to that index; 0 for none.</param>
     public readonly record struct Obsolete(long EventsUpTo, ulong SnapshotsUpTo);
 }

@@ -4,8 +4,8 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Snapshots;
 
 /// <summary>The values in a checkpoint's file.</summary>
-/// <param name="file">Stays open for as long as a version refers to a value in it; the collector closes it.</param>
-/// <param name="failed">Told of each read that fails.</param>
+/// <param name="file">Stays open while any version refers to a value in it. The garbage collector closes it.</param>
+/// <param name="failed">Called for each failed read.</param>
 internal sealed class CheckpointValues(IDiskFile file, Action<Exception> failed) : ValueFile
 {
     /// <inheritdoc/>
@@ -18,7 +18,7 @@ internal sealed class CheckpointValues(IDiskFile file, Action<Exception> failed)
         {
             if (file.Read(target, offset) < target.Length || Crc32C.Compute(target) != checksum)
             {
-                throw new DamagedFileException(file.Path, offset, $"the value of {target.Length} bytes there is not the one that was written");
+                throw new DamagedFileException(file.Path, offset, $"the value of {target.Length} bytes at this offset differs from the written value");
             }
         }
         catch (IOException failure)

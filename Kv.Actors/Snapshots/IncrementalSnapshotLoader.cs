@@ -7,16 +7,16 @@ namespace Kv.Actors.Snapshots;
 
 /// <summary>Builds the key store from the chunks of a leader's snapshot as they arrive.</summary>
 /// <remarks>
-/// Keys are nearly all of a snapshot, and their records come in revision order, as a store takes them in. Which leaves belong to the bucket
-/// of keys is known only at the end, so a guess is made, and checked then:
+/// Keys make up nearly all of a snapshot, and their records arrive in revision order, the order in which a store loads them. Which leaves belong to the
+/// key bucket is known only at the end, so the loader guesses, and verifies the guess then:
 /// <code>
 ///  page       3        4        5        6        7        8
 ///  leaf of    auth     key      key      lease    meta     buckets
 ///  taken      –        ✓        ✓        –        –        –           by the form of its records
 ///  TakeStore           4        5                                     the bucket's own leaves: the same, so the guess was right
 /// </code>
-/// Until then nobody sees the store. A guess that was wrong, or bytes that are no pages, cost the time and nothing else: the file is loaded as
-/// any other. One caller at a time.
+/// The store is not visible until then. A wrong guess or an invalid page only costs time: the file is then loaded in the usual way.
+/// Not thread-safe.
 /// </remarks>
 internal sealed class IncrementalSnapshotLoader
 {
@@ -27,21 +27,21 @@ internal sealed class IncrementalSnapshotLoader
     private readonly IValueKeeper _values;
 
     /// <summary>Creates an empty loader.</summary>
-    /// <param name="file">The file that the chunks are written to, each before it is loaded, if the values stay there; null to copy them into memory.</param>
+    /// <param name="file">The file that each chunk is written to before it is loaded, if the values stay there; null to copy them into memory.</param>
     public IncrementalSnapshotLoader(ValuesInFile? file = null)
     {
         (_file, _values) = (file, file is null ? new ValueSegments() : file);
         _store.BeginRestore();
     }
 
-    /// <summary>Whether the loaded content is unusable, as the chunks were not what they were taken for.</summary>
+    /// <summary>Whether the loaded content is unusable, because the chunks did not have the expected form.</summary>
     public bool IsInvalid { get; private set; }
 
     /// <summary>
     /// Loads the next chunk of the body, in the format of <see cref="Kv.Persistence.Checkpoint.SnapshotFile"/>. O(bytes), O(log n)
     /// for each record.
     /// </summary>
-    /// <param name="chunk">Not kept.</param>
+    /// <param name="chunk">The next bytes. They are not retained.</param>
     public void Append(ReadOnlySpan<byte> chunk)
     {
         if (IsInvalid)
@@ -59,9 +59,9 @@ internal sealed class IncrementalSnapshotLoader
         }
     }
 
-    /// <summary>Returns the store with all keys, still restoring: the caller calls <see cref="MvccStore.EndRestore"/>. To be called once, at the end.</summary>
+    /// <summary>Returns the store with all keys, still restoring: the caller calls <see cref="MvccStore.EndRestore"/>. Call it once, at the end.</summary>
     /// <param name="whole">The received file, complete and verified. Its branch pages are read.</param>
-    /// <returns>Null when the guess was wrong.</returns>
+    /// <returns>Null if the guess was wrong.</returns>
     public MvccStore? TakeStore(BoltReader whole)
     {
         ArgumentNullException.ThrowIfNull(whole);
@@ -81,7 +81,7 @@ internal sealed class IncrementalSnapshotLoader
             _file?.MessageOffset = leaf.OffsetOf(value);
             if (!isRecord || !EtcdSchema.TryReadRecord(key, value, _values, out var version))
             {
-                throw new InvalidDataException($"page {leaf.Id} has a record that is no key's");
+                throw new InvalidDataException($"page {leaf.Id} has a record that is not a key record");
             }
 
             _store.Restore(version);

@@ -3,18 +3,18 @@ using Kv.Persistence.Io;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>The room that copies of the state leave to the log, whose disk they are written to.</summary>
+/// <summary>The disk space that is reserved for the log when copies of the state are written to the same disk.</summary>
 internal static class LogReserve
 {
-    /// <summary>Bytes of the disk that are left to the log; a tenth of a small disk.</summary>
+    /// <summary>The number of bytes reserved for the log. On a small disk, a tenth of the disk is reserved.</summary>
     private const long Bytes = 256 << 20;
 
-    /// <summary>Fails unless a disk has room for another copy.</summary>
+    /// <summary>Throws unless the disk has room for another copy.</summary>
     /// <param name="directory">The copy's directory.</param>
     /// <param name="copyBytes">Size of the copy.</param>
-    /// <param name="missingBytes">Bytes that copies under way have yet to write.</param>
-    /// <param name="isForMember">Whether the copy is for a member, which cannot go on without it: half of what is free is enough for the log then.</param>
-    /// <exception cref="IOException">It has not.</exception>
+    /// <param name="missingBytes">The bytes that copies in progress have yet to write.</param>
+    /// <param name="isForMember">Whether a member needs the copy to continue. Half of the free space is then enough for the log.</param>
+    /// <exception cref="IOException">The disk has too little free space.</exception>
     public static void Check(IDisk disk, string directory, long copyBytes, long missingBytes = 0, bool isForMember = false)
     {
         var space = disk.Space(directory);
@@ -25,7 +25,7 @@ internal static class LogReserve
         {
             throw new IOException(string.Create(
                 CultureInfo.InvariantCulture,
-                $"no room for a snapshot of {copyBytes} bytes: the disk of {directory} has {free} free, of which {reserved} are left to the log"));
+                $"no room for a snapshot of {copyBytes} bytes: the disk of {directory} has {free} free, of which {reserved} are reserved for the log"));
         }
     }
 }

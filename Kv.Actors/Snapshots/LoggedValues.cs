@@ -6,26 +6,26 @@ using Kv.Persistence.Wal;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>Finds values in the write-ahead log, so that those that no checkpoint has yet need not stay in memory.</summary>
+/// <summary>Finds values in the write-ahead log, so that values that are not in a checkpoint yet need not stay in memory.</summary>
 /// <remarks>
 /// <code>
 ///  log       │ put a=1 │ put b=2 │ txn that failed │ put c=4 │     entries in the order in which they are applied
-///  changes       a=1       b=2                         c=4         looked for in that order, each behind the one before
+///  changes       a=1       b=2                         c=4         looked up in that order, each after the previous one
 /// </code>
-/// Only the bytes count: wherever a request in the log has those of a key and its value, the value can be read. Clients choose
-/// values, so they are compared with whole fields and never searched for. The place of a change in the log is known roughly, by marks set while changes
-/// are applied. Moving is for one thread at a time, marking for another.
+/// Only the bytes matter: a value can be read from any request in the log that contains the same key and value. Clients choose the
+/// values, so they are compared with whole fields and never searched for as substrings. Marks that are set while changes are applied give the
+/// approximate position of a change in the log. One thread may move values while another sets marks.
 /// </remarks>
 /// <param name="directory">Directory of the log.</param>
-/// <param name="log">The log, of a journal.</param>
-/// <param name="persistenceId">Of Raft's events in the journal.</param>
+/// <param name="log">The journal's log.</param>
+/// <param name="persistenceId">The persistence id of Raft's events in the journal.</param>
 internal sealed class LoggedValues(string directory, WalWriter log, string persistenceId)
 {
     private const int MaxSkipped = 8, MaxMarks = 1000;
     private readonly Lock _gate = new();
     private readonly List<(long Revision, WalPosition End)> _marks = [];
 
-    /// <summary>Records that the changes up to a revision are applied: those that follow are in the log behind the mark before this one.</summary>
+    /// <summary>Records that the changes up to a revision are applied. Later changes are in the log after the previous mark.</summary>
     public void Mark(long revision)
     {
         lock (_gate)
@@ -39,11 +39,11 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
         }
     }
 
-    /// <summary>Refers to the log for the values of changes that it has. O(bytes of the log from there on).</summary>
-    /// <param name="changes">With values in memory, in revision order.</param>
+    /// <summary>Replaces the values of changes with references into the log. O(bytes of the log from the first change on).</summary>
+    /// <param name="changes">Changes whose values are in memory, in revision order.</param>
     /// <param name="open">Opens a segment of the log.</param>
-    /// <returns>Those that were not found, among them values that a put took over from an older version.</returns>
-    /// <exception cref="IOException">The disk fails, or has other bytes than were written.</exception>
+    /// <returns>The changes that were not found, including puts that kept the value of an older version.</returns>
+    /// <exception cref="IOException">The disk fails, or returns other bytes than were written.</exception>
     public List<KeyVersion> Move(IReadOnlyList<KeyVersion> changes, Func<string, ValueFile> open)
     {
         var (next, missing, sequence, file) = (0, new List<KeyVersion>(), 0L, (ValueFile?)null);
@@ -92,7 +92,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
         }
         catch (FileNotFoundException)
         {
-            // A checkpoint has made that segment superfluous and has these values: the next one moves them.
+            // A checkpoint has made that segment obsolete and contains these values. The next checkpoint moves them.
         }
 
         for (; next < changes.Count; next++)
@@ -131,8 +131,8 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
         }
     }
 
-    /// <summary>Finds the next change to a value. A few are skipped for it, as one that is nowhere must not hold up the others.</summary>
-    /// <returns>How many are skipped; -1 when none of the next has it.</returns>
+    /// <summary>Finds the next change with a given value. It skips a few changes, so that a change that is not in the log does not block the others.</summary>
+    /// <returns>The number of skipped changes; -1 if none of the next changes has the value.</returns>
     private static int Find(IReadOnlyList<KeyVersion> changes, int next, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         for (var skipped = 0; skipped <= MaxSkipped && next + skipped < changes.Count; skipped++)
@@ -147,12 +147,12 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
         return -1;
     }
 
-    /// <summary>Reads the log from a place before that of a change.</summary>
+    /// <summary>Reads the log from a position before a change.</summary>
     private WalReader Read(long revision)
     {
         lock (_gate)
         {
-            // Two marks back: when the last one was set, the log had more than was applied.
+            // Go back two marks: when the last mark was set, the log already had unapplied entries.
             var start = _marks.FindLastIndex(mark => mark.Revision < revision) - 1;
             if (start > 0)
             {

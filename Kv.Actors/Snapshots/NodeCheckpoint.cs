@@ -14,7 +14,7 @@ namespace Kv.Actors.Snapshots;
 /// </remarks>
 /// <param name="root">The state at <see cref="StoreRoot.AppliedIndex"/>.</param>
 /// <param name="raft">Hard state, membership, and the log after that index.</param>
-/// <param name="values">Moves values into the file when it is durable; null to leave them where they are.</param>
+/// <param name="values">Moves values into the file once it is durable; null to leave them in place.</param>
 internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ValuePlacement? values = null) : ICheckpointSource
 {
     private KeyVersion[] _records = [];
@@ -26,7 +26,7 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     /// <inheritdoc/>
     public void WriteTo(BoltWriter writer)
     {
-        _records = [.. root.Kv.Records()];                     // once: sorting those that a compaction has left takes a while
+        _records = [.. root.Kv.Records()];                     // only once, because sorting the records that survived a compaction is slow
         EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), _records);
         writer.BeginBucket(RaftBucket);
         writer.Add(StateKey, RaftWire.Encode(raft));
@@ -41,7 +41,7 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     }
 
     /// <summary>Reads Raft's state from a checkpoint.</summary>
-    /// <exception cref="InvalidDataException">The file has none: it is a snapshot of etcd, not a checkpoint of this service.</exception>
+    /// <exception cref="InvalidDataException">The file has no Raft state: it is an etcd snapshot, not a checkpoint of this service.</exception>
     public static RaftEvent.Checkpoint ReadRaft(OpenCheckpoint checkpoint)
     {
         ArgumentNullException.ThrowIfNull(checkpoint);

@@ -8,7 +8,7 @@ using Kv.Persistence.Io;
 namespace Kv.Actors.Snapshots;
 
 /// <summary>The directory of snapshots received from a leader, each kept until a checkpoint of this member replaces it.</summary>
-/// <param name="directory">A directory of it.</param>
+/// <param name="directory">The directory of the snapshots.</param>
 internal sealed class ReceivedSnapshots(IDisk disk, string directory)
 {
     private string? _verified;
@@ -29,7 +29,7 @@ internal sealed class ReceivedSnapshots(IDisk disk, string directory)
     public void MarkVerified(SnapshotMeta meta) => Volatile.Write(ref _verified, PathOf(meta));
 
     /// <summary>Opens a received snapshot.</summary>
-    /// <exception cref="DamagedFileException">It is not what was received.</exception>
+    /// <exception cref="DamagedFileException">The file differs from the received data.</exception>
     public BoltReader Open(SnapshotMeta meta)
     {
         var path = PathOf(meta);
@@ -37,20 +37,20 @@ internal sealed class ReceivedSnapshots(IDisk disk, string directory)
     }
 
     /// <summary>Reads the members that a received snapshot lists.</summary>
-    /// <exception cref="LostStateException">It is gone.</exception>
+    /// <exception cref="LostStateException">The file is missing.</exception>
     public MemberSet MembersOf(SnapshotMeta meta)
     {
         if (!disk.FileExists(PathOf(meta)))
         {
             throw new LostStateException(
-                $"{PathOf(meta)}, a snapshot that a leader sent and the log goes on from, is not there", Path.GetFullPath($"{directory}/../.."));
+                $"{PathOf(meta)}, a leader's snapshot that the log continues from, is missing", Path.GetFullPath($"{directory}/../.."));
         }
 
         using var reader = Open(meta);
         return EtcdMetadataMapper.MembersIn(new BoltBucketSource(reader));
     }
 
-    /// <summary>Removes the snapshots that no start can need: all up to the older of the two checkpoints that are kept.</summary>
+    /// <summary>Removes the snapshots that recovery no longer needs: all up to the older of the two retained checkpoints.</summary>
     /// <returns>The number removed.</returns>
     public int RemoveUpTo(ulong index)
     {

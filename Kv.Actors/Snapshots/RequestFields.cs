@@ -10,7 +10,7 @@ internal static class RequestFields
 {
     private static readonly MessageDescriptor _copiedRecord = TakeoverRecord.Descriptor;
 
-    /// <summary>Adds each field of bytes that is not empty, those of messages in the request included. O(fields), whatever their size.</summary>
+    /// <summary>Adds every non-empty bytes field, including those of nested messages. O(fields), regardless of their size.</summary>
     /// <param name="request">An <see cref="InternalRaftRequest"/>.</param>
     /// <param name="into">Receives views of the request.</param>
     public static void Collect(ReadOnlyMemory<byte> request, List<ReadOnlyMemory<byte>> into)
@@ -21,7 +21,7 @@ internal static class RequestFields
         }
         catch (RaftWireException)
         {
-            // A client can send unknown fields that protobuf keeps and this reader does not take. What follows them is not listed.
+            // A client can send unknown fields that protobuf keeps and this reader cannot parse. Later fields are not listed.
         }
     }
 
@@ -35,7 +35,7 @@ internal static class RequestFields
             {
                 if (reader.WireType is not (0 or Fixed64 or Fixed32))
                 {
-                    return;                                    // a group, which no field of etcd's is: it was sent as an unknown one
+                    return;                                    // a group: etcd has no such field, so it is an unknown field
                 }
 
                 reader.Skip();
@@ -52,7 +52,7 @@ internal static class RequestFields
             {
                 if (type == _copiedRecord && number == TakeoverRecord.ValueFieldNumber)
                 {
-                    Collect(bytes, KeyValue.Descriptor, into); // the record as it is in the database of the other cluster
+                    Collect(bytes, KeyValue.Descriptor, into); // the record as stored in the other cluster's database
                     continue;
                 }
 

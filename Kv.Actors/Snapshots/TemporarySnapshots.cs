@@ -6,16 +6,16 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>Creates the temporary files from which clients are sent a snapshot, and deletes them afterwards.</summary>
+/// <summary>Creates the temporary files from which snapshots are sent to clients, and deletes them afterwards.</summary>
 /// <remarks>
-/// A file has the buckets of a checkpoint (<see cref="EtcdSchema"/>) without that of this service. It is written beside the
-/// checkpoints, so that no other disk is needed, under names that count on, and goes when its stream is closed; one that a crash left
-/// has the ending of an interrupted checkpoint and goes with those at the next start.
-/// The log needs that disk as well, and a client may take as long as it likes to read: no file is written that would leave too little room.
+/// A file has the buckets of a checkpoint (<see cref="EtcdSchema"/>), except this service's own bucket. It is written next to the checkpoints, so that
+/// no other disk is needed, has a sequentially numbered name, and is deleted when its stream is closed. A file left by a crash has the
+/// extension of an interrupted checkpoint, so the next start deletes it.
+/// The log needs the same disk, and a client may read arbitrarily slowly, so a file is not written if it would leave too little space.
 /// </remarks>
 internal sealed class TemporarySnapshots(IDisk disk, string directory, BackgroundExecutor executor)
 {
-    /// <summary>Number of files that are written at a time; whoever asks for another one waits.</summary>
+    /// <summary>The number of files that are written at a time. Further callers wait.</summary>
     internal const int MaxWrites = 2;
 
     private readonly Lock _gate = new();
@@ -24,10 +24,10 @@ internal sealed class TemporarySnapshots(IDisk disk, string directory, Backgroun
     private int _writes;
     private long _number;
 
-    /// <summary>Writes a state, once it is this caller's turn, and opens the file; it is deleted when the stream is closed.</summary>
+    /// <summary>Waits for the caller's turn, writes a state and opens the file. The file is deleted when the stream is closed.</summary>
     /// <param name="root">Returns the state.</param>
-    /// <param name="cancel">Until the file is being written.</param>
-    /// <exception cref="IOException">The disk is failing or full, or would be nearly so.</exception>
+    /// <param name="cancel">Cancels the wait, but not the writing.</param>
+    /// <exception cref="IOException">The disk is failing or full, or would be nearly full.</exception>
     public async Task<Stream> CreateAsync(Func<StoreRoot> root, CancellationToken cancel)
     {
         await EnterAsync(cancel).ConfigureAwait(false);
@@ -66,7 +66,7 @@ internal sealed class TemporarySnapshots(IDisk disk, string directory, Backgroun
         {
             if (next.TrySetResult())
             {
-                return;                                        // it has the place; the others have given up
+                return;                                        // this waiter gets the slot; the others have cancelled
             }
         }
     }
@@ -110,7 +110,7 @@ internal sealed class TemporarySnapshots(IDisk disk, string directory, Backgroun
         }
     }
 
-    /// <summary>Creates a file if the disk has room for it beside what is still missing of the others.</summary>
+    /// <summary>Creates a file if the disk has room for it and for the unwritten parts of the other files.</summary>
     private TemporaryFile Open(long bytes)
     {
         lock (_gate)
@@ -128,7 +128,7 @@ internal sealed class TemporarySnapshots(IDisk disk, string directory, Backgroun
         private readonly IDiskFile _opened = file;
         private bool _closed;
 
-        /// <summary>Bytes that have yet to be written, about.</summary>
+        /// <summary>The approximate number of bytes that have yet to be written.</summary>
         public long MissingBytes => Math.Max(0, bytes - _opened.Length);
 
         protected override void Dispose(bool disposing)

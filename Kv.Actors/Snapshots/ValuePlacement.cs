@@ -17,39 +17,39 @@ namespace Kv.Actors.Snapshots;
 ///  they do not             [ f g h i ]                the newest stay; a b c d e are in the checkpoint
 ///  later                   [ j k l m ]                f g h i are in the log, until the next checkpoint has them
 /// </code>
-/// So what is in memory is bounded, whatever the size of the store. Versions are shared by all roots: every reader finds a value in its new
-/// place, and one who is just reading it keeps the old segment or file for that moment. A file whose name is gone is closed by the collector
-/// when no version refers to it.
+/// Memory use is therefore bounded, regardless of the size of the store. All roots share the versions, so every reader finds a value in its new
+/// place, and a read in progress keeps the old segment or file alive. The garbage collector closes a deleted file
+/// once no version refers to it.
 /// </remarks>
 /// <param name="disk">The disk with the checkpoints.</param>
-/// <param name="memoryBytes">Bytes of values that stay in memory: all of a small store, otherwise about as many.</param>
+/// <param name="memoryBytes">The approximate size of the values that stay in memory. A smaller store stays in memory entirely.</param>
 internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 {
     private const long WorthCollecting = 32 << 20, MaxBytesPerMark = 8 << 20;
     private readonly Lock _moving = new();                     // one thread moves values at a time
-    private readonly long _newest = memoryBytes * 3 / 8;       // values of a large store that always stay; as many again are written until older ones are moved
+    private readonly long _newest = memoryBytes * 3 / 8;       // bytes that always stay in memory; older values move after as many new bytes
     private long _unmarked;                                    // bytes applied since the last mark, and since values were last moved to the log
     private long _unmoved;
     private long _loggedTo;                                    // changes up to this revision are in a file, or were not found in the log
     private volatile bool _isMovingToLog;
 
-    /// <summary>The log; null to wait for the next checkpoint instead.</summary>
+    /// <summary>The log; null to keep values in memory until the next checkpoint.</summary>
     public LoggedValues? Log { get; set; }
 
-    /// <summary>Called on any thread with the failure of a read, after which the node must not go on.</summary>
+    /// <summary>Called on any thread when a read fails. The node must then stop.</summary>
     public Action<Exception>? ReadFailed { get; set; }
 
     /// <summary>Prepares to load a state whose values stay in its file.</summary>
-    /// <param name="path">A checkpoint or a received snapshot, verified. It may be removed while values are read from it.</param>
+    /// <param name="path">A verified checkpoint or received snapshot. It may be deleted while values are read from it.</param>
     /// <param name="bytes">Its size.</param>
-    /// <returns>Null when they all fit into memory.</returns>
+    /// <returns>Null if all values fit into memory.</returns>
     public ValuesInFile? Open(string path, long bytes) => bytes <= memoryBytes ? null : new ValuesInFile(OpenFile(path));
 
-    /// <summary>Counts what was applied, and has older values moved to the log when much has come since the last time. For the store's thread.</summary>
+    /// <summary>Counts applied bytes, and starts moving older values to the log once enough have accumulated. Call it on the store's thread.</summary>
     /// <param name="root">The state with these changes.</param>
     /// <param name="bytes">Their size.</param>
     /// <param name="isReplay">Whether they were in the log when the node started.</param>
-    /// <param name="executor">Moves them.</param>
+    /// <param name="executor">Moves the values.</param>
     public void Applied(MvccRoot root, long bytes, bool isReplay, BackgroundExecutor executor)
     {
         if (Log is not { } log)
@@ -76,7 +76,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             {
                 MoveToLog(root, log);
             }
-#pragma warning disable CA1031 // nobody waits for this: whatever went wrong ends the node
+#pragma warning disable CA1031 // no caller waits for this work, so any failure stops the node
             catch (Exception failure)
 #pragma warning restore CA1031
             {
@@ -87,11 +87,11 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         });
     }
 
-    /// <summary>Moves the values of a state that was just written as a checkpoint. O(records); safe beside the writer and readers.</summary>
+    /// <summary>Moves the values of a state that was just written as a checkpoint. O(records); may run concurrently with the writer and readers.</summary>
     /// <param name="root">The state.</param>
     /// <param name="records">All its records, in order.</param>
     /// <param name="path">The checkpoint.</param>
-    /// <exception cref="DamagedFileException">The file does not hold what was written to it. Versions that were moved already are good.</exception>
+    /// <exception cref="DamagedFileException">The file differs from the written data. Versions that were already moved stay valid.</exception>
     public void Place(MvccRoot root, IReadOnlyList<KeyVersion> records, string path)
     {
         lock (_moving)
@@ -111,7 +111,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
-    /// <summary>Moves all values but the newest that were written since the last time to where they are in the log. O(changes).</summary>
+    /// <summary>Replaces the values written since the last call, except the newest, with references into the log. O(changes).</summary>
     private void MoveToLog(MvccRoot root, LoggedValues log)
     {
         lock (_moving)
@@ -146,7 +146,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
                 }
             }
 
-            _loggedTo = changes[^1].ModRevision - 1;           // its transaction may go on behind the end
+            _loggedTo = changes[^1].ModRevision - 1;           // its transaction may continue after the last change
             Collect(bytes);
         }
     }
@@ -159,8 +159,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
-    /// <summary>Finds the segments that stay as they are: the newest that fit, of which at least half is in use.</summary>
-    /// <returns>These, the bytes of all values that are elsewhere, and the bytes of all values.</returns>
+    /// <summary>Finds the segments to keep unchanged: the newest segments that fit and are at least half full.</summary>
+    /// <returns>These segments, the size of the values outside them, and the size of all values.</returns>
     private (HashSet<object> Stay, long Elsewhere, long Total) Choose(IReadOnlyList<KeyVersion> records)
     {
         var used = new Dictionary<object, int>(ReferenceEqualityComparer.Instance);
@@ -201,7 +201,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
-    /// <summary>Finds each value in the file, where the records are in the same order, compares it, and refers to it there.</summary>
+    /// <summary>Finds each value in the file, whose records have the same order, verifies it, and replaces it with a reference.</summary>
     private void MoveToFile(IReadOnlyList<KeyVersion> records, HashSet<object> stay, string path)
     {
         using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
@@ -231,8 +231,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     }
 
     /// <summary>
-    /// Copies into memory what compaction has removed from the state and the history still shows to who keeps up with it: less than a
-    /// chunk of changes, which would keep the whole file of an older checkpoint.
+    /// Copies into memory the values that compaction has removed from the state but that up-to-date readers of the history can still see. They are
+    /// less than one chunk of changes, and would otherwise keep the whole file of an older checkpoint open.
     /// </summary>
     private static void FreeOlderFiles(MvccRoot root, string path)
     {

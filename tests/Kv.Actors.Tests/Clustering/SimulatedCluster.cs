@@ -323,7 +323,7 @@ internal sealed class SimulatedCluster
                     {
                         if (through.Removed.Contains(Self))
                         {
-                            Leave($"{through.Index} takes no more messages from it");
+                            Leave($"{through.Index} has quarantined it");
                             break;
                         }
 
@@ -376,7 +376,7 @@ internal sealed class SimulatedCluster
         /// <summary>Any admission from now on is ignored.</summary>
         private void RestartJoin(string reason)
         {
-            cluster.Note($"{index} begins anew: {reason}");
+            cluster.Note($"{index} restarts its join: {reason}");
             if (_lease is { } lease && ReachesStore)
             {
                 cluster.Revoke(lease.Id);

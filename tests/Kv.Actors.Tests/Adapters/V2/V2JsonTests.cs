@@ -6,7 +6,7 @@ namespace Kv.Actors.Tests.Adapters.V2;
 
 public sealed class V2JsonTests
 {
-    /// <summary>The first release wrote them by reflection.</summary>
+    /// <summary>The first release serialized these objects by reflection.</summary>
     [Fact]
     public void Nodes_and_events_are_stored_as_in_the_first_release()
     {

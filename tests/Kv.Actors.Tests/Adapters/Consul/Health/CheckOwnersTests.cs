@@ -4,10 +4,10 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Adapters.Consul.Health;
 
-/// <summary>Which member looks after a record.</summary>
+/// <summary>Tests which member owns a record.</summary>
 public sealed class CheckOwnersTests
 {
-    /// <summary>All members must agree, whatever order they know each other in.</summary>
+    /// <summary>All members must agree, regardless of the order of their member lists.</summary>
     [Fact]
     public void Each_member_has_its_share_and_a_dead_ones_share_moves_alone()
     {

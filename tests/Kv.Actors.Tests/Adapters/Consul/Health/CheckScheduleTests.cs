@@ -5,13 +5,13 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Adapters.Consul.Health;
 
-/// <summary>When checks are called, in virtual time.</summary>
+/// <summary>Tests when health checks run, in virtual time.</summary>
 public sealed class CheckScheduleTests
 {
     private static readonly CallResult _good = new(CheckDefinition.Passing, ""), _bad = new(CheckDefinition.Critical, ""),
         _late = new(CheckDefinition.Critical, "", IsLate: true);
 
-    /// <summary>Ten thousand checks that get no answer take half of the places; the others are called in time.</summary>
+    /// <summary>Ten thousand checks that get no answer take half of the slots. The other checks run on time.</summary>
     [Fact]
     public void Checks_without_an_answer_do_not_hold_up_the_others()
     {
