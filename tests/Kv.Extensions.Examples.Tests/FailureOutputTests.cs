@@ -29,7 +29,7 @@ public class FailureOutputTests : KvExtensionTest
                 await members.CommitAsync(new KvTxn().Put("config/a", "1"));
             },
             static state => true));
-        Assert.Contains("went on in another thread", failed.Message, StringComparison.Ordinal);
+        Assert.Contains("code ran on another thread", failed.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -104,7 +104,7 @@ compare.SetAction(async (parsed, _) =>
     var kinds = parsed.GetValue(security);
     if (chosen.FirstOrDefault(static workload => workload.OwnsProcess) is { } restarts && kinds.HasFlag(SecurityKinds.Users))
     {
-        await Console.Error.WriteLineAsync($"{restarts.Name} starts servers anew, which ends tokens: leave users out.");
+        await Console.Error.WriteLineAsync($"{restarts.Name} restarts the servers, which invalidates tokens: run it without users.");
         return 2;
     }
 
@@ -167,7 +167,7 @@ var events = new Command(
 events.SetAction((parsed, _) => new EventComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(entities))
     .RunAsync(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
-var waiting = new Option<int>("--waiting") { Description = "Blocking queries that wait for one key.", DefaultValueFactory = static _ => 10_000 };
+var waiting = new Option<int>("--waiting") { Description = "Number of blocking queries for one key.", DefaultValueFactory = static _ => 10_000 };
 var consul = new Command(
     "consul", "Measures Consul's API beside Consul: writes, and the time that a change takes to all who wait for it.") { rounds, seconds, dataRoot, waiting };
 consul.SetAction((parsed, _) =>

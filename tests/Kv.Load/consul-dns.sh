@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Compares the DNS of Consul's API with Consul's own: answers a second, and CPU time for each, for services of three instances.
+# Compares this service's Consul DNS with Consul's: answers per second and CPU time per answer, for services with three instances.
 # Usage: consul-dns.sh [SECONDS]       needs dnsperf, curl, consul (1.7.3 from conda-forge), and: dotnet build -c Release Kv.Gateway
-# KV_SERVER names another build than that. All runs on loopback, one server at a time.
+# KV_SERVER selects another build. Everything runs on loopback, one server at a time.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seconds=${1:-5}
@@ -13,7 +13,7 @@ for i in $(seq 100); do
   echo "service$((i % 10)).service.consul SRV"
 done > "$folder/queries"
 
-# cpu PID: its CPU time in clock ticks, of which a second has a hundred
+# cpu PID: prints its CPU time in clock ticks (100 per second)
 cpu() { awk '{ print $14 + $15 }' "/proc/$1/stat"; }
 
 # measure NAME PID

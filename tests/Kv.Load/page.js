@@ -1,4 +1,4 @@
-// Measures the page of a member that runs on this machine, without users: the first view in Chromium, a folder, two searches, and the memory that 20 visitors take.
+// Measures the web UI of a local member without auth: the first view in Chromium, a folder, two searches, and the memory that 20 browsers cost the member.
 // Usage: node page.js URL PID       needs chromium in the path, and playwright-core in NODE_PATH
 const { execFileSync } = require('node:child_process');
 const { readFileSync } = require('node:fs');
@@ -7,7 +7,7 @@ const { chromium } = require('playwright-core');
 
 const [url, pid] = process.argv.slice(2);
 const VISITORS = 20;
-const POLLS = [['overview', 5], ['figures', 10], ['usage', 15]];       // seconds, as the page has them
+const POLLS = [['overview', 5], ['figures', 10], ['usage', 15]];       // the UI's polling intervals in seconds
 
 const residentMiB = () => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024;
 
@@ -18,7 +18,7 @@ async function ask(question) {
   return { answer: await response.json(), ms: Math.round(performance.now() - began) };
 }
 
-/** Opens the page with an empty cache, and returns the time until the headline is there, and the bytes of the whole view. */
+/** Opens the page with an empty cache, and returns the time until the headline appears and the bytes of the whole view. */
 async function firstView(browser) {
   const context = await browser.newContext();
   const page = await context.newPage();

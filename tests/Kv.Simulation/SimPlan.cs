@@ -114,7 +114,7 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     public static SimPlan AllAtOnce { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Sizes | FaultKinds.Memory | FaultKinds.Copies };
 
     /// <summary>Three members that are set up one after the other.</summary>
-    public static SimPlan Founding { get; } = new(3, TimeSpan.FromSeconds(5), FaultKinds.Absences);
+    public static SimPlan StaggeredStart { get; } = new(3, TimeSpan.FromSeconds(5), FaultKinds.Absences);
 
     /// <summary>Three members whose disks lose data, and that come back one by one.</summary>
     public static SimPlan OneByOne { get; } = Accidents with { Faults = Accidents.Faults | FaultKinds.Absences };

@@ -213,7 +213,7 @@ internal sealed class SimRun
         var whole = _lost.Count == 0;            // otherwise watches and leases may refer to lost data
         if (!whole && !_world.HasToldOfLoss && _faults.CanLossBeKnown)
         {
-            throw new ViolationException("a majority lost acknowledged writes, and no member has said so in its log");
+            throw new ViolationException("a majority lost acknowledged writes, and no member has logged it");
         }
 
         var result = new RunHistory

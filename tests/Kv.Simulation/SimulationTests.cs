@@ -56,7 +56,8 @@ public class SimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public void New_members_serve_as_soon_as_a_majority_runs(int members) => Hold(SimPlan.Founding with { Members = members }, AtMost(TestLength.Of(2, 4)));
+    public void New_members_serve_as_soon_as_a_majority_runs(int members) =>
+        Hold(SimPlan.StaggeredStart with { Members = members }, AtMost(TestLength.Of(2, 4)));
 
     /// <summary>Disks lose data, and machines come back one by one. A majority must serve without those that stay down.</summary>
     [Fact]

@@ -3,7 +3,7 @@ namespace Kv.Chaos.Faults;
 /// <summary>The member that a fault affects, chosen when it begins.</summary>
 internal enum Target
 {
-    /// <summary>Whoever leads.</summary>
+    /// <summary>The current leader.</summary>
     Leader,
 
     /// <summary>A member that does not lead.</summary>

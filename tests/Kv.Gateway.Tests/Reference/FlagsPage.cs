@@ -43,7 +43,7 @@ internal static class FlagsPage
         return page.ToString();
     }
 
-    /// <summary>Splits a heading of <c>--help</c>, such as <c>Backups (docs/recovery.md)</c>, into a title and a link.</summary>
+    /// <summary>Splits a heading of <c>--help</c>, such as <c>Backups and repair (docs/operating/recovery.md)</c>, into a title and a link.</summary>
     private static (string Title, string Note) Heading(string group) =>
         group.Split(" (", 2) is [var title, var reference] ? (title, $"See {Prose(reference.TrimEnd(')'))}.") : (group, "");
 

@@ -1,4 +1,4 @@
-// What Node's etcd3 is used for, against the address in argv, with the CA, certificate and key that may follow: prints one line a step, fails on the first surprise.
+// Exercises Node's etcd3. Arguments: the address, optionally the CA, certificate and key. Prints one line per step and stops at the first failure.
 const assert = require('node:assert');
 const fs = require('node:fs');
 const { Etcd3 } = require(require.resolve('etcd3', { paths: [process.env.KV_INTEROP_NODE_MODULES] }));

@@ -1,4 +1,4 @@
-"""What Python's etcd3 is used for, against the address in argv, with the CA, certificate and key that may follow: prints one line a step, fails on the first surprise."""
+"""Exercises Python's etcd3. Arguments: the address, optionally the CA, certificate and key. Prints one line per step and stops at the first failure."""
 import sys
 import threading
 

@@ -1,4 +1,4 @@
-// What Node's consul is used for, against the port in argv: prints one line a step, fails on the first surprise.
+// Exercises Node's consul. Argument: the port. Prints one line per step and stops at the first failure.
 const assert = require("assert");
 const path = require("path");
 const Consul = require(path.join(process.env.KV_INTEROP_NODE_MODULES, "consul"));

@@ -1,4 +1,4 @@
-"""What Python's consul is used for, against the port in argv: prints one line a step, fails on the first surprise."""
+"""Exercises Python's consul. Argument: the port. Prints one line per step and stops at the first failure."""
 import sys
 import threading
 

@@ -1,4 +1,4 @@
-"""How a stop sounds to Python's gRPC: streams opened at the address in argv, whose process, in argv too, is then asked to end."""
+"""Shows how Python's gRPC sees a shutdown: opens streams, then stops the server. Arguments: its address and its process id."""
 import os
 import signal
 import sys
@@ -13,7 +13,7 @@ channel = grpc.insecure_channel(address)
 
 
 def only(request):
-    """One request on a stream that stays open."""
+    """Sends one request on a stream that stays open."""
     yield request
     threading.Event().wait()
 
@@ -37,4 +37,4 @@ try:
     raise AssertionError("the watch went on")
 except etcd3.exceptions.ConnectionFailedError:
     print("etcd3 knows that the connection failed", flush=True)
-os._exit(0)                                # the generators wait for ever
+os._exit(0)                                # the generators never finish

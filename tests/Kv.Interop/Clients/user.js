@@ -1,4 +1,4 @@
-// Node's etcd3 as the user alice, who has the keys that begin with own/, against the address in argv; and as root, who gives her another password.
+// Runs Node's etcd3 as the user alice, who may access the prefix own/, and as root, who changes her password. Argument: the address.
 const assert = require('node:assert');
 const { Etcd3 } = require(require.resolve('etcd3', { paths: [process.env.KV_INTEROP_NODE_MODULES] }));
 
@@ -23,7 +23,7 @@ async function main() {
   console.log('watch');
 
   const root = as('root');
-  await root.user('alice').setPassword('new');                 // its token does not count any more: the library logs in again, in vain
+  await root.user('alice').setPassword('new');                 // invalidates the token: the library logs in again and fails
   await assert.rejects(alice.get('own/a').string());
   const again = as('alice', 'new');
   assert.strictEqual(await again.get('own/a').string(), '2');

@@ -1,4 +1,4 @@
-"""Python's etcd3 as the user alice, who has the keys that begin with own/, against the address in argv."""
+"""Runs Python's etcd3 as the user alice, who may access the prefix own/. Argument: the address."""
 import sys
 import threading
 

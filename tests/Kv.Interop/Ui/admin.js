@@ -1,9 +1,9 @@
-// What an operator does to the cluster, each thing once.
+// Performs each administrative action once.
 const assert = require('node:assert');
 const { execFileSync, spawn } = require('node:child_process');
 const path = require('node:path');
 
-/** Presses a dialog's button again while the member refuses, as it may for some seconds after a start. */
+/** Presses a dialog's button again while the member refuses, which it may do for some seconds after a start. */
 async function insist(visitor, button, said) {
   await visitor.confirm(button);
   await visitor.until(said, async () => {
@@ -24,7 +24,7 @@ module.exports = {
   async 'the leader moves where one wants it'(visitor) {
     const { page, setting } = visitor;
     if (setting.members.length === 1) return;
-    for (let i = 0; i < 2; i++) {                          // the second time the member that serves the page does not lead, or did not the first time
+    for (let i = 0; i < 2; i++) {                          // in at least one of the two rounds, the member that serves the UI is not the leader
       await visitor.open('#/admin/members');
       const lead = page.getByRole('button', { name: /^Make leader: / }).first();
       const name = (await lead.getAttribute('aria-label')).split(': ')[1];

@@ -1,4 +1,4 @@
-// With a client certificate the visitor is its user, without a login. argv: the page's URL, then certificate and key of root and of alice.
+// A client certificate identifies the user without a login. Arguments: the UI's URL, then the certificate and key of root and of alice.
 const { Visitor, base64, run } = require('./visitor.js');
 
 const [url, ...files] = process.argv.slice(2);

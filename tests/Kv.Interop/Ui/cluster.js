@@ -1,7 +1,7 @@
 // The first view, on the members that the test started.
 const assert = require('node:assert');
 
-const MOST_BYTES = 60_000;                                 // of the first view, as they come over the network
+const MOST_BYTES = 60_000;                                 // transferred bytes of the first view
 
 module.exports = {
   async 'the first view says who leads, and is small'(visitor) {
@@ -13,7 +13,7 @@ module.exports = {
     await page.getByRole('heading', { level: 1, name: /^All is well\. \w+ (leads 3 members|runs alone)\.$/ }).waitFor();
     assert.strictEqual(await page.getByRole('table').first().getByRole('row').count(), 1 + setting.members.length);
     await visitor.see('Largest folders');
-    page.off('requestfinished', weigh);                    // or a question is still open when the browser closes
+    page.off('requestfinished', weigh);                    // otherwise a request is still pending when the browser closes
     const bytes = (await Promise.all(answers)).reduce((sum, one) => sum + one.responseBodySize + one.responseHeadersSize, 0);
     const ready = await page.evaluate(() => performance.getEntriesByType('resource').find(({ name }) => name.includes('overview')).responseEnd);
     console.log(`  ${bytes} bytes, and the figures are there after ${Math.round(ready)} ms`);

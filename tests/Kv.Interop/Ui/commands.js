@@ -1,4 +1,4 @@
-// The commands that the page shows, run by a shell as they stand there.
+// Runs the commands that the UI shows verbatim in a shell.
 const assert = require('node:assert');
 const { address } = require('./visitor.js');
 

@@ -1,4 +1,4 @@
-// Keys: found, read, changed, looked back at.
+// Finds, reads and changes keys, and views their history.
 const assert = require('node:assert');
 const { base64 } = require('./visitor.js');
 
@@ -24,7 +24,7 @@ module.exports = {
     await page.getByRole('heading', { level: 1 }).click();
     await page.keyboard.press('e');
     const text = visitor.field('Value of app/config');
-    assert.match(await text.inputValue(), /\n {2}"a": 1,\n/);          // JSON on one line is spread out to be edited, and saved as it was
+    assert.match(await text.inputValue(), /\n {2}"a": 1,\n/);          // single-line JSON is indented for editing, and saved on one line again
     await text.fill((await text.inputValue()).replace('1', '2'));
     await page.keyboard.press('Control+Enter');
     await visitor.see('1 line added, 1 removed', visitor.dialog);
@@ -80,14 +80,14 @@ module.exports = {
     await visitor.see('This was its value at revision');
     await visitor.see('before');
     await visitor.link('History').click();
-    await visitor.see('version 2', visitor.page.locator('.meta'));       // not of the time that was shown before
+    await visitor.see('version 2', visitor.page.locator('.meta'));       // the current version, not that of the time shown before
     await visitor.page.goBack();
     await visitor.link('Back to now').click();
     await visitor.see('after');
     await visitor.open('#/keys/app/time?at=never');
     await visitor.see('after');
     await visitor.field('Value as of').selectOption('an hour ago');
-    await visitor.see(/no record of the revision|did not exist/);        // the member is younger than that
+    await visitor.see(/no record of the revision|did not exist/);        // the member started after that time
   },
 
   async 'a lease is given to a key, prolonged, and ends it'(visitor) {

@@ -1,4 +1,4 @@
-// Members that stop, one after the other. It comes last: they are not started again.
+// Stops the members one after the other. This step runs last, because they are not restarted.
 const assert = require('node:assert');
 
 module.exports = {

@@ -1,4 +1,4 @@
-// Visits the page of the members that the JSON in argv names, and does everything there once. Prints one line a step; fails after the last, naming each that failed.
+// Runs all UI steps against the members listed in the JSON argument. Prints one line per step, and fails at the end with the names of the failed steps.
 const { Visitor, run } = require('./visitor.js');
 
 const setting = JSON.parse(process.argv[2]);

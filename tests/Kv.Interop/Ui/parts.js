@@ -1,8 +1,8 @@
-// The parts of the page that need no page, with many inputs. They run in the browser, from the files that the member serves.
+// Tests the UI's pure functions with many inputs. They run in the browser, from the files that the member serves.
 const assert = require('node:assert');
 const { execFileSync } = require('node:child_process');
 
-/** Runs a function in the page, with the module of that name, a seeded source of numbers, and values. */
+/** Runs a function in the page, and passes it the named module, a seeded random generator and the values. */
 const within = (visitor, name, test, ...values) => visitor.page.evaluate(`(async () => {
   const part = await import(new URL('${name}', document.baseURI).href);
   let seed = 20261224;

@@ -1,4 +1,4 @@
-// Users and roles: made on the page, then felt by those who log in.
+// Creates users and roles in the UI, then logs in as those users to check their permissions.
 const assert = require('node:assert');
 
 async function logIn(visitor, name, password = name) {

@@ -1,10 +1,10 @@
-// Strangers' bytes: all of them appear as text, and the page stays quick.
+// Untrusted keys and values are always shown as text, and the UI stays responsive.
 const assert = require('node:assert');
 const { address } = require('./visitor.js');
 
 const attack = '<img src=x onerror="window.hacked=1"><script>window.hacked=1</script>\'"&amp;{{1}}';
 
-// Key, value, what one sees of the value, and the format that the page chooses.
+// The key, the value, the visible text of the value, and the format that the UI chooses.
 const hostile = [
   [`odd/${attack}`, attack, attack, 'Text'],
   ['odd/\u202egnp.exe', 'a \u202e desrever', '\\u202e', 'Text'],

@@ -1,4 +1,4 @@
-// A visitor of the page in Chromium: he finds things by their roles, names and texts, as people and screen readers do.
+// A user of the web UI in Chromium. It finds elements by role, name and text, as people and screen readers do.
 const assert = require('node:assert');
 const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
@@ -17,10 +17,10 @@ class Visitor {
     page.setDefaultTimeout(PATIENCE);
     page.on('pageerror', (fault) => this.faults.push(fault.stack));
     page.on('console', (message) => {
-      // The browser reports each refusal of the member there; what breaks the page's rules is reported there too.
+      // The browser logs every request that the member refuses to the console, as well as violations of the page's security policy.
       if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) this.faults.push(message.text());
     });
-    page.on('dialog', (dialog) => dialog.accept());        // the browser's own question about unsaved text
+    page.on('dialog', (dialog) => dialog.accept());        // the browser's prompt about unsaved text
   }
 
   static async come(setting, options = {}) {
@@ -35,7 +35,7 @@ class Visitor {
     await this.page.goto(`${this.setting.url}/ui/${address}`);
   }
 
-  /** Loads the page anew, with nothing remembered but the login. */
+  /** Reloads the page and keeps only the login. */
   async reopen(address) {
     await this.open(address);
     await this.page.reload();
@@ -51,7 +51,7 @@ class Visitor {
 
   async see(text, scope = this.page) { await scope.getByText(text).first().waitFor(); }
 
-  /** Waits until a line at the foot of the page says so. */
+  /** Waits until a message at the bottom of the page has this text. */
   async hear(text) { await this.see(text, this.page.locator('#notice')); }
 
   /** Turns editing on if it is off, and presses the dialog's button. */
@@ -64,7 +64,7 @@ class Visitor {
     await this.button(name, this.dialog).click();
   }
 
-  /** Waits until something holds. */
+  /** Waits until a condition holds. */
   async until(what, holds) {
     const end = Date.now() + PATIENCE;
     for (;;) {
@@ -75,7 +75,7 @@ class Visitor {
     }
   }
 
-  /** One of etcd's calls, with this visitor's login, beside the page. */
+  /** Calls etcd's API directly, with this user's login. */
   async call(name, request = {}) {
     const token = await this.page.evaluate(() => sessionStorage.getItem('kv-token')).catch(() => null);
     const response = await this.context.request.post(`${this.setting.url}/ui/v3/${name}`, { headers: { 'kv-page': '1', ...(token ? { authorization: token } : {}) }, data: request });
@@ -86,19 +86,19 @@ class Visitor {
 
   async put(key, value, more = {}) { return this.call('kv/put', { key: base64(key), value: base64(value), ...more }); }
 
-  /** What a key holds, or null. */
+  /** Returns a key's value, or null. */
   async get(key) {
     const { kvs } = await this.call('kv/range', { key: base64(key) });
     return kvs ? Buffer.from(kvs[0].value ?? '', 'base64') : null;
   }
 
-  /** Runs the command that a dialog shows, as a person would who copies it. */
+  /** Runs the command that a dialog shows, as if a user had copied it. */
   async runShownCommand() {
     const command = await this.dialog.locator('code').first().textContent();
     return execFileSync('bash', ['-c', command], { encoding: 'utf8', env: { ...process.env, ETCDCTL_API: '3' } });
   }
 
-  /** Lets axe look at what is on the screen, and holds the page to the screen's width. */
+  /** Checks the current view with axe, and checks that the page fits the screen's width. */
   async isAccessible(what) {
     await this.page.evaluate(`if (!window.axe) { ${axe} }`);
     const { violations } = await this.page.evaluate(() => window.axe.run(document, { resultTypes: ['violations'] }));
@@ -110,10 +110,10 @@ class Visitor {
 
 const base64 = (text) => Buffer.from(text).toString('base64');
 
-/** Any key as the page's address has it. */
+/** Encodes a key for the page's URL. */
 const address = (key) => Array.from(Buffer.from(key), (byte) => `%${byte.toString(16).padStart(2, '0')}`).join('');
 
-/** Runs steps one after the other and says what each took. A failure leaves a picture in the temporary folder. */
+/** Runs steps in order and prints their durations. A failure leaves a screenshot in the temporary folder. */
 async function run(visitor, steps) {
   const failed = [];
   for (const [name, step] of Object.entries(steps)) {

@@ -67,19 +67,19 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         var promise = Of(core.Id);
         if (core.Term < promise.Term)
         {
-            throw new ViolationException($"forgotten term: {core.Id} is back in term {core.Term}, and has spoken in {promise.Term}");
+            throw new ViolationException($"forgotten term: {core.Id} restarted in term {core.Term}, but had sent messages in term {promise.Term}");
         }
 
         if (core.Term == promise.Term && promise.Vote != RaftConfig.None && core.Vote != promise.Vote)
         {
-            throw new ViolationException($"forgotten vote: {core.Id} is back with vote {core.Vote} in term {core.Term}, and gave it to {promise.Vote}");
+            throw new ViolationException($"forgotten vote: {core.Id} restarted with vote {core.Vote} in term {core.Term}, but had voted for {promise.Vote}");
         }
 
         if (promise.Index >= core.Log.BaseIndex && promise.Index > 0 && !core.Log.Matches(promise.Index, promise.EntryTerm))
         {
             throw new ViolationException(
-                $"forgotten entry: {core.Id} is back with a log up to {core.Log.LastTerm}/{core.Log.LastIndex}, "
-                    + $"and said it has {promise.EntryTerm}/{promise.Index} on disk");
+                $"forgotten entry: {core.Id} restarted with a log up to {core.Log.LastTerm}/{core.Log.LastIndex}, "
+                    + $"but had acknowledged {promise.EntryTerm}/{promise.Index}");
         }
     }
 
@@ -129,16 +129,16 @@ internal sealed class DurabilityChecker(Func<ulong, ulong, bool> isCommitted)
         if (isKnown && (term < promise.Term || (term == promise.Term && promise.Vote != RaftConfig.None && promise.Vote != candidate)))
         {
             throw new ViolationException(
-                $"vote against a promise: {voter}, whose disk lost what it knew, votes for {candidate} in term {term}, "
-                    + $"and spoke for {promise.Vote} in {promise.Term}");
+                $"vote against a promise: {voter}, whose disk lost data, votes for {candidate} in term {term}, "
+                    + $"but had supported {promise.Vote} in term {promise.Term}");
         }
 
         if (promise.Index > 0 && isCommitted(promise.Index, promise.EntryTerm)
             && _candidates.GetValueOrDefault((term, candidate)).CompareTo((promise.EntryTerm, promise.Index)) < 0)
         {
             throw new ViolationException(
-                $"vote against a promise: {voter}, whose disk lost what it knew, votes for {candidate} in term {term}, "
-                    + $"which lacks {promise.EntryTerm}/{promise.Index}: that is committed, and {voter} said it has it on disk");
+                $"vote against a promise: {voter}, whose disk lost data, votes for {candidate} in term {term}, "
+                    + $"which lacks {promise.EntryTerm}/{promise.Index}: that entry is committed, and {voter} had acknowledged it");
         }
     }
 

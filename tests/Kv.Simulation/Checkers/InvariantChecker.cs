@@ -156,12 +156,12 @@ internal sealed class InvariantChecker
         var hash = StateOf.Of(store.Root, metadata.Leases, members);
         if (_lostEnds > 0 && (!_states.TryGetValue(metadata.ConsistentIndex, out var kept) || kept.Hash != hash))
         {
-            return $"{what}, perhaps of a lost end";
+            return $"{what}, possibly from lost log entries";
         }
 
         if (!_states.TryGetValue(metadata.ConsistentIndex, out var state))
         {
-            throw new ViolationException($"{whose}: {what}, which no member ever showed");
+            throw new ViolationException($"{whose}: {what}, which no member ever had");
         }
 
         if (state.Revision != store.Root.CurrentRevision || state.Hash != hash)
@@ -240,7 +240,7 @@ internal sealed class InvariantChecker
         else if (core.Log.Committed > machine.LeftBehindAt)
         {
             throw new ViolationException(
-                $"two truths: n{machine.Number} has an end of the log that a majority lost, and goes on with it: "
+                $"diverged history: n{machine.Number} continues with log entries that a majority lost: "
                     + $"{machine.LeftBehindAt} to {core.Log.Committed}");
         }
     }
@@ -329,8 +329,8 @@ internal sealed class InvariantChecker
         }
 
         throw new ViolationException(
-            $"n{machine.Number} goes by {core.ConfState}, but of the changes up to {handedOver}, as far as they are handed over, "
-                + $"the newest at {newest} made {_confs.GetValueOrDefault(newest)}");
+            $"n{machine.Number} uses {core.ConfState}, but of the changes released for applying, up to {handedOver}, "
+                + $"the newest at {newest} resulted in {_confs.GetValueOrDefault(newest)}");
     }
 
     private void LookAt(SimMachine machine, SimProcess process, StoreRoot root)

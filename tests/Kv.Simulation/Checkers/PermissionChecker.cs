@@ -6,8 +6,8 @@ namespace Kv.Simulation.Checkers;
 
 /// <summary>A plain model of which user may read which key at each revision. No response may hold a key that its user could not read then.</summary>
 /// <remarks>
-/// It knows the permissions that members published, by auth revision, and searches the user's permissions anew for each key, without merging or
-/// caching. Several changes may be applied before anybody publishes; permissions that nobody published are unknown, and allow what was shown under them.
+/// It knows the permissions that members published, by auth revision, and searches the user's permissions again for each key, without merging or
+/// caching. Several changes may be applied between two publications. Unpublished permissions are unknown, so any key returned under them is accepted.
 /// <code>
 ///  auth revision   7          8            9            published with store revisions 20..31, 33..40, 44..
 ///  in force at     ..33       31..44       40..         a change of permissions lies somewhere between two roots

@@ -106,7 +106,7 @@ internal sealed class LeaseClient(KvCalls calls)
         var kept = new LeaseCall(
             calls.Name, call, answer == LeaseAnswer.Unknown ? Moment.Never : calls.History.Mark(), answer,
             TimeSpan.FromSeconds(answer == LeaseAnswer.Alive ? reply.Value.TtlSeconds : ttl));
-        calls.Caller.World.Trace?.Write($"{calls.Name} keeps lease {lease.Id:x} at n{to.Number}: {kept}");
+        calls.Caller.World.Trace?.Write($"{calls.Name} renews lease {lease.Id:x} at n{to.Number}: {kept}");
         lease.Add(kept);
         return answer != LeaseAnswer.Gone;
     }

@@ -136,11 +136,11 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
                 Log.Add(new WatchBatch(history.Mark(), response.Revision, events, response.IsFragment));
                 break;
             case WatchResponseKind.Progress:
-                caller.World.Trace?.Write($"{Log.Name} has everything up to {response.Revision}");
+                caller.World.Trace?.Write($"{Log.Name} is notified of progress to {response.Revision}");
                 Log.Add(new WatchBatch(history.Mark(), response.Revision, []));
                 break;
             case WatchResponseKind.Compacted:
-                caller.World.Trace?.Write($"{Log.Name} is too late: compacted at {response.CompactRevision}");
+                caller.World.Trace?.Write($"{Log.Name} is cancelled: compacted at {response.CompactRevision}");
                 Log.Compacted(response.CompactRevision);
                 over.TrySetResult();
                 break;

@@ -78,7 +78,7 @@ internal static class ScenarioRun
             if (world.Timeline.Stray is { } stray)
             {
                 throw new ViolationException(
-                    $"seed {seed}: something went on in another thread, so that the seed does not determine the run. "
+                    $"seed {seed}: code ran on another thread, so the seed does not determine the run. "
                     + "Await nothing but the members and the extension's context, "
                     + $"so neither Task.Run nor Task.Delay without its Clock:\n{stray}");
             }

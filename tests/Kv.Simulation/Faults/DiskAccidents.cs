@@ -225,7 +225,7 @@ internal sealed class DiskAccidents(SimWorld world, Prng random, Action<string, 
         machine.Kill();
         machine.Disk.PutBack(before, DataOf(machine), asFiles: false);
         machine.Repaired();
-        world.Trace?.Write($"n{machine.Number} has its disk again as it was");
+        world.Trace?.Write($"n{machine.Number} gets its original disk back");
         return true;
     }
 

@@ -69,7 +69,8 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
                 && !(isReplaced && (_lost.Contains(gone.Id) || world.Machines.Any(machine => machine.Differs && machine.Self == gone.Id))))
             {
                 throw new ViolationException(
-                    $"member {gone.Id} at {gone.PeerUrls[0]} was {(isReplaced ? "replaced, and its volume is there" : "removed, and was never surplus")}");
+                    $"member {gone.Id} at {gone.PeerUrls[0]} was "
+                    + (isReplaced ? "replaced, although its volume is intact" : "removed, although it was never surplus"));
             }
         }
     }
@@ -88,7 +89,7 @@ internal sealed class SizeFaults(SimWorld world, Prng random, Action<string, int
     private void ScaleTo(int size)
     {
         count($"scaled {(size > world.Size ? "up" : "down")}", 0);
-        world.Trace?.Write($"the cluster shall have {size} members in place of {world.Size}");
+        world.Trace?.Write($"the desired size changes from {world.Size} to {size}");
         world.Size = size;
         Note();
         foreach (var machine in world.Machines.Take(world.Setup.Plan.MostMembers))

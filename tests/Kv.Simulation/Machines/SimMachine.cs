@@ -131,7 +131,7 @@ internal sealed class SimMachine
     public void Install()
     {
         Kill();
-        World.Trace?.Write($"n{Number} is set up anew, to join");
+        World.Trace?.Write($"n{Number} gets an empty disk, to join");
         World.Happened(Happening.Start, Number, -1, 0);
         (Disk, IsUsed, Founds, Self, IsRotten) = (NewDisk(), true, false, null, false);
         (Refusal, LastRaft, LeftBehindAt) = (null, null, null);
@@ -181,7 +181,7 @@ internal sealed class SimMachine
     /// <param name="committed">The member's commit index.</param>
     public void LeaveBehind(ulong kept, ulong committed)
     {
-        World.Trace?.Write($"n{Number} has an end of the log, up to {committed}, that the cluster lost");
+        World.Trace?.Write($"n{Number} has log entries up to {committed} that the cluster lost");
         (LeftBehindFrom, LeftBehindAt) = (kept, committed);
         LeftBehindConnections.Add(KvCalls.ConnectionTo(this));
     }
@@ -189,7 +189,7 @@ internal sealed class SimMachine
     /// <summary>Records that the member has replaced the lost entries with those of the others.</summary>
     public void IsBack()
     {
-        World.Trace?.Write($"n{Number} has given up the end of the log that the cluster lost");
+        World.Trace?.Write($"n{Number} has discarded the log entries that the cluster lost");
         LeftBehindAt = null;
     }
 
@@ -197,7 +197,7 @@ internal sealed class SimMachine
     public void Retire()
     {
         Kill();
-        World.Trace?.Write($"n{Number} is given up");
+        World.Trace?.Write($"n{Number} is decommissioned");
         World.Happened(Happening.Stop, Number, -1, 0);
         IsUsed = false;
     }
@@ -223,7 +223,7 @@ internal sealed class SimMachine
     public void Leave()
     {
         IsAway = true;
-        World.Trace?.Write($"n{Number} is away");
+        World.Trace?.Write($"n{Number} stays down");
         Kill();
     }
 
@@ -284,7 +284,7 @@ internal sealed class SimMachine
         }
 
         (process.IsStopping, IsServing) = (true, false);
-        World.Trace?.Write($"n{Number} is told to end");
+        World.Trace?.Write($"n{Number} is asked to stop");
         process.Queue(() => { _ = node.DisposeAsync().AsTask(); });
         World.Timeline.After(World.Setup.Plan.Faults.HasFlag(FaultKinds.Sizes) ? _longestLeave : _longestStop, () =>
         {
@@ -312,7 +312,7 @@ internal sealed class SimMachine
         }
 
         (IsPaused, Process.WasHeldUp) = (true, true);
-        World.Trace?.Write($"n{Number} stands still");
+        World.Trace?.Write($"n{Number} is paused");
     }
 
     /// <summary>Resumes the process, with everything that has arrived meanwhile.</summary>
@@ -324,7 +324,7 @@ internal sealed class SimMachine
         }
 
         IsPaused = false;
-        World.Trace?.Write($"n{Number} goes on");
+        World.Trace?.Write($"n{Number} resumes");
     }
 
     /// <summary>Checks whether the process, or the whole machine, has stopped by itself.</summary>
@@ -476,7 +476,7 @@ internal sealed class SimMachine
         }
 
         LastExit = why ?? LastExit;
-        World.Trace?.Write($"n{Number} exits: {why ?? "in order"}");
+        World.Trace?.Write($"n{Number} exits: {why ?? "gracefully"}");
         if (Disk.HasCrashed)
         {
             Disk.Crash();

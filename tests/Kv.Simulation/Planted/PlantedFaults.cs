@@ -57,11 +57,11 @@ internal static class PlantedFaults
             SimPlan.Accidents with { Plant = static world => world.Rewrite = HidesThePast }, 80),
         new("a copy of a data directory passes for the disk itself", "a simulated disk that does not tell a file from its copies",
             SimPlan.Accidents with { Plant = static world => Each(world, static machine => machine.Disk.TellsCopies = false) }, 3),
-        new("a member is removed that is only slow", "a StatefulSet whose number of pods is that of the machines which do not stand still",
+        new("a member is removed that is only slow", "a StatefulSet whose number of pods is the number of machines that are not paused",
             Cluster(
                 FaultKinds.Time | FaultKinds.Managed | FaultKinds.Sizes,
                 static world => world.SizeFor = _ => world.Machines.Take(world.Size).Count(static machine => !machine.IsPaused)), 3),
-        new("two clusters are founded", "a member without data is told that it is the only one, and hears no answer of the others",
+        new("two clusters are founded", "a member without data is told that it is the only one, and gets no answer from the others",
             Cluster(FaultKinds.Managed | FaultKinds.Sizes, FoundsAlone), 1),
         new("reads are checked by remembered permissions", "roots for linearizable reads have the users and roles of an earlier one",
             Cluster(FaultKinds.Users, RemembersPermissions), 1),

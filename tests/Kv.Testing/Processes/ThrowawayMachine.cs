@@ -22,10 +22,10 @@ public static class ThrowawayMachine
         printf '%s\n' '[Unit]' 'DefaultDependencies=no' '[Service]' 'Type=oneshot' 'Environment=HOME=/root DEBIAN_FRONTEND=noninteractive ETCDCTL_API=3' \
           "ExecStart=/bin/bash -c 'cd /judge && bash -e script > output 2> error; echo \$\$? > code; systemctl exit 0 --force --force'" \
           > /mnt/root/etc/systemd/system/judge.service
-        # Nothing of this machine's own starts here, and there is no network to wait for.
+        # The host's own units do not start here, and there is no network to wait for.
         for unit in network-online.target; do printf '[Unit]\nDefaultDependencies=no\n' > /mnt/root/etc/systemd/system/$unit; done
         export container=test
-        # Not by chroot: whoever is in one may not make the namespaces that units ask for.
+        # Not chroot: a process in a chroot may not create the namespaces that units need.
         mkdir /mnt/root/old
         cd /mnt/root
         pivot_root . old

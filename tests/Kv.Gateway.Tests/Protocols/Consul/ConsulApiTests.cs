@@ -11,7 +11,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Consul;
 
-/// <summary>What all parts of the API have in common: routes, methods, and queries that wait.</summary>
+/// <summary>Tests the behaviour that all endpoints share: routes, methods and blocking queries.</summary>
 public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<ConsulApiTests.Host>
 {
     /// <summary>A node with the API.</summary>
@@ -64,7 +64,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
     [Fact]
     public async Task Etcds_port_serves_none_of_it() => Assert.Equal(404, (await node.GetAsync("/v1/agent/self")).Http);
 
-    /// <summary>A change of another key neither wakes it nor costs a read.</summary>
+    /// <summary>A change of another key neither wakes the query nor causes a read.</summary>
     [Fact]
     public async Task A_query_waits_for_what_it_asked_about()
     {
@@ -79,7 +79,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
         Assert.Equal((1, 0), (reads, waiting.Count(static one => one.IsCompleted)));
         await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/a"), Value = B("2") });
         Assert.All(await Task.WhenAll(waiting).WaitAsync(ServiceHost.Patience), static answer => Assert.Equal("2", answer));
-        Assert.InRange(reads, 2, 4);                           // one for all, but for those who looked before they had to wait
+        Assert.InRange(reads, 2, 4);                           // one shared read, plus the reads of queries that had not blocked yet
         Assert.Equal("2", await AskAsync("/x?index=999999&wait=1ms"));
         var last = AskAsync($"/x?index=999999");
         await stopping.CancelAsync();
@@ -97,7 +97,7 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
         }
     }
 
-    /// <summary>A list's index never goes back, also when a compaction removes the deletion that it was the revision of.</summary>
+    /// <summary>A list's index never decreases, even if a compaction removes the deletion that set it.</summary>
     [Fact]
     public async Task An_index_grows_with_each_change_and_never_falls()
     {

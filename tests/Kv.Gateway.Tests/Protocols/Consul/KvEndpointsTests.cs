@@ -9,7 +9,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Consul;
 
-/// <summary>Keys, locks and sessions where the comparison with Consul does not go: beside etcd's API, and when sessions end by themselves.</summary>
+/// <summary>Tests keys, locks and sessions beyond the comparison with Consul: together with etcd's API, and when sessions expire.</summary>
 public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<ConsulApiTests.Host>
 {
     [Fact]
@@ -22,12 +22,12 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
         Assert.Equal(("Mg==", 7, put.Header.Revision), ((string)entry["Value"]!, (int)entry["Flags"]!, (long)entry["ModifyIndex"]!));
         await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("consul/kv/both/a") });
         await node.Kv.PutAsync(new PutRequest { Key = B("consul/kv/both/a"), Value = B("3") });
-        Assert.Equal(0, (int)(await GetAsync("both/a"))["Flags"]!);                      // those were of the key that was deleted
+        Assert.Equal(0, (int)(await GetAsync("both/a"))["Flags"]!);                      // the flags belonged to the deleted key
         Assert.Equal("true", await PutAsync("both/a?flags=7", "3"));
         Assert.Equal(7, (int)(await GetAsync("both/a"))["Flags"]!);
     }
 
-    /// <summary>The session's lease expires. Nobody may have the lock for the delay; who waits for the key is told at once.</summary>
+    /// <summary>The session's lease expires. The lock cannot be acquired during the lock-delay, and blocking queries for the key return at once.</summary>
     [Theory]
     [InlineData("release")]
     [InlineData("delete")]
@@ -69,7 +69,7 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
         Assert.Equal(index, node.Node.Status.CommitIndex);
     }
 
-    /// <summary>Each increment is a read and a conditional write, by many at once.</summary>
+    /// <summary>Many clients increment at once, each with a read and a conditional write.</summary>
     [Fact]
     public async Task Of_many_who_swap_at_once_each_swap_is_made_once()
     {

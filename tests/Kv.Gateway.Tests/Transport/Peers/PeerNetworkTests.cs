@@ -165,9 +165,9 @@ public sealed class PeerNetworkTests : IDisposable
         File.Copy(_strangers.AuthorityFile, ca, overwrite: true);
         await Assert.ThrowsAsync<IOException>(() => network.ConnectAsync(url, _head, CancellationToken.None));
         Renew(_strangers.Make("member", "127.0.0.1"), cert, key);
-        await using (var anew = await network.ConnectAsync(url, _head, CancellationToken.None))
+        await using (var renewed = await network.ConnectAsync(url, _head, CancellationToken.None))
         {
-            await EchoAsync(anew);
+            await EchoAsync(renewed);
         }
 
         await EchoAsync(before);                                   // an open one goes on

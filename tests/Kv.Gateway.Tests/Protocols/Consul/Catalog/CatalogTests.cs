@@ -8,7 +8,7 @@ using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Consul.Catalog;
 
-/// <summary>Services, checks and health through the API of a whole member. The answers were compared with those of Consul 1.7.3.</summary>
+/// <summary>Tests services, checks and health through the API of a real member. The responses were compared with those of Consul 1.7.3.</summary>
 public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<ConsulApiTests.Host>
 {
     private const string Passing = "passing", Warning = "warning", Critical = "critical";
@@ -70,7 +70,7 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         await UntilAsync(() => Published("fades"), static address => address is not null);
     }
 
-    /// <summary>What Kv.Client registers, or anybody as a key in its layout, is a service here.</summary>
+    /// <summary>A service that Kv.Client registers, or any key in the same layout, is also a Consul service.</summary>
     [Fact]
     public async Task A_service_of_kv_client_is_found()
     {
@@ -114,7 +114,7 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         Assert.Equal(0, node.Node.PublishedState.Current.Kv.Count(Kv.Actors.Model.KeyRange.Prefix("consul/id/ext/")));
     }
 
-    /// <summary>Its calls may go to all members in turn. Only a service without an address of its own belongs to the member that it calls.</summary>
+    /// <summary>A client may call each member in turn. Only a service without its own address belongs to the member that was called.</summary>
     [Fact]
     public async Task A_service_that_another_member_knows_is_not_registered_twice()
     {
@@ -134,7 +134,7 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         await PutAsync("catalog/deregister", """{"Node": "other"}""");
     }
 
-    /// <summary>A query about one service does not wake for another.</summary>
+    /// <summary>A blocking query for one service does not return when another service changes.</summary>
     [Fact]
     public async Task A_health_query_waits_for_its_service_only()
     {

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Consul.Dns;
 
-/// <summary>Packets that no resolver sends.</summary>
+/// <summary>Tests malformed and unusual packets.</summary>
 public sealed class DnsResponderTests
 {
     private static readonly DnsResponder _responder = new(new FixedNames(), "consul", "dc1", isForwarding: false, TimeProvider.System);
@@ -44,7 +44,7 @@ public sealed class DnsResponderTests
         Assert.Equal(1, _answer[_responder.Answer(later, _answer, isTcp: false) - 6]);
     }
 
-    /// <summary>A packet has whole records only, and each place comes with its address.</summary>
+    /// <summary>A packet contains only whole records, and each target comes with its address.</summary>
     [Theory]
     [InlineData(0, 5)]
     [InlineData(1232, 15)]
@@ -64,7 +64,7 @@ public sealed class DnsResponderTests
         Assert.Equal((answers + (size > 0 ? 1 : 0), 2), (additional, _answer[2] & 2));
     }
 
-    /// <summary>Whatever comes, the answer is one: it has the question's id, is no longer than allowed, and its names end.</summary>
+    /// <summary>Every response is well-formed: it has the query's id, respects the size limit, and its names are terminated.</summary>
     [Fact]
     public void Any_packet_is_answered_in_form()
     {
@@ -106,10 +106,10 @@ public sealed class DnsResponderTests
         return [.. head, .. labels, 0, (byte)(type >> 8), (byte)type, 0, 1, .. withEdns ? (byte[])[0, 0, 41, 0x10, 0, 0, 0, 0, 0, 0, 0] : []];
     }
 
-    /// <summary>Reads an answer from its header on.</summary>
+    /// <summary>Reads a response, starting at its header.</summary>
     private static class DnsWalk
     {
-        /// <summary>Finds its end by its counts.</summary>
+        /// <summary>Finds the end of the response from its record counts.</summary>
         public static int End(ReadOnlySpan<byte> answer)
         {
             var at = 12;

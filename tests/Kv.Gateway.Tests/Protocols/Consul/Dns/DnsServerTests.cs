@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Consul.Dns;
 
-/// <summary>The DNS server as a resolver sees it, over fixed names.</summary>
+/// <summary>Tests the DNS server from a resolver's side, with fixed names.</summary>
 public sealed class DnsServerTests : IAsyncLifetime
 {
     private static readonly IPEndPoint _any = new(IPAddress.Loopback, 0);
@@ -59,7 +59,7 @@ public sealed class DnsServerTests : IAsyncLifetime
         Assert.Single(servers.Additionals.ARecords());
     }
 
-    /// <summary>A name without such a record is not a name that does not exist.</summary>
+    /// <summary>A name without a record of the requested type is distinguished from a name that does not exist.</summary>
     [Theory]
     [InlineData("none.service.consul", QueryType.A, DnsHeaderResponseCode.NotExistentDomain)]
     [InlineData("red.web.service.consul", QueryType.A, DnsHeaderResponseCode.NotExistentDomain)]
@@ -76,7 +76,7 @@ public sealed class DnsServerTests : IAsyncLifetime
         Assert.Equal(code != DnsHeaderResponseCode.Refused, answer.Authorities.Any(static record => record.RecordType == ResourceRecordType.SOA));
     }
 
-    /// <summary>What one packet cannot hold comes by TCP. Targets beyond 16 KiB cannot be pointed at.</summary>
+    /// <summary>A response that does not fit into one packet is sent over TCP. Compression pointers cannot refer to offsets beyond 16 KiB.</summary>
     [Fact]
     public async Task A_long_answer_comes_by_tcp()
     {
@@ -91,7 +91,7 @@ public sealed class DnsServerTests : IAsyncLifetime
     [Fact]
     public async Task Other_names_are_asked_of_the_servers_that_are_named()
     {
-        var closed = new IPEndPoint(IPAddress.Loopback, FreePorts.Next());                 // refuses at once, and the next one is asked
+        var closed = new IPEndPoint(IPAddress.Loopback, FreePorts.Next());                 // refuses at once, so the next server is asked
         await using var front = Server(new FixedNames(), new DnsForwarder([closed, _server.Address], TimeProvider.System), "other");
         front.Start();
         Assert.Equal(2, (await Client(front).QueryAsync("web.service.consul", QueryType.A)).Answers.Count);

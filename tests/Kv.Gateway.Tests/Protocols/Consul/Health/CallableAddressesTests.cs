@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Consul.Health;
 
-/// <summary>Which addresses checks may call, decided before there is a socket.</summary>
+/// <summary>Tests which addresses health checks may connect to. The decision is made before a socket is opened.</summary>
 public sealed class CallableAddressesTests
 {
     private static readonly ConsulSettings _usual = KvSettings.Read(ReferenceConfig.Load()).Consul;

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Kv.Gateway.Tests.Consul.Health;
 
-/// <summary>Calls of checks, to a member and to listeners of the test.</summary>
+/// <summary>Runs health checks against a member and against the test's own listeners.</summary>
 public sealed class CheckCallerTests(NodeHost node) : IClassFixture<NodeHost>, IDisposable
 {
     private readonly CheckCaller _caller = new(CallableAddresses.Of(["127.0.0.2"], []), TimeProvider.System);
@@ -37,7 +37,7 @@ public sealed class CheckCallerTests(NodeHost node) : IClassFixture<NodeHost>, I
         string Text(string format) => string.Format(null, format, node.Endpoint);
     }
 
-    /// <summary>A page that may be called leads to an address that may not.</summary>
+    /// <summary>An allowed URL redirects to a forbidden address.</summary>
     [Fact]
     public async Task A_redirect_is_judged_like_the_first_address()
     {

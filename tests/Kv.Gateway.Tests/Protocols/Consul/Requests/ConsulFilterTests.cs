@@ -61,7 +61,7 @@ public class ConsulFilterTests
             }
             catch (ConsulRefusal)
             {
-                // As it should.
+                // An invalid filter is rejected.
             }
         }
     }

@@ -48,7 +48,7 @@ public class RequestTargetTests
     [InlineData("/a%C2%A0", false)]
     public void A_path_has_characters_that_can_be_seen(string path, bool isPrintable) => Assert.Equal(isPrintable, RequestTarget.Read(path)!.IsPrintable);
 
-    /// <summary>Whatever a client sends is read or refused, and what was escaped comes back byte by byte.</summary>
+    /// <summary>Any input is either parsed or rejected, and escaped bytes are decoded exactly.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
