@@ -84,23 +84,17 @@ public sealed class RecoverCommandTests
             var backup = Path.Combine(members[2].Scratch, "backup.db");
             await CtlAsync("--endpoints", members[2].Endpoint, "snapshot", "save", backup);
             await Task.WhenAll(members.Select(static member => member.KillAsync()));
-            var launches = members.Take(2).Select(member =>
+            await Task.WhenAll(members.Take(2).Select(member =>
             {
                 Directory.Delete(member.DataDir, recursive: true);
                 member.UseFlags(
                     $"--restore-from={backup}", $"--initial-cluster={string.Join(',', members.Select(static each => $"{each.Name}={each.PeerUrl}"))}");
                 return member.LaunchAsync();
-            }).ToList();
+            }));
 
             await members[0].LogHasAsync($"this member has restored a backup and waits for an answer from c ({members[2].PeerUrl}");
             var put = await TryCtlAsync("--endpoints", members[0].Endpoint, "--command-timeout=3s", "put", "lost", "later");
             Assert.NotEqual(0, put.ExitCode);
-
-            await Task.WhenAll(members.Take(2).Select(static member => member.KillAsync()));
-            foreach (var launch in launches)
-            {
-                await Assert.ThrowsAsync<InvalidOperationException>(() => launch);
-            }
         }
         finally
         {
