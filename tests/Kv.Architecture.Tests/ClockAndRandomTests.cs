@@ -88,6 +88,7 @@ public partial class ClockAndRandomTests
     private static partial Regex Blocking { get; }
 
     private static bool IsShell(SourceFile file) =>
-        file.Folder is "Settings" or "Remoting" or "Bootstrap" or "Extensions" or "Node" or "Dispatch" or "Requests"
+        file.Folder is "Settings" or "Remoting" or "Bootstrap" or "Extensions" or "Node" or "Requests"
+        || (file.Folder == "Dispatch" && file.Name is not ("ActorLoad.cs" or "ActorPacer.cs" or "BusyActorQueue.cs" or "PacedExecutor.cs" or "PacedTurns.cs"))
         || file.Folder.StartsWith("Features/", StringComparison.Ordinal) || _shellEndings.Any(ending => file.Name.EndsWith(ending, StringComparison.Ordinal));
 }
