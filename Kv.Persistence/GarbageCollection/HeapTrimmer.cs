@@ -19,6 +19,10 @@ public sealed class HeapTrimmer : IDisposable
     /// <summary>Time between two polls of the heap size.</summary>
     public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>The released name of <see cref="PollInterval"/>.</summary>
+    [Obsolete("Use PollInterval.")]
+    public static readonly TimeSpan LookInterval = PollInterval;
+
     /// <summary>Time between two steps.</summary>
     public static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(2);
 
