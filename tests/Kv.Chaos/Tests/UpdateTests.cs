@@ -33,4 +33,20 @@ public sealed class UpdateTests(ITestOutputHelper output)
         Assert.Equal((4, 1), (round.Faults["update"], round.Faults["go back"]));
         Assert.True(round.Known > 100, $"too little was done to prove anything: {round}");
     }
+
+    /// <summary>The files <c>PublicApi.txt</c> list only the types that are meant for users, but every public type has shipped in a package.</summary>
+    [Theory]
+    [InlineData("Kv.Actors.dll")]
+    [InlineData("Kv.Gateway.dll")]
+    [InlineData("Kv.Persistence.dll")]
+    public async Task Every_public_name_of_the_latest_release_still_exists(string assembly)
+    {
+        // KvServer.Assembly() may be a native program, which has no metadata.
+        var folder = new DirectoryInfo(AppContext.BaseDirectory);
+        var current = PublicNames.Of(Path.Combine(KvServer.Repository(), "Kv.Gateway", "bin", folder.Parent!.Name, folder.Name, assembly));
+        var released = PublicNames.Of(Path.Combine(Path.GetDirectoryName(await ReleasedBuild.AssemblyAsync(ReleasedBuild.Latest))!, assembly));
+
+        Assert.NotEmpty(released);
+        Assert.Empty(released.Except(current));
+    }
 }
