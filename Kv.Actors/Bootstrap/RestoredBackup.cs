@@ -1,3 +1,4 @@
+using Kv.Actors.Backups;
 using Kv.Actors.Membership;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
@@ -75,8 +76,8 @@ internal sealed class RestoredBackup
             MayHideNewerData = origin == LineageOrigin.RestoreAtStart
                 && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
         }.RestoredFrom(saved, revision);
-        return new RestoredBackup(
-            initial with { Lineage = lineage.Replacing([saved, .. replaced, .. plan.Newer.Select(static newer => newer.Lineage)]) }, checkpoint);
+        Lineage[] own = [saved, .. replaced];
+        return new RestoredBackup(initial with { Lineage = BackupHistory.GiveUp(lineage.Replacing(own), plan.Newer, own) }, checkpoint);
     }
 
     /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>

@@ -55,8 +55,8 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public ImmutableArray<ulong> Ancestors { get; init; } = [];
 
     /// <summary>
-    /// The backups that automatic restores have loaded since an operator last chose the data, nearest first. Nobody has decided to give up
-    /// the later revisions of those lineages.
+    /// The ancestors that this lineage replaces only up to a revision, because no operator has decided to give up their later revisions. They are
+    /// the sources of automatic restores, and lineages that <c>recover</c> knew only from their backups.
     /// </summary>
     public ImmutableArray<(ulong Lineage, long Revision)> Forks { get; init; } = [];
 
@@ -119,7 +119,7 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public bool Replaces(Lineage other) =>
         other.Id == 0 ? !other.IsPending && Origin is not (LineageOrigin.Update or LineageOrigin.Bootstrap) : Ancestors.Contains(other.Id);
 
-    /// <summary>Whether this lineage has replaced a revision of another one. An automatic restore replaces only the revisions that its backup held.</summary>
+    /// <summary>Whether this lineage has replaced a revision of another one. See <see cref="Forks"/>.</summary>
     public bool Replaces(Lineage other, long revision) => Replaces(other) && !Forks.Any(fork => fork.Lineage == other.Id && fork.Revision < revision);
 
     /// <summary>Returns this lineage as the result of restoring a backup.</summary>

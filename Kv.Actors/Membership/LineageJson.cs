@@ -10,7 +10,7 @@ namespace Kv.Actors.Membership;
 ///  {"id":"9e6f0c1d22b4a870","origin":3,"basis":"4be1f00a3c5d7e21","ancestors":["5c0d9a7713f2e684"],"firstRevision":3103200000000,
 ///   "cluster":"cdf818194e3a8c32","createdAt":1798257600000,"token":"etcd-cluster"}
 /// </code>
-/// After an automatic restore it also has <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c>, and may have <c>"mayHideNewerData":true</c>.
+/// It may also have <c>"forks":[{"lineage":"5c0d9a7713f2e684","revision":1234}]</c> and <c>"mayHideNewerData":true</c>.
 /// </remarks>
 internal static class LineageJson
 {

@@ -102,9 +102,8 @@ public sealed class MemberRecovery
         var later = LaterBackups();
         var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
         var lineage = Lineage.None with { FirstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0 };
-        var replaced = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set))
-            .Concat(later.Select(static backup => backup.Lineage));
-        ForcedCluster.Order(_disk, _settings, lineage.Replacing([.. replaced]));
+        var setAside = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set));
+        ForcedCluster.Order(_disk, _settings, BackupHistory.GiveUp(lineage.Replacing([.. setAside]), later, [_current?.Lineage ?? Lineage.None]));
     }
 
     /// <summary>Names a backup in the member's backup directory that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>
@@ -206,6 +205,14 @@ public sealed class MemberRecovery
         IsPuttingBack = unfinished is not null;
         var sets = unfinished is { } only ? [only] : SetAsideData.Sets(_disk, directory);
         return [.. sets.Select(static set => (set, SetAsideData.SuffixOf(set)))];
+    }
+
+    /// <summary>Whether a set, or with 0 the data in use, is a restored backup that has not served. Its state still has the backup's lineage.</summary>
+    internal bool IsUnusedRestore(int set)
+    {
+        using var directory = Open();
+        var lineage = set == 0 ? IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage : SetAsideData.LineageOf(_disk, directory, set);
+        return lineage is { IsPending: true, Origin: LineageOrigin.Restore or LineageOrigin.RestoreAtStart };
     }
 
     /// <summary>Puts a set back, and sets the member's present data aside in its place.</summary>

@@ -133,7 +133,7 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
 
         // The files of an interrupted command may be partly in the set and partly in use, so neither can be read.
-        var withData = recovery.IsPuttingBack ? [sets[0].Number] : await DescribeSetsAsync(sets).ConfigureAwait(false);
+        var withData = recovery.IsPuttingBack ? [sets[0].Number] : await DescribeSetsAsync(recovery, sets).ConfigureAwait(false);
         var number = wanted == RecoverRequest.Newest ? withData.LastOrDefault() : wanted;
         if (!withData.Contains(number))
         {
@@ -158,14 +158,15 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
 
     /// <summary>Prints the revision and lineage of each set and of the data in use.</summary>
     /// <returns>The numbers of the sets that have data.</returns>
-    private async Task<List<int>> DescribeSetsAsync(IReadOnlyList<(int Number, string Suffix)> sets)
+    private async Task<List<int>> DescribeSetsAsync(MemberRecovery recovery, IReadOnlyList<(int Number, string Suffix)> sets)
     {
         var withData = new List<int>();
         foreach (var (set, suffix) in sets.Append((0, "")))
         {
             var (state, content) = await TryReadAsync(suffix).ConfigureAwait(false);
             var name = set == 0 ? "The data in use" : FormattableString.Invariant($"Set {set} (*{suffix})");
-            var lineage = state is null ? "" : $", lineage {MemberRecovery.LineageOf(state)}";
+            var kind = recovery.IsUnusedRestore(set) ? "a restored backup of lineage" : "lineage";
+            var lineage = state is null ? "" : $", {kind} {MemberRecovery.LineageOf(state)}";
             await output.WriteLineAsync($"{name}: {content ?? "no data"}{lineage}").ConfigureAwait(false);
             if (set > 0 && content is not null)
             {

@@ -129,6 +129,21 @@ public sealed class BackupSearchTests
         Assert.Equal(chosen.Path, _bench.Find().Path);
     }
 
+    /// <summary>An operator runs <c>recover</c> on a second member by mistake, and continues with the first.</summary>
+    [Fact]
+    public void A_recovery_does_not_replace_the_backups_that_another_lineage_writes_afterwards()
+    {
+        var old = Bootstrapped(1);
+        var first = _bench.Start(new Lineage(2, LineageOrigin.Forced, 0).Replacing(old));
+        var seen = first.Days(1);
+        var second = _bench.Start(BackupHistory.GiveUp(new Lineage(3, LineageOrigin.Forced, 0).Replacing(old), [seen], [old])).Days(1);
+        Assert.Equal(second.Path, _bench.Find().Path);
+
+        var later = first.Days(1);
+
+        Assert.Contains(later.FileName, Assert.Throws<InvalidDataException>(() => _bench.Find()).Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_lost_cluster_is_not_bootstrapped_again_by_mistake()
     {
