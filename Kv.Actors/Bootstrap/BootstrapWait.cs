@@ -115,8 +115,12 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
     }
 
     /// <summary>Asks until a member answers, the timeout expires, or a question from another starting member ends the wait.</summary>
-    private Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout, Predicate<PeerMessage.MemberListRequest> isEnough) =>
-        peers.AskAsync(peers.Question with { Name = settings.Name }, message =>
+    private async Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout, Predicate<PeerMessage.MemberListRequest> isEnough)
+    {
+        var answer = await peers.AskAsync(peers.Question with { Name = settings.Name }, EndsWait, timeout).ConfigureAwait(false);
+        return await peers.PreferServingAsync(answer).ConfigureAwait(false);
+
+        bool EndsWait(PeerMessage message)
         {
             if (message.Cluster.Value != 0)                    // only a member with data names its cluster
             {
@@ -129,5 +133,6 @@ internal sealed class BootstrapWait(KvSettings settings, PeerQuestions peers, Cl
             }
 
             return message is PeerMessage.MemberListResponse || (message is PeerMessage.MemberListRequest question && isEnough(question));
-        }, timeout);
+        }
+    }
 }

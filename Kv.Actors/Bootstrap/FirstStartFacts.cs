@@ -68,7 +68,7 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
     /// <summary>Asks for the member list of the cluster to join.</summary>
     public async Task<PeerAnswers.JoinReply> AskToJoinAsync()
     {
-        var answer = await peers.AskAsync(PeerQuestions.JoinTimeout).ConfigureAwait(false);
+        var answer = await peers.PreferServingAsync(await peers.AskAsync(PeerQuestions.JoinTimeout).ConfigureAwait(false)).ConfigureAwait(false);
         return new PeerAnswers.JoinReply(answer, [.. peers.Others.SelectMany(static other => other.PeerUrls)]);
     }
 

@@ -48,6 +48,17 @@ internal sealed class PeerQuestions(KvSettings settings, ActorSystem system, IPe
     public Task<PeerMessage.MemberListResponse?> AskAsync(TimeSpan timeout) =>
         AskAsync(Question, static message => message is PeerMessage.MemberListResponse, timeout);
 
+    /// <summary>
+    /// If an answer is from a restore that has not served yet, waits for a member of a lineage that has. An operator may have abandoned that restore,
+    /// and the vote of a member without data must not revive it while the member's real cluster answers too.
+    /// </summary>
+    /// <returns>The answer to follow.</returns>
+    public async Task<PeerMessage.MemberListResponse?> PreferServingAsync(PeerMessage.MemberListResponse? answer) =>
+        answer is { SenderLineage: { IsPending: true, Origin: LineageOrigin.Restore } }
+            ? await AskAsync(Question, static message => message is PeerMessage.MemberListResponse { SenderLineage.IsPending: false }, ListenTime)
+                .ConfigureAwait(false) ?? answer
+            : answer;
+
     /// <summary>Repeats a request until a message ends the wait or the timeout expires.</summary>
     /// <param name="ask">The question.</param>
     /// <param name="isEnough">Whether a message ends the wait. Called for every message, on an actor's thread.</param>

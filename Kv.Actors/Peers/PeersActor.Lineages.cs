@@ -173,7 +173,7 @@ internal sealed partial class PeersActor
             _votersOfOtherLineage[lost.Id.Value] = now;
         }
 
-        if (_votersOfOtherLineage.Values.Count(heard => now.Since(heard) < QuestionLife) > voters.Count / 2)
+        if (_votersOfOtherLineage.Values.Count(heard => now.Since(heard) < QuestionLife) >= (voters.Count + 1) / 2)       // the rest are no majority
         {
             Context.Parent.Tell(new NodeSupervisorCommand.OtherHistory($"member {there.Self.Label} has lineage {there.Lineage.Description}"));
         }

@@ -15,6 +15,29 @@ public sealed class SplitTests
     private const string Managed = "kv.cluster.manage = on\nkv.peer.ping-interval = 200ms";
     private static readonly string[] _names = ["a", "b", "c"];
 
+    /// <summary>The restore has two members, as it has from a backup that was taken during a repair.</summary>
+    [Fact]
+    public async Task An_abandoned_restore_gets_no_vote_from_an_empty_member_and_stops_when_it_cannot_have_a_majority()
+    {
+        await using var cluster = await TestCluster.BootstrapAsync(names: _names);
+        var backup = await cluster.BackUpAsync("a");
+        await cluster.PutAsync("a", "k", "newer");
+        await cluster.ConvergedAsync();
+        await cluster.StopAllAsync();
+        cluster.Restore("b", _names, backup, more: $"kv.cluster.restore-members = [\"b={cluster.Url("b")}\", \"c={cluster.Url("c")}\"]");
+        cluster.MoveData("c", "c.kept");
+        await cluster.StartAsync("b", _names, publish: false);
+        await cluster.StartAsync("a", _names, publish: false);
+
+        Assert.Contains("has already been bootstrapped", await cluster.RefusalAsync("c", _names), StringComparison.Ordinal);
+
+        cluster.LoseData("c");
+        cluster.MoveData("c.kept", "c");
+        await cluster.StartAsync("c", _names);
+        Assert.Contains("different history", (await cluster.EndOfAsync("b")).Reason, StringComparison.Ordinal);
+        Assert.Equal("newer", await cluster.GetAsync("c", "k"));
+    }
+
     /// <summary>The stale member lists the restored ids as removed. The test uses TCP, because streams name members too.</summary>
     [Fact]
     public async Task A_stale_member_is_refused_by_a_restored_cluster_and_cannot_end_it()
