@@ -27,22 +27,9 @@ internal sealed record BackupHistory(IReadOnlyList<StoredBackup> Backups)
     public static bool AreOne(Lineage a, Lineage b) =>
         a.Id == b.Id || ((a.Id == 0 || b.Id == 0) && a.Origin == LineageOrigin.Update && b.Origin == LineageOrigin.Update);
 
-    /// <summary>Returns a new lineage that also replaces the lineages of the backups that an operator has chosen to give up.</summary>
-    /// <remarks>
-    /// A lineage that the member knows only from these backups may still be running elsewhere. It is replaced only up to the newest of them,
-    /// so that the backups it writes later are not given up unseen.
-    /// </remarks>
-    /// <param name="lineage">The new lineage.</param>
-    /// <param name="givenUp">Backups with later data than the new lineage starts with.</param>
-    /// <param name="own">The lineages of the member's own data and of the restored backup, which are replaced completely.</param>
-    public static Lineage GiveUp(Lineage lineage, IReadOnlyList<StoredBackup> givenUp, IReadOnlyList<Lineage> own)
-    {
-        var elsewhere = Of(givenUp).Where(history => history.Lineage.Id != 0 && own.All(known => known.Id != history.Lineage.Id));
-        return lineage.Replacing([.. givenUp.Select(static backup => backup.Lineage)]) with
-        {
-            Forks = [.. lineage.Forks, .. elsewhere.Select(static history => (history.Lineage.Id, history.Newest.Revision))],
-        };
-    }
+    /// <summary>Returns a copy of a new lineage that replaces these backups, but no later backups of their lineages.</summary>
+    public static Lineage GiveUp(Lineage lineage, IEnumerable<StoredBackup> backups) =>
+        Of(backups).Aggregate(lineage, static (sum, history) => sum.Replacing(history.Lineage, history.Newest.Revision));
 
     /// <summary>Whether this history has replaced another one, or continues it after an upgrade.</summary>
     public bool Follows(BackupHistory other) =>

@@ -143,7 +143,7 @@ internal static class BackupSearch
     {
         if (latest.Count > 1)
         {
-            return "backups of unrelated histories, for example because a cluster was started empty by mistake. "
+            return "backups of unrelated histories, for example because a cluster was started empty, or went on after it was replaced. "
                 + $"The newest are {string.Join(" and ", latest)}";
         }
 

@@ -30,6 +30,9 @@ internal sealed record RestorePlan
     /// <summary>Backups in the member's backup directory that have later data, newest first.</summary>
     public required IReadOnlyList<StoredBackup> Newer { get; init; }
 
+    /// <summary>The lineage and revision of the data that the restore replaces; null without any.</summary>
+    public (Lineage Lineage, long Revision)? Current { get; init; }
+
     /// <summary>The members of the new cluster.</summary>
     public required ImmutableArray<ClusterMember> Members { get; init; }
 
@@ -91,6 +94,7 @@ internal sealed record RestorePlan
         {
             Backup = backup,
             Damaged = damaged,
+            Current = current is null ? null : (current.Lineage, current.Kv.CurrentRevision),
             Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, owner),
             Members = members,
             Token = token,

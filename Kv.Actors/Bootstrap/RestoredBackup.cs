@@ -75,9 +75,10 @@ internal sealed class RestoredBackup
             Token = plan.Token,
             MayHideNewerData = origin == LineageOrigin.RestoreAtStart
                 && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
-        }.RestoredFrom(saved, revision);
-        Lineage[] own = [saved, .. replaced];
-        return new RestoredBackup(initial with { Lineage = BackupHistory.GiveUp(lineage.Replacing(own), plan.Newer, own) }, checkpoint);
+        };
+        lineage = BackupHistory.GiveUp(lineage.Replacing(replaced).Replacing(saved, revision), plan.Newer);
+        lineage = plan.Current is { } current ? lineage.Replacing(current.Lineage, current.Revision) : lineage;
+        return new RestoredBackup(initial with { Lineage = lineage }, checkpoint);
     }
 
     /// <summary>Writes the member's first checkpoint; it is durable when this returns.</summary>

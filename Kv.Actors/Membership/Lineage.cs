@@ -55,8 +55,8 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     public ImmutableArray<ulong> Ancestors { get; init; } = [];
 
     /// <summary>
-    /// The ancestors that this lineage replaces only up to a revision, because no operator has decided to give up their later revisions. They are
-    /// the sources of automatic restores, and lineages that <c>recover</c> knew only from their backups.
+    /// For each replaced lineage, the highest revision that was known when it was replaced. That lineage may go on elsewhere, or return with an old
+    /// volume. Nobody has decided to give up its later revisions.
     /// </summary>
     public ImmutableArray<(ulong Lineage, long Revision)> Forks { get; init; } = [];
 
@@ -122,14 +122,11 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Whether this lineage has replaced a revision of another one. See <see cref="Forks"/>.</summary>
     public bool Replaces(Lineage other, long revision) => Replaces(other) && !Forks.Any(fork => fork.Lineage == other.Id && fork.Revision < revision);
 
-    /// <summary>Returns this lineage as the result of restoring a backup.</summary>
-    /// <param name="saved">The backup's lineage.</param>
-    /// <param name="revision">The backup's revision.</param>
-    public Lineage RestoredFrom(Lineage saved, long revision) =>
-        Replacing(saved) with { Forks = Origin == LineageOrigin.RestoreAtStart ? [(saved.Id, revision), .. saved.Forks.Take(MaxAncestors - 1)] : [] };
+    /// <summary>Returns a copy of this lineage that replaces another one up to a revision. If it already replaces a later revision, that stays.</summary>
+    public Lineage Replacing(Lineage other, long revision) => WithForks([(other.Id, revision)]).Replacing(other);
 
     /// <summary>Returns a copy of this lineage whose ancestors also include the given lineages and their ancestors.</summary>
-    public Lineage Replacing(params IReadOnlyList<Lineage> others) => this with
+    public Lineage Replacing(params IReadOnlyList<Lineage> others) => WithForks(others.SelectMany(static other => other.Forks)) with
     {
         Ancestors =
         [
@@ -165,4 +162,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
 
     /// <summary>Formats the id as 16 hex digits; <c>pending</c> or <c>none</c> without one.</summary>
     public override string ToString() => Id != 0 ? $"{Id:x16}" : IsPending ? "pending" : "none";
+
+    private Lineage WithForks(IEnumerable<(ulong Lineage, long Revision)> more) => this with
+    {
+        Forks = [.. Forks.Concat(more).GroupBy(static fork => fork.Lineage).Select(static forks => forks.Max()).Take(MaxAncestors)],
+    };
 }

@@ -103,7 +103,8 @@ public sealed class MemberRecovery
         var highest = later.Select(static backup => backup.Revision).Append(_current?.Kv.CurrentRevision ?? 0).Max();
         var lineage = Lineage.None with { FirstRevision = BumpsRevision ? Lineage.RevisionAbove(highest, _clock.GetUtcNow().ToUnixTimeMilliseconds()) : 0 };
         var setAside = SetAsideData.Sets(_disk, directory).Select(set => SetAsideData.LineageOf(_disk, directory, set));
-        ForcedCluster.Order(_disk, _settings, BackupHistory.GiveUp(lineage.Replacing([.. setAside]), later, [_current?.Lineage ?? Lineage.None]));
+        lineage = BackupHistory.GiveUp(lineage.Replacing([.. setAside]), later);
+        ForcedCluster.Order(_disk, _settings, _current is { } state ? lineage.Replacing(state.Lineage, state.Kv.CurrentRevision) : lineage);
     }
 
     /// <summary>Names a backup in the member's backup directory that has data which <see cref="UseCurrent"/> lacks; null if there is none.</summary>

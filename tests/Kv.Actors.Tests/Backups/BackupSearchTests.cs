@@ -110,7 +110,7 @@ public sealed class BackupSearchTests
         var (restored, member) = (real.Days(2), real);
         for (var id = 2UL; id < 2UL + (ulong)restores; id++)
         {
-            member = _bench.Start(new Lineage(id, LineageOrigin.RestoreAtStart, 0).RestoredFrom(restored.Lineage, restored.Revision));
+            member = _bench.Start(new Lineage(id, LineageOrigin.RestoreAtStart, 0).Replacing(restored.Lineage, restored.Revision));
             restored = member.Days(1);
         }
 
@@ -125,7 +125,7 @@ public sealed class BackupSearchTests
         Assert.Equal(later.Path, Assert.Single(member.Poll().Unrelated!).Newest.Path);
         Assert.Equal([later.Revision - 1, later.Revision], _bench.Revisions(real.Lineage));
 
-        var chosen = _bench.Start(new Lineage(9, LineageOrigin.Restore, 0).RestoredFrom(restored.Lineage, restored.Revision)).Days(1);
+        var chosen = _bench.Start(BackupHistory.GiveUp(new Lineage(9, LineageOrigin.Restore, 0), [later, member.Poll().Newest!])).Days(1);
         Assert.Equal(chosen.Path, _bench.Find().Path);
     }
 
@@ -136,7 +136,7 @@ public sealed class BackupSearchTests
         var old = Bootstrapped(1);
         var first = _bench.Start(new Lineage(2, LineageOrigin.Forced, 0).Replacing(old));
         var seen = first.Days(1);
-        var second = _bench.Start(BackupHistory.GiveUp(new Lineage(3, LineageOrigin.Forced, 0).Replacing(old), [seen], [old])).Days(1);
+        var second = _bench.Start(BackupHistory.GiveUp(new Lineage(3, LineageOrigin.Forced, 0).Replacing(old), [seen])).Days(1);
         Assert.Equal(second.Path, _bench.Find().Path);
 
         var later = first.Days(1);

@@ -24,7 +24,7 @@ public sealed class LineageTests
     [Fact]
     public void An_automatic_restore_stores_the_revision_that_it_forked_at()
     {
-        var lineage = new Lineage(0, LineageOrigin.RestoreAtStart, 5) { MayHideNewerData = true }.RestoredFrom(Lineage.Empty with { Id = 0x5c }, 1234);
+        var lineage = new Lineage(0, LineageOrigin.RestoreAtStart, 5) { MayHideNewerData = true }.Replacing(Lineage.Empty with { Id = 0x5c }, 1234);
         Assert.EndsWith(""","forks":[{"lineage":"000000000000005c","revision":1234}]}""", lineage.ToJson(), StringComparison.Ordinal);
         Assert.Equal(lineage, LineageJson.Parse(lineage.ToJson()));
     }
