@@ -1,3 +1,4 @@
+using Kv.Actors.Backups;
 using Kv.Actors.Node;
 
 namespace Kv.Simulation.Recovery;
@@ -157,7 +158,23 @@ internal sealed partial class Episodes
 
         var head = Head;
         deployment.Wait(Deployment.BackupInterval * 2);
+        MoveUnwantedBackupsAway();
         return new SavedSnapshot(Deployment.BackupDirectory, head, deployment.Wanted);
+    }
+
+    /// <summary>
+    /// Follows the advice of the alert KvBackupsOfOtherHistory, for one cause only: a stale member has written a backup after its lineage was replaced.
+    /// </summary>
+    private void MoveUnwantedBackupsAway()
+    {
+        var catalog = new BackupCatalog(deployment.SharedDisk, Deployment.BackupDirectory);
+        catalog.Refresh();
+        var lineage = deployment.Wanted.Select(static service => service.Machine.Process?.Node?.Status.Lineage).FirstOrDefault(static own => own?.Id > 0);
+        foreach (var backup in catalog.Usable.Where(backup => lineage is not null && lineage.Replaces(backup.Lineage) && !backup.IsReplacedBy(lineage)))
+        {
+            deployment.Record("backup of a stale member moved away", backup.FileName);
+            deployment.SharedDisk.Rename(backup.Path, $"{Deployment.BackupDirectory}/unwanted-{backup.FileName}");
+        }
     }
 
     private void MountLate(List<MemberService> services)
@@ -185,7 +202,7 @@ internal sealed partial class Episodes
         return Expect(basis, members);
     }
 
-    private static void RunRecover(MemberService service, string backup, Action<Actors.Node.MemberRecovery> command)
+    private static void RunRecover(MemberService service, string backup, Action<MemberRecovery> command)
     {
         try
         {
