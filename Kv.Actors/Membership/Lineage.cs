@@ -88,6 +88,9 @@ internal sealed record Lineage(ulong Id, LineageOrigin Origin, ulong Basis)
     /// <summary>Whether this is a new lineage whose members have not agreed on an id yet.</summary>
     public bool IsPending => Id == 0 && Origin != LineageOrigin.Update;
 
+    /// <summary>Whether it starts from a restored backup and has not served yet.</summary>
+    public bool IsPendingRestore => IsPending && Origin is (LineageOrigin.Restore or LineageOrigin.RestoreAtStart);
+
     /// <summary>Whether it began on empty data directories, without an operator's command.</summary>
     public bool StartedEmpty => Origin is LineageOrigin.Bootstrap or LineageOrigin.RestoreAtStart;
 

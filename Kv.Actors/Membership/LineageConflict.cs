@@ -43,9 +43,7 @@ internal static class LineageConflict
     }
 
     /// <summary>Whether two members wait for each other in vain, because each has restored a different state.</summary>
-    public static bool AreDifferentRestores(Lineage own, Lineage other) => IsPendingRestore(own) && IsPendingRestore(other) && own.Basis != other.Basis;
-
-    private static bool IsPendingRestore(Lineage lineage) => lineage is { IsPending: true, Origin: LineageOrigin.Restore or LineageOrigin.RestoreAtStart };
+    public static bool AreDifferentRestores(Lineage own, Lineage other) => own.IsPendingRestore && other.IsPendingRestore && own.Basis != other.Basis;
 
     private static bool NewerStops(LineageSide newer, LineageSide older)
     {

@@ -213,7 +213,7 @@ public sealed class MemberRecovery
     {
         using var directory = Open();
         var lineage = set == 0 ? IdentityFile.TryRead(_disk, _settings.DataDir)?.Lineage : SetAsideData.LineageOf(_disk, directory, set);
-        return lineage is { IsPending: true, Origin: LineageOrigin.Restore or LineageOrigin.RestoreAtStart };
+        return lineage is { IsPendingRestore: true };
     }
 
     /// <summary>Puts a set back, and sets the member's present data aside in its place.</summary>

@@ -11,7 +11,7 @@ public interface INodeProbe
     /// <summary>Whether this member is a learner.</summary>
     bool IsLearner { get; }
 
-    /// <summary>How long the current disk write has been pending; zero while that is less than an election timeout.</summary>
+    /// <summary>The age of the pending disk write; zero while that is less than an election timeout.</summary>
     TimeSpan DiskStall { get; }
 
     /// <summary>The distinct names of all members' active alarms, as in etcd: <c>NOSPACE</c>, <c>CORRUPT</c>.</summary>

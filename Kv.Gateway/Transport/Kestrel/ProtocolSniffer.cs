@@ -12,7 +12,7 @@ namespace Kv.Gateway.Kestrel;
 /// </remarks>
 internal static class ProtocolSniffer
 {
-    /// <summary>How long a connection may take to send its first bytes.</summary>
+    /// <summary>The time that a connection may take to send its first bytes.</summary>
     public static readonly TimeSpan FirstBytesTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The middleware.</summary>

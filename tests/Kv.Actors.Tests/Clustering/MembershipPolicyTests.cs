@@ -24,11 +24,11 @@ public sealed class MembershipPolicyTests
     [Fact]
     public void A_node_joins_through_a_member_and_records_its_admission()
     {
-        var (founder, joining) = (Node("b:1", 2) with { IsIn = true }, Node("c:1", 3));
-        Assert.Equal(founder, Assert.IsType<PolicyStep.Enter>(Decide(View(3, joining, founder))).Through);
+        var (first, joining) = (Node("b:1", 2) with { IsIn = true }, Node("c:1", 3));
+        Assert.Equal(first, Assert.IsType<PolicyStep.Enter>(Decide(View(3, joining, first))).Through);
         _policy.Entered(4);
-        Assert.Equal(["b:1"], Assert.IsType<PolicyStep.Join>(Decide(View(4, founder, joining, _self))).Through);
-        Assert.True(Assert.IsType<PolicyStep.Update>(Decide(View(4, founder, joining, _self), founder, _self)).Node.IsIn);
+        Assert.Equal(["b:1"], Assert.IsType<PolicyStep.Join>(Decide(View(4, first, joining, _self))).Through);
+        Assert.True(Assert.IsType<PolicyStep.Update>(Decide(View(4, first, joining, _self), first, _self)).Node.IsIn);
     }
 
     [Fact]

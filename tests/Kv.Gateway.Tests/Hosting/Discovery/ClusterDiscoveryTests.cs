@@ -64,7 +64,7 @@ public sealed class ClusterDiscoveryTests
     {
         private readonly List<(Func<bool> IsDue, TaskCompletionSource Answered)> _waiting = [];
 
-        /// <summary>How many of ten calls fail.</summary>
+        /// <summary>The number of calls in ten that fail.</summary>
         public int Failures { get; init; } = 2;
 
         public List<RegisteredMember> Members { get; } = [];
