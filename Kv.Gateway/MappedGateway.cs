@@ -1,8 +1,10 @@
+using Kv.Actors.Dispatch;
 using Kv.Actors.Metrics;
 using Kv.Gateway.Config;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tls;
+using Kv.Persistence.Threading;
 
 namespace Kv.Gateway;
 
@@ -92,6 +94,6 @@ internal sealed class MappedGateway : IClientGateway
             http.Features.Set(new ClientCertificate(certificate, isIdentity: true));       // the application has verified it
         }
 
-        return serve(http);
+        return BackgroundExecutor.Threads.Detach(serve(http));     // the application's middleware must not continue on the store's thread
     };
 }

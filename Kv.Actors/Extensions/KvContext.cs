@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Akka.Util;
+using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Extensions;
@@ -64,28 +65,16 @@ public sealed class KvContext
 
     /// <summary>Reads a state that includes every write acknowledged before the call, by any member.</summary>
     /// <exception cref="KvException">There is no leader, or it did not answer in time.</exception>
-    public async Task<KvState> ReadAsync(CancellationToken cancel = default) =>
-        new(Unwrap(await _services.Read(cancel).ConfigureAwait(false)).Kv);
+    public Task<KvState> ReadAsync(CancellationToken cancel = default) => _services.Executor.Detach(ReadStateAsync(cancel));
 
     /// <summary>Commits a transaction and returns when this member has applied it.</summary>
     /// <exception cref="KvException">It was refused, or its outcome is unknown; see <see cref="KvException.IsOutcomeUnknown"/>.</exception>
-    public async Task<KvTxnResult> CommitAsync(KvTxn txn)
-    {
-        ArgumentNullException.ThrowIfNull(txn);
-        var done = await WriteAsync(() => _services.Commit(txn.Request.Clone())).ConfigureAwait(false);
-        return new KvTxnResult(done.Succeeded, done.Header.Revision);
-    }
+    public Task<KvTxnResult> CommitAsync(KvTxn txn) => _services.Executor.Detach(CommitTxnAsync(txn));
 
     /// <summary>Creates a lease and keeps it alive until you dispose of it or the extension ends.</summary>
     /// <param name="ttl">Time until its keys are deleted if this member crashes; whole seconds, at least 2.</param>
     /// <exception cref="KvException">It was not granted.</exception>
-    public async Task<KvLease> HoldLeaseAsync(TimeSpan ttl)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(ttl, TimeSpan.FromSeconds(2));
-        var asked = MonotonicTime.Now(_services.Clock);
-        var granted = await WriteAsync(() => _services.Grant((long)ttl.TotalSeconds)).ConfigureAwait(false);
-        return new KvLease(_services, new LeaseId(granted.ID), TimeSpan.FromSeconds(granted.TTL), asked, _ended.Token);
-    }
+    public Task<KvLease> HoldLeaseAsync(TimeSpan ttl) => _services.Executor.Detach(GrantAsync(ttl));
 
     /// <summary>
     /// Sends an actor the changes of a range as <see cref="KvChanges"/>, one at a time, each when the handler of the previous one is done.
@@ -126,6 +115,23 @@ public sealed class KvContext
 
     private static T Unwrap<T>(Outcome<T> outcome)
         where T : class => outcome.Ok ? outcome.Value : throw new KvException(outcome.Error);
+
+    private async Task<KvState> ReadStateAsync(CancellationToken cancel) => new(Unwrap(await _services.Read(cancel).ConfigureAwait(false)).Kv);
+
+    private async Task<KvTxnResult> CommitTxnAsync(KvTxn txn)
+    {
+        ArgumentNullException.ThrowIfNull(txn);
+        var done = await WriteAsync(() => _services.Commit(txn.Request.Clone())).ConfigureAwait(false);
+        return new KvTxnResult(done.Succeeded, done.Header.Revision);
+    }
+
+    private async Task<KvLease> GrantAsync(TimeSpan ttl)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(ttl, TimeSpan.FromSeconds(2));
+        var asked = MonotonicTime.Now(_services.Clock);
+        var granted = await WriteAsync(() => _services.Grant((long)ttl.TotalSeconds)).ConfigureAwait(false);
+        return new KvLease(_services, new LeaseId(granted.ID), TimeSpan.FromSeconds(granted.TTL), asked, _ended.Token);
+    }
 
     /// <summary>Proposes a request to the log, unless too many are in progress.</summary>
     private async Task<T> WriteAsync<T>(Func<Task<Outcome<T>>> request)

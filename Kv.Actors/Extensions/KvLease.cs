@@ -1,3 +1,4 @@
+using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Extensions;
@@ -31,7 +32,7 @@ public sealed class KvLease : IAsyncDisposable
         (_services, Id) = (services, id);
         _released = services.Executor.Promise();
         _ended = ended.UnsafeRegister(static released => ((TaskCompletionSource)released!).TrySetResult(), _released);
-        _kept = KeepAsync(ttl, asked);
+        _kept = services.Executor.Detach(KeepAsync(ttl, asked));
     }
 
     /// <summary>The id, for <see cref="KvTxn.Put"/>.</summary>

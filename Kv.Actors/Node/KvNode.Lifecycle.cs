@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.Dispatch;
 using Kv.Actors.Model;
 using Kv.Actors.Requests;
 using Kv.Persistence.Plugins;
@@ -32,7 +33,9 @@ public sealed partial class KvNode
     /// Waits for a leader and publishes this member's name, client URLs and API version to the cluster. Then the member is ready, and its extensions start.
     /// </summary>
     /// <returns>None, or why the member could not be published. It never times out: replaying a long log or waiting for a majority may take long.</returns>
-    public async Task<KvError> PublishAsync()
+    public Task<KvError> PublishAsync() => _setup.Shared.Executor.Detach(PublishMemberAsync());
+
+    private async Task<KvError> PublishMemberAsync()
     {
         foreach (var feature in _features)
         {

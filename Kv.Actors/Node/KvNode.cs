@@ -195,6 +195,7 @@ public sealed partial class KvNode : IAsyncDisposable
     public bool TakeUnhandled(Exception failure) => _extensions.TakeUnhandled(failure);
 
     /// <summary>Replicates a request and returns the result of applying it, or the error if it was not accepted.</summary>
+    /// <remarks>The caller may continue on the store's thread, and must not block there. Applications use <see cref="Context"/> instead.</remarks>
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="caller">The user whose permissions are checked when the request is applied; null for a client without credentials.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller = null)

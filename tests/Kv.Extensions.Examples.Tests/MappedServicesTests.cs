@@ -88,6 +88,29 @@ public sealed class MappedServicesTests : IDisposable
     }
 
     [Fact]
+    public async Task The_application_s_middleware_does_not_continue_on_the_store_s_thread()
+    {
+        await using var app = Build();
+        var threads = System.Threading.Channels.Channel.CreateBounded<string?>(20);
+        app.Use(async (http, next) =>
+        {
+            await next(http);
+            threads.Writer.TryWrite(Thread.CurrentThread.Name);
+        });
+        app.MapKvServices();
+        await app.StartAsync(TestContext.Current.CancellationToken);
+
+        await using var kv = new KvClient($"http://127.0.0.1:{_grpc}");
+        for (var i = 0; i < 10; i++)
+        {
+            await kv.PutAsync("color", "red", TestContext.Current.CancellationToken);
+            Assert.NotEqual(TestMember.StoreThread, await threads.Reader.ReadAsync(TestContext.Current.CancellationToken));
+        }
+
+        await app.StopAsync(TestContext.Current.CancellationToken).WaitAsync(PatientTestKit.Patience);
+    }
+
+    [Fact]
     public async Task Without_a_member_the_mapping_fails_with_an_explanation()
     {
         await using var app = Build(withNode: false);
