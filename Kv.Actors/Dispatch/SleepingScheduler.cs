@@ -35,13 +35,25 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
     /// <inheritdoc/>
     protected override DateTimeOffset TimeNow => DateTimeOffset.Now;
 
-    /// <summary>Stops the thread and drops pending timers. Akka calls it when the actor system has terminated.</summary>
+    /// <summary>Stops the thread, runs pending single timers at once, and refuses new ones. Akka calls it when the actor system has terminated.</summary>
+    /// <remarks>Akka relies on this: a dispatcher ends its threads from a timer, or immediately if it gets a <see cref="SchedulerException"/>.</remarks>
     public void Dispose()
     {
+        List<Scheduled> pending = [];
         lock (_gate)
         {
             _isStopped = true;
+            while (_timers.TryDequeue(out var timer, out _))
+            {
+                pending.Add(timer);
+            }
+
             Monitor.Pulse(_gate);
+        }
+
+        foreach (var timer in pending.Where(static timer => timer.Interval == Timeout.InfiniteTimeSpan && !timer.IsCancelled))
+        {
+            Fire(timer);
         }
     }
 
@@ -76,7 +88,7 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
         {
             if (_isStopped)
             {
-                return;
+                throw new SchedulerException("The actor system has terminated, so its scheduler accepts no more timers.");
             }
 
             RemoveCancelled();
@@ -117,15 +129,7 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
                 continue;
             }
 
-            try
-            {
-                timer.Action();
-            }
-            catch (Exception failure)
-            {
-                Log.Error(failure, "A timer's action failed.");
-            }
-
+            Fire(timer);
             if (timer.Interval != Timeout.InfiniteTimeSpan)
             {
                 lock (_gate)
@@ -134,6 +138,22 @@ public sealed class SleepingScheduler : SchedulerBase, IDisposable
                     Enqueue(timer with { Due = TimeSpan.FromTicks(Math.Max((timer.Due + timer.Interval).Ticks, HighResMonotonicClock.Ticks)) });
                 }
             }
+        }
+    }
+
+    private void Fire(Scheduled timer)
+    {
+        try
+        {
+            timer.Action();
+        }
+        catch (SchedulerException) when (Volatile.Read(ref _isStopped))
+        {
+            // The action tried to schedule its successor, which is no longer needed.
+        }
+        catch (Exception failure)
+        {
+            Log.Error(failure, "A timer's action failed.");
         }
     }
 

@@ -54,4 +54,41 @@ public sealed class SleepingSchedulerTests()
 
         ExpectMsg("kept");
     }
+
+    [Fact]
+    public void Disposal_runs_the_pending_single_timers_and_refuses_new_timers()
+    {
+        var scheduler = new SleepingScheduler(Sys.Settings.Config, Log);
+        var (ran, hour) = (new List<string>(), TimeSpan.FromHours(1));
+        using var cancelled = new Cancelable(scheduler);
+        scheduler.Advanced.ScheduleOnce(hour, () => scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("successor")));
+        scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("single"));
+        scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("cancelled"), cancelled);
+        scheduler.Advanced.ScheduleRepeatedly(hour, hour, () => ran.Add("repeated"));
+        cancelled.Cancel();
+        scheduler.Dispose();
+        Assert.Equal(["single"], ran);
+        Assert.Throws<SchedulerException>(() => scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("late")));
+    }
+
+    /// <summary>A member once kept one thread for each actor system with which it had rejoined the Akka cluster.</summary>
+    [Theory]
+    [InlineData(nameof(SingleThreadExecutorConfigurator))]
+    [InlineData(nameof(WorkerThreadsConfigurator))]
+    public async Task The_threads_of_a_dispatcher_end_with_its_actor_system(string executor)
+    {
+        var system = ActorSystem.Create("ending", $$"""
+            akka.scheduler.implementation = "{{typeof(SleepingScheduler).FullName}}, Kv.Actors"
+            own-dispatcher { executor = "Kv.Actors.Node.{{executor}}, Kv.Actors", shutdown-timeout = 1h }
+            """);
+        var actor = system.ActorOf(Props.Create(static () => new ThreadReader()).WithDispatcher("own-dispatcher"));
+        var thread = await actor.Ask<Thread>("thread", TestContext.Current.CancellationToken);
+        await system.Terminate();
+        Assert.True(thread.Join(TimeSpan.FromSeconds(15)), "the thread still runs");       // an idle worker would end by itself after 20 s
+    }
+
+    private sealed class ThreadReader : ReceiveActor
+    {
+        public ThreadReader() => ReceiveAny(_ => Sender.Tell(Thread.CurrentThread));
+    }
 }
