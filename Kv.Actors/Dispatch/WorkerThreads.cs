@@ -3,9 +3,7 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Dispatch;
 
-/// <summary>
-/// Runs a dispatcher's actors on dedicated threads, one per processor, outside the process's thread pool. The threads yield to the store.
-/// </summary>
+/// <summary>Runs a dispatcher's actors on dedicated threads, one per processor, outside the process's thread pool.</summary>
 /// <remarks>
 /// If actors block all threads, so that queued work is not taken for a tenth of a second, one more thread is started. A thread that
 /// has been idle for a while exits.
@@ -19,6 +17,7 @@ internal sealed class WorkerThreads : ExecutorService
     private readonly object _gate = new();                     // Monitor can wait, Lock cannot
     private readonly Queue<IRunnable> _waiting = new();
     private readonly Timer _check;
+    private readonly bool _isLowPriority;
     private int _threads;
     private int _asleep;
     private bool _isChecking;
@@ -27,8 +26,13 @@ internal sealed class WorkerThreads : ExecutorService
 
     /// <summary>Creates the executor. Threads are started on demand.</summary>
     /// <param name="id">The dispatcher's id, which is also the name of the threads.</param>
-    public WorkerThreads(string id)
-        : base(id) => _check = new Timer(static threads => ((WorkerThreads)threads!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    /// <param name="isLowPriority">Whether the threads run at low priority, so that they yield to the store.</param>
+    public WorkerThreads(string id, bool isLowPriority = false)
+        : base(id)
+    {
+        _isLowPriority = isLowPriority;
+        _check = new Timer(static threads => ((WorkerThreads)threads!).Check(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
 
     /// <inheritdoc/>
     public override void Execute(IRunnable run)
@@ -94,7 +98,11 @@ internal sealed class WorkerThreads : ExecutorService
 
     private void Run()
     {
-        LowPriority.Enter();
+        if (_isLowPriority)
+        {
+            LowPriority.Enter();
+        }
+
         while (TryTake(out var work))
         {
             work.Run();

@@ -31,7 +31,9 @@ internal sealed class ActorSystemPlan
             throw RuntimeBuild.Refuse("akka.actor.provider", "an Akka cluster");
         }
 
-        _config = new MergedConfig(ReferenceConfig.For(settings, config, HasExtensionRemoting).WithFallback(ExtensionDispatcher.Defaults(Extensions)));
+        var own = ReferenceConfig.For(settings, config, HasExtensionRemoting).WithFallback(ExtensionDispatcher.Defaults(Extensions));
+        var isSimulatedCluster = settings.Akka.IsCluster && host.Transport is not null;
+        _config = new MergedConfig(isSimulatedCluster ? ReferenceConfig.ClusterSerializers(config).WithFallback(own) : own);
         Cluster = PlanCluster(config);
     }
 
@@ -104,7 +106,8 @@ internal sealed class ActorSystemPlan
         }
 
         var merged = ReferenceConfig.ClusterRequirements.WithFallback(config).WithFallback(ReferenceConfig.ClusterDefaults)
-            .WithFallback(ReferenceConfig.EventPlugins).WithFallback(ExtensionDispatcher.Defaults(Extensions));
+            .WithFallback(WorkerThreadsConfigurator.LowPriority).WithFallback(ReferenceConfig.EventPlugins)
+            .WithFallback(ExtensionDispatcher.Defaults(Extensions));
         return new AkkaClusterParts(
             _settings.Akka.System, new MergedConfig(merged), new MemberAkkaStreams(_settings.AkkaAddress), _settings.MaxPeerMessageBytes, _settings.Akka.Lease);
     }

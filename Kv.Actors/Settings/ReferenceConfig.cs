@@ -78,6 +78,17 @@ public static class ReferenceConfig
     /// <summary>Defaults of such an actor system, which its settings may override.</summary>
     internal static Config ClusterDefaults => s_clusterDefaults.WithFallback(s_transport).WithFallback(Load());
 
+    /// <summary>The default serializer of an Akka cluster, for a simulated member, which runs its extensions in the node's own actor system.</summary>
+    /// <param name="config">The member's settings, which may name another one.</param>
+    internal static Config ClusterSerializers(Config config)
+    {
+        var actor = config.WithFallback(s_clusterDefaults).GetConfig("akka.actor");
+        return ConfigurationFactory.ParseString($$"""
+            akka.actor.serializers.json = {{Quote(actor.GetString("serializers.json"))}}
+            akka.actor.serialization-bindings { "System.Object" = {{Quote(actor.GetString("serialization-bindings.\"System.Object\""))}} }
+            """);
+    }
+
     /// <summary>
     /// The configuration that a host's own actor system needs in order to run a node: storage and the node's settings. Nothing else is changed.
     /// </summary>

@@ -69,6 +69,16 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
+    public async Task The_actors_of_an_application_in_an_Akka_cluster_keep_the_priority_of_the_process()
+    {
+        using var host = Build(hocon: "kv.akka.cluster = on");
+        await host.StartAsync();
+        var actor = host.Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create(static () => new NiceReader()));
+        Assert.Equal(NiceReader.Read("/proc/self/stat"), await actor.Ask<string>("/proc/thread-self/stat", PatientTestKit.Patience));
+        await host.StopAsync();
+    }
+
+    [Fact]
     public async Task A_stopping_host_answers_the_calls_in_flight_and_closes_its_ports()
     {
         using var host = Build();
@@ -137,4 +147,12 @@ public sealed class HostingTests : IDisposable
     private async Task<string> EtcdctlAsync(params string[] arguments) =>
         (await Command.RunAsync(
             "etcdctl", ["--endpoints", Url, .. arguments], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
+
+    /// <summary>Answers with the nice value in a stat file of /proc, which it reads on its dispatcher's thread.</summary>
+    private sealed class NiceReader : ReceiveActor
+    {
+        public NiceReader() => Receive<string>(path => Sender.Tell(Read(path)));
+
+        public static string Read(string path) => OperatingSystem.IsLinux() ? File.ReadAllText(path).Split(") ")[^1].Split(' ')[16] : "0";
+    }
 }
