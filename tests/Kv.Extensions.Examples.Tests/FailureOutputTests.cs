@@ -15,7 +15,7 @@ public class FailureOutputTests : KvExtensionTest
     {
         var failed = Assert.Throws<ViolationException>(static () => Simulate<Thrower>(
             1, static members => members.CommitAsync(new KvTxn().Put("data/a", "1")), static state => state.Count(KeyRange.Prefix("never/")) > 0));
-        Assert.Contains("the handler fails", failed.Message, StringComparison.Ordinal);
+        Assert.StartsWith("InvalidOperationException: the handler fails\n", failed.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -29,7 +29,7 @@ internal sealed record SimSetup(
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
 
-    /// <summary>HOCON of a process, highest priority first.</summary>
+    /// <summary>HOCON of a process, highest priority first. A user's settings override the drawn sizes, but not the simulated machine.</summary>
     public IReadOnlyList<string> HoconOf(SimProcess process) =>
     [
         process.Machine.World.PlantedHocon,
@@ -80,10 +80,15 @@ internal sealed record SimSetup(
             manage = {{(Plan.Faults.HasFlag(FaultKinds.Managed) ? "on" : "off")}}
             size = {{(Plan.Faults.HasFlag(FaultKinds.Sizes) ? "statefulset/n" : "0")}}
           }
-          corruption.keys-per-second = {{(Seed % 2 == 0 || Plan.Faults.HasFlag(FaultKinds.Memory) ? 5 : 0)}}
           node-dispatcher = "akka.actor.default-dispatcher"
           watch-dispatcher = "akka.actor.default-dispatcher"
           persistence.journal-dispatcher = "akka.actor.default-dispatcher"
+        }
+        """,
+        process.Machine.World.UserHocon,
+        $$"""
+        kv {
+          corruption.keys-per-second = {{(Seed % 2 == 0 || Plan.Faults.HasFlag(FaultKinds.Memory) ? 5 : 0)}}
           persistence.journal {
             segment-bytes = {{SegmentBytes}}
             first-segment-bytes = 4096

@@ -94,6 +94,12 @@ internal sealed class SimWorld
     /// <summary>HOCON that overrides all other settings, to name the planted classes.</summary>
     public string PlantedHocon { get; set; } = "";
 
+    /// <summary>The settings of a user's test, for all members.</summary>
+    public string UserHocon { get; init; } = "";
+
+    /// <summary>Receives the events that the members log; null if nothing does.</summary>
+    public Action<Akka.Event.LogEvent>? Logged { get; init; }
+
     /// <summary>Whether a response is delivered to a watcher's client. A planted fault drops a response.</summary>
     public Func<WatchResponse, bool> Passes { get; set; } = static _ => true;
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
@@ -38,18 +37,15 @@ namespace Kv.Simulation.Extensions;
 /// </code></example>
 public abstract class KvExtensionTest : PatientTestKit
 {
-    private const int TraceLines = 60;
-
     private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(10);
 
     private readonly FakeTimeProvider _clock = new();
+    private readonly string _hocon;
 
     /// <summary>Creates an actor system that can host a node.</summary>
-    /// <param name="hocon">Settings of the extension or the node, which override the defaults.</param>
+    /// <param name="hocon">Settings and serializers of the extension or the node, which override the defaults. Simulated members have them too.</param>
     protected KvExtensionTest(string hocon = "")
-        : base(Configure(hocon))
-    {
-    }
+        : base(Configure(hocon)) => _hocon = hocon;
 
     /// <summary>Starts a node with an empty store in <c>Sys</c>, on a disk in memory.</summary>
     /// <returns>The context for the extension's constructor and for the test itself.</returns>
@@ -80,41 +76,43 @@ public abstract class KvExtensionTest : PatientTestKit
     /// Runs the extension on three members while processes are killed, machines lose power, disks fail and the network loses messages. The seed
     /// determines everything.
     /// </summary>
+    /// <remarks>
+    /// The members have the settings that were passed to the constructor, except for their names, addresses, directories, threads and loggers.
+    /// They form no Akka cluster.
+    /// </remarks>
     /// <typeparam name="TExtension">The actor class.</typeparam>
     /// <param name="seed">Determines the history. The same seed always gives the same history.</param>
     /// <param name="scenario">Writes the extension's input. It must await only the members that it is given.</param>
     /// <param name="holds">The condition that each member's state must meet some time after the scenario and the faults have ended.</param>
-    /// <exception cref="ViolationException">The condition was not met. The message ends with the last events.</exception>
+    /// <exception cref="ViolationException">The condition was not met. The message begins with the cause and ends with the last events.</exception>
     protected static void Simulate<TExtension>(int seed, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds)
         where TExtension : ActorBase
     {
+        // The method is static in the released API, so it finds the test's settings through xunit.
+        var hocon = (Xunit.TestContext.Current.TestClassInstance as KvExtensionTest)?._hocon ?? "";
+        var run = new ScenarioRun((ulong)seed, typeof(TExtension), hocon, scenario, holds);
         try
         {
-            ScenarioRun.Run((ulong)seed, typeof(TExtension), scenario, holds, null);
+            run.Run(report: null);
         }
         catch (ViolationException failed)
         {
-            throw new ViolationException($"{failed.Message}\n{Story()}", failed);
-        }
-
-        // Replay the seed with a trace of the notable events.
-        string Story()
-        {
-            var story = new StringWriter(CultureInfo.InvariantCulture);
+            using var report = new FailureReport();
             try
             {
-                ScenarioRun.Run((ulong)seed, typeof(TExtension), scenario, holds, new Trace(story));
+                run.Run(report);
             }
             catch (ViolationException)
             {
-                // The same failure as before; only the trace is needed.
+                // The same failure as before; the seed is replayed only for its logs.
             }
 
-            return string.Join('\n', story.ToString().Split('\n').TakeLast(TraceLines));
+            throw new ViolationException(report.Describe(failed.Message), failed);
         }
     }
 
     private static Config Configure(string hocon) => KvNode.ConfigFor(
+        "kv.akka.cluster = off",                               // the node runs in the test's own actor system
         hocon,
         """
         akka.scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit"

@@ -11,7 +11,12 @@ namespace Kv.Simulation.Extensions;
 /// Runs one seed of a scenario: members start with an extension, the extension works under faults, the faults end, and the state must then meet the
 /// condition.
 /// </summary>
-internal static class ScenarioRun
+/// <param name="seed">The source of all randomness.</param>
+/// <param name="extension">The actor class.</param>
+/// <param name="hocon">The test's settings.</param>
+/// <param name="scenario">Writes the extension's input.</param>
+/// <param name="holds">The condition that each member must meet in the end.</param>
+internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds)
 {
     private static readonly TimeSpan _startUp = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _longestFaults = TimeSpan.FromMinutes(5);
@@ -21,23 +26,25 @@ internal static class ScenarioRun
     /// <summary>Faults that members survive without an operator: all but changes of the membership.</summary>
     private static readonly SimPlan _plan = SimPlan.Cluster with { Faults = FaultKinds.All & ~FaultKinds.Members };
 
-    /// <summary>Runs it.</summary>
-    /// <param name="seed">The source of all randomness.</param>
-    /// <param name="extension">The actor class.</param>
-    /// <param name="scenario">Writes, and waits.</param>
-    /// <param name="holds">The condition that each member must meet in the end.</param>
-    /// <param name="trace">Receives a readable line for each notable event; null for no trace.</param>
-    /// <exception cref="ViolationException">It was not.</exception>
-    public static void Run(ulong seed, Type extension, Func<KvSimulation, Task> scenario, Func<KvState, bool> holds, Trace? trace) => SimRun.OnThread(() =>
+    /// <summary>Runs the seed.</summary>
+    /// <param name="report">Collects the trace and the extension's errors; null for a run without logs.</param>
+    /// <exception cref="ViolationException">The condition was not met.</exception>
+    public void Run(FailureReport? report) => SimRun.OnThread(() =>
     {
         var random = new Prng(seed);
         var setup = SimSetup.Draw(seed, _plan, random);
-        var world = new SimWorld(trace is null ? setup : setup with { LogLevel = "INFO" }, random, trace)
+        var trace = report?.Trace;
+        var world = new SimWorld(report is null ? setup : setup with { LogLevel = "INFO" }, random, trace)
         {
+            // Akka.Remote would open real sockets.
             PlantedHocon = $$"""
+                akka.actor.provider = local
                 kv.extensions = ["{{extension.FullName}}, {{extension.Assembly.GetName().Name}}"]
+                kv.extension-dir = ""
                 kv.extension-dispatcher.{{extension.Name}} = "akka.actor.default-dispatcher"
                 """,
+            UserHocon = hocon,
+            Logged = report is null ? null : report.Add,
         };
         try
         {
@@ -77,6 +84,7 @@ internal static class ScenarioRun
         {
             if (world.Timeline.Stray is { } stray)
             {
+                report?.DiscardCause();
                 throw new ViolationException(
                     $"seed {seed}: code ran on another thread, so the seed does not determine the run. "
                     + "Await nothing but the members and the extension's context, "
