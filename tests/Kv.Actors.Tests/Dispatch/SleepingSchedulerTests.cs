@@ -58,7 +58,8 @@ public sealed class SleepingSchedulerTests()
     [Fact]
     public void Disposal_runs_the_pending_single_timers_and_refuses_new_timers()
     {
-        var scheduler = new SleepingScheduler(Sys.Settings.Config, Log);
+        using var sleeping = new SleepingScheduler(Sys.Settings.Config, Log);
+        IScheduler scheduler = sleeping;
         var (ran, hour) = (new List<string>(), TimeSpan.FromHours(1));
         using var cancelled = new Cancelable(scheduler);
         scheduler.Advanced.ScheduleOnce(hour, () => scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("successor")));
@@ -66,7 +67,7 @@ public sealed class SleepingSchedulerTests()
         scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("cancelled"), cancelled);
         scheduler.Advanced.ScheduleRepeatedly(hour, hour, () => ran.Add("repeated"));
         cancelled.Cancel();
-        scheduler.Dispose();
+        sleeping.Dispose();
         Assert.Equal(["single"], ran);
         Assert.Throws<SchedulerException>(() => scheduler.Advanced.ScheduleOnce(hour, () => ran.Add("late")));
     }
