@@ -38,12 +38,12 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     {
         if (writes is [var single])
         {
-            var one = await TransactionOf(single, limits.Operations).CommitAsync().ConfigureAwait(false);
+            var one = await TransactionOf(single, limits.Operations).CommitOrAbandonAsync().ConfigureAwait(false);
             return new EventStoreCommit(one.Revision, [one.Succeeded]);
         }
 
         var done = await client.Transaction().Then([.. writes.Select(write => KvOperation.Nested(TransactionOf(write, limits.Operations - writes.Count)))])
-            .CommitAsync().ConfigureAwait(false);
+            .CommitOrAbandonAsync().ConfigureAwait(false);
         return new EventStoreCommit(done.Revision, [.. done.Select(static one => one.Nested!.Succeeded)]);
     });
 

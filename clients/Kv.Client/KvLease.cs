@@ -1,5 +1,4 @@
 using System.Globalization;
-using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Client.Connections;
 
@@ -25,7 +24,7 @@ public sealed class KvLease : IAsyncDisposable
     /// <summary>Longer leases are renewed as if they had this TTL, because timers are limited to 49 days.</summary>
     private static readonly TimeSpan _longest = TimeSpan.FromDays(30);
 
-    /// <summary>Number of renewals per TTL.</summary>
+    /// <summary>The least number of renewals per TTL.</summary>
     private const int Renewals = 3;
 
     private readonly KvConnection? _connection;
@@ -48,7 +47,7 @@ public sealed class KvLease : IAsyncDisposable
         (_connection, Id, Ttl, _renewed) = (connection, id, ttl, granted);
         _counted = ttl < _longest ? ttl : _longest;
         _usable = _counted - (_counted / 10);
-        _interval = _counted / renewals;
+        _interval = LeaseRenewal.IntervalOf(_usable, _counted / renewals);
         _lost = new CancellationTokenSource(_usable, connection.Clock);
         Confirm(connection, granted);
         _renewing = RenewAsync(connection);
@@ -113,72 +112,43 @@ public sealed class KvLease : IAsyncDisposable
         var sent = connection.Clock.GetTimestamp();
         var request = new LeaseGrantRequest { TTL = (long)Math.Ceiling(ttl.TotalSeconds) };
         var granted = await connection.CallAsync(Rpcs.Grant, request, cancellationToken).ConfigureAwait(false);
+        if (connection.Clock.GetElapsedTime(sent).TotalSeconds > granted.TTL / 3.0)
+        {
+            // The call waited for a silent member or an election, and the TTL counts from its start. The unused lease expires.
+            sent = connection.Clock.GetTimestamp();
+            granted = await connection.CallAsync(Rpcs.Grant, request, cancellationToken).ConfigureAwait(false);
+        }
+
         return new KvLease(connection, granted.ID, TimeSpan.FromSeconds(granted.TTL), sent, renewals);
     }
 
     private async Task RenewAsync(KvConnection connection)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_lost.Token, _disposed.Token, connection.Closed);
-        var (wait, failures, reason) = (_interval, 0, "");
+        var (renewal, reason) = (new LeaseRenewal(connection, Id, _counted), "");
         while (true)
         {
-            await Task.Delay(wait, connection.Clock, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (end.IsCancellationRequested)
+            var wait = _interval - connection.Clock.GetElapsedTime(_renewed);
+            await Task.Delay(wait > TimeSpan.Zero ? wait : TimeSpan.Zero, connection.Clock, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (await renewal.RenewAsync(end.Token).ConfigureAwait(false) is not var (sent, seconds))
             {
                 break;
             }
 
-            var sent = connection.Clock.GetTimestamp();
-            try
+            if (seconds <= 0)
             {
-                if (await RenewOnceAsync(connection, end.Token).ConfigureAwait(false) <= 0)
-                {
-                    reason = "it expired or was revoked on the server";
-                    await _lost.CancelAsync().ConfigureAwait(false);
-                    break;
-                }
-
-                Confirm(connection, sent);
-                (wait, failures) = (_interval, 0);
+                reason = "it expired or was revoked on the server";
+                await _lost.CancelAsync().ConfigureAwait(false);
+                break;
             }
-            catch (Exception failure) when (failure is RpcException or KvException or OperationCanceledException or ObjectDisposedException)
-            {
-                // Log only if the cluster is reachable, every member was tried, and the lease still was not renewed.
-                if (!end.IsCancellationRequested && ++failures == connection.Endpoints.Count() && !connection.IsLost)
-                {
-                    connection.Log.LeaseNotRenewed(Id, failure is RpcException rpc ? rpc.Status.Detail : failure.Message);
-                }
 
-                wait = _counted / 20;
-            }
+            Confirm(connection, sent);
         }
 
         if (_lost.IsCancellationRequested && !_disposed.IsCancellationRequested)
         {
             Telemetry.LostLeases.Add(1);
             connection.Log.LeaseLost(Id, reason.Length > 0 ? reason : $"not renewed for {connection.Clock.GetElapsedTime(_renewed).TotalSeconds:0.0} s");
-        }
-    }
-
-    /// <summary>Renews it once.</summary>
-    /// <returns>The remaining seconds; 0 if the lease has ended.</returns>
-    private async Task<long> RenewOnceAsync(KvConnection connection, CancellationToken cancellationToken)
-    {
-        using var stream = await connection.OpenAsync(
-            Rpcs.KeepAlive, new LeaseKeepAliveRequest { ID = Id }, _counted / 3, cancellationToken).ConfigureAwait(false);
-        try
-        {
-            stream.CompleteRequest();
-            var answer = await stream.ReadAsync().ConfigureAwait(false)
-                ?? throw new RpcException(new Status(StatusCode.Unavailable, "the server ended the stream without an answer"));
-            await stream.ReadAsync().ConfigureAwait(false);      // read to the end, because an unfinished stream would be reset
-            connection.Answered(stream);
-            return answer.TTL;
-        }
-        catch (RpcException failure) when (!cancellationToken.IsCancellationRequested)
-        {
-            connection.MayRecover(failure, stream);
-            throw;
         }
     }
 

@@ -54,7 +54,8 @@ public class KvTransaction
     /// <exception cref="KvException">
     /// It was refused, or no member answered; <see cref="KvUnavailableException.MayBeApplied"/> says whether it may have been applied.
     /// </exception>
-    public virtual Task<KvTransactionResult> CommitAsync(CancellationToken cancellationToken = default) => SendAsync(Rpcs.Txn, cancellationToken);
+    public virtual Task<KvTransactionResult> CommitAsync(CancellationToken cancellationToken = default) =>
+        SendAsync(IsReadOnly(Request) ? Rpcs.GuardedTxn : Rpcs.Txn, cancellationToken);
 
     /// <summary>
     /// Executes the transaction exactly once. It is retried until the outcome is known, even when answers are lost, the leader changes or servers restart.
@@ -77,8 +78,30 @@ public class KvTransaction
     internal Task<KvTransactionResult> CommitRepeatablyAsync(CancellationToken cancellationToken) =>
         _connection is null ? CommitAsync(cancellationToken) : SendAsync(Rpcs.GuardedTxn, cancellationToken);
 
+    /// <summary>
+    /// Executes the transaction like <see cref="CommitAsync"/>, but throws as soon as the client leaves the member, without waiting for the timeout.
+    /// It is for callers that find out the outcome themselves.
+    /// </summary>
+    internal Task<KvTransactionResult> CommitOrAbandonAsync(CancellationToken cancellationToken = default) =>
+        _connection is null ? CommitAsync(cancellationToken) : SendAsync(Rpcs.RetriedTxn, cancellationToken);
+
     /// <summary>The transaction as text, such as <c>if CreateRevision(leader) = 0 then Put leader = me else Get leader</c>.</summary>
     public override string ToString() => RequestText.Of(Request);
+
+    private static bool IsReadOnly(TxnRequest transaction) => IsReadOnly(transaction.Success) && IsReadOnly(transaction.Failure);
+
+    private static bool IsReadOnly(RepeatedField<RequestOp> branch)
+    {
+        for (var i = 0; i < branch.Count; i++)
+        {
+            if (branch[i].RequestRange is null && !(branch[i].RequestTxn is { } nested && IsReadOnly(nested)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     private async Task<KvTransactionResult> SendAsync(Rpc<TxnRequest, TxnResponse> rpc, CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using System.Reflection;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using Xunit.Sdk;
@@ -20,12 +21,16 @@ public enum ServerKind
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class EachServerAttribute : DataAttribute
 {
+    /// <summary>Whether the test runs only with <see cref="TestLength.IncludesSlow"/>.</summary>
+    public bool IsSlow { get; set; }
+
     public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker)
     {
+        var isLeftOut = IsSlow && !TestLength.IncludesSlow;
         return ValueTask.FromResult<IReadOnlyCollection<ITheoryDataRow>>(
         [
-            new TheoryDataRow<ServerKind>(ServerKind.KvActors),
-            new TheoryDataRow<ServerKind>(ServerKind.Etcd) { Skip = Prerequisites.SkipReason("etcd") },
+            new TheoryDataRow<ServerKind>(ServerKind.KvActors) { Explicit = isLeftOut },
+            new TheoryDataRow<ServerKind>(ServerKind.Etcd) { Explicit = isLeftOut, Skip = Prerequisites.SkipReason("etcd") },
         ]);
     }
 

@@ -54,6 +54,11 @@ internal static class CallFailures
         };
     }
 
+    /// <summary>Whether a member reports that its leader is missing or has changed. The other members may be no better off.</summary>
+    public static bool IsAboutLeader(RpcException failure) => failure.Status is { DebugException: null, Detail: var text }
+        && (text.EndsWith("no leader", StringComparison.Ordinal) || text.EndsWith("leader changed", StringComparison.Ordinal)
+            || text.EndsWith("previous leader failure", StringComparison.Ordinal));
+
     /// <summary>Whether a text means that the client has to authenticate (again).</summary>
     public static bool IsTokenRejected(string text) =>
         text.Contains("invalid auth token", StringComparison.Ordinal) || text.Contains("revision of auth store is old", StringComparison.Ordinal)

@@ -15,8 +15,10 @@ internal sealed class Endpoint : IDisposable
 {
     private const int DefaultPort = 2379;
     private readonly ConcurrentDictionary<string, Uri> _methods = new(StringComparer.Ordinal);
-    private readonly HttpMessageInvoker _http;
+    private readonly Lock _lock = new();
     private readonly TlsConnector? _tls;
+    private volatile HttpMessageInvoker _http;
+    private bool _isDisposed;
 
     private Endpoint(Uri address, KvClientOptions options)
     {
@@ -68,26 +70,17 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <summary>Makes a call with one response.</summary>
-    /// <exception cref="RpcException">It was refused or not answered in time, or the connection broke.</exception>
+    /// <exception cref="RpcException">It was refused. For other failures see <see cref="CallFailures.Translate"/>.</exception>
     public async Task<TResponse> CallAsync<TRequest, TResponse>(
-        Rpc<TRequest, TResponse> rpc, TRequest request, Metadata? headers, TimeSpan timeout, CancellationToken cancellationToken)
+        Rpc<TRequest, TResponse> rpc, TRequest request, Metadata? headers, CancellationToken cancellationToken)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
-        try
-        {
-            using var response = await SendAsync(rpc.Path, request, headers, Task.CompletedTask, deadline.Token).ConfigureAwait(false);
-            var answer = await response.ReadAsync(rpc.Parser, deadline.Token).ConfigureAwait(false)
-                ?? throw new RpcException(new Status(StatusCode.Unavailable, "the response has no message"));
-            await response.ReadAsync(rpc.Parser, deadline.Token).ConfigureAwait(false);        // the status
-            return answer;
-        }
-        catch (Exception failure) when (CallFailures.Translate(failure, cancellationToken) is { } translated)
-        {
-            throw translated;
-        }
+        using var response = await SendAsync(rpc.Path, request, headers, Task.CompletedTask, cancellationToken).ConfigureAwait(false);
+        var answer = await response.ReadAsync(rpc.Parser, cancellationToken).ConfigureAwait(false)
+            ?? throw new RpcException(new Status(StatusCode.Unavailable, "the response has no message"));
+        await response.ReadAsync(rpc.Parser, cancellationToken).ConfigureAwait(false);        // the status
+        return answer;
     }
 
     /// <summary>Sends one message and waits for the headers of the response.</summary>
@@ -113,10 +106,15 @@ internal sealed class Endpoint : IDisposable
             }
         }
 
+        var http = _http;
         try
         {
             return await GrpcResponse.OpenAsync(
-                await _http.SendAsync(message, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+                await http.SendAsync(message, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        }
+        catch (ObjectDisposedException replaced) when (http != _http)
+        {
+            throw new IOException("the connection was replaced", replaced);
         }
         catch (HttpRequestException broken) when (_tls?.WhyLeft is { } why
             && broken.HttpRequestError is not (HttpRequestError.ConnectionError
@@ -126,8 +124,29 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
+    /// <summary>Makes later requests use new connections. The old connections are closed when their requests have ended.</summary>
+    public void Reconnect()
+    {
+        lock (_lock)
+        {
+            if (!_isDisposed)
+            {
+                var old = _http;
+                _http = new HttpMessageInvoker(CreateHandler(_tls));
+                old.Dispose();
+            }
+        }
+    }
+
     /// <inheritdoc/>
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _isDisposed = true;
+            _http.Dispose();
+        }
+    }
 
     private static SocketsHttpHandler CreateHandler(TlsConnector? tls)
     {

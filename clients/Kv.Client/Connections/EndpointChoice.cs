@@ -12,5 +12,9 @@ internal sealed class EndpointChoice(int count, int first)
 
     /// <summary>Moves on from an endpoint that did not answer. If many calls report the same failure, it counts once.</summary>
     /// <returns>Whether this report changed the endpoint.</returns>
-    public bool Leave(int endpoint) => count > 1 && Interlocked.CompareExchange(ref _current, (endpoint + 1) % count, endpoint) == endpoint;
+    public bool Leave(int endpoint) => count > 1 && Leave(endpoint, (endpoint + 1) % count);
+
+    /// <summary>Moves on to a given endpoint.</summary>
+    /// <inheritdoc cref="Leave(int)" path="/returns"/>
+    public bool Leave(int endpoint, int next) => Interlocked.CompareExchange(ref _current, next, endpoint) == endpoint;
 }

@@ -20,6 +20,7 @@ internal sealed class KvConnection : IDisposable
     private readonly EndpointChoice _choice;
     private readonly Reachability _reachability;
     private readonly TokenSource? _tokens;
+    private readonly MemberMonitor? _monitor;
     private readonly CancellationTokenSource _closed;
     private readonly ConcurrentDictionary<Uri, KvConnection> _members = new();
     private readonly ConcurrentBag<KvConnection> _successors = [];
@@ -35,11 +36,12 @@ internal sealed class KvConnection : IDisposable
         _choice = new EndpointChoice(_endpoints.Length, Random.Shared.Next(_endpoints.Length));
         _reachability = new Reachability([.. _endpoints.Select(static endpoint => endpoint.Address)], clock, log);
         _tokens = options.User is null ? null : new TokenSource(AuthenticateAsync);
+        _monitor = new MemberMonitor(_endpoints.Length, new MemberProbes(_endpoints, _tokens), _choice, _reachability, TimeProvider.System, Closed);
         options.Tell(log, _endpoints[0].Address);
     }
 
     /// <summary>
-    /// Creates a copy of the connection for a single member. It does not log, because its caller chose that member and receives its failures.
+    /// Creates a copy of the connection for a single member. It neither logs nor probes, because its caller chose that member and receives its failures.
     /// </summary>
     private KvConnection(KvConnection all, Endpoint member)
     {
@@ -64,6 +66,9 @@ internal sealed class KvConnection : IDisposable
 
     /// <summary>The members' addresses.</summary>
     public IEnumerable<Uri> Endpoints => Latest._endpoints.Select(static endpoint => endpoint.Address);
+
+    /// <summary>Index of the endpoint that receives the calls.</summary>
+    public int Current => Latest._choice.Current;
 
     /// <summary>The connection with the current options.</summary>
     private KvConnection Latest => _successor ?? this;
@@ -98,6 +103,13 @@ internal sealed class KvConnection : IDisposable
     /// <summary>Returns the connection to the member that currently receives the calls.</summary>
     public KvConnection ToCurrent() => To(Latest._endpoints[Latest._choice.Current].Address.ToString());
 
+    /// <summary>Probes the current member, and leaves it if it is silent or has no leader.</summary>
+    public void SuspectCurrent()
+    {
+        var latest = Latest;
+        latest._monitor?.Suspect(latest._choice.Current);
+    }
+
     /// <summary>Throws when the client was disposed.</summary>
     public void ThrowIfClosed() => ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, typeof(KvClient));
 
@@ -117,17 +129,18 @@ internal sealed class KvConnection : IDisposable
     /// <summary>Opens a stream to the current endpoint.</summary>
     /// <param name="rpc">A method with a stream of responses.</param>
     /// <param name="request">The one request.</param>
-    /// <param name="timeout">The stream's maximum lifetime; null for no limit.</param>
+    /// <param name="timeout">The stream's maximum lifetime. Without a limit, the stream ends when the client leaves its member.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
+    /// <param name="member">Index of another endpoint than the current one, modulo their number.</param>
     public async ValueTask<KvStream<TResponse>> OpenAsync<TRequest, TResponse>(
-        Rpc<TRequest, TResponse> rpc, TRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
+        Rpc<TRequest, TResponse> rpc, TRequest request, TimeSpan? timeout, CancellationToken cancellationToken, int? member = null)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse>
     {
         ThrowIfClosed();
         if (_successor is { } successor)
         {
-            return await successor.OpenAsync(rpc, request, timeout, cancellationToken).ConfigureAwait(false);
+            return await successor.OpenAsync(rpc, request, timeout, cancellationToken, member).ConfigureAwait(false);
         }
 
         var token = _tokens is null ? null : await _tokens.GetAsync(cancellationToken).ConfigureAwait(false);
@@ -142,8 +155,8 @@ internal sealed class KvConnection : IDisposable
             headers.Add(header);
         }
 
-        var endpoint = _choice.Current;
-        return new(
+        var endpoint = member % _endpoints.Length ?? _choice.Current;
+        var stream = new KvStream<TResponse>(
             rpc.Parser, (open, ended) => _endpoints[endpoint].SendAsync(rpc.Path, request, headers, open, ended), timeout, _closed.Token, cancellationToken)
         {
             Connection = this,
@@ -151,6 +164,12 @@ internal sealed class KvConnection : IDisposable
             Token = token,
             Opened = Clock.GetTimestamp(),
         };
+        if (timeout is null && _monitor is not null)
+        {
+            stream.EndWith(_monitor.AwaitStream(endpoint));
+        }
+
+        return stream;
     }
 
     /// <summary>Records a stream message as evidence that its member is alive.</summary>
@@ -164,9 +183,9 @@ internal sealed class KvConnection : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         ThrowIfClosed();
-        if (stream.Connection != Latest)
+        if (stream.Connection != Latest || stream.IsReleased)
         {
-            return true;                                         // the next stream uses the current options
+            return true;                                         // the next stream uses the current options and endpoint
         }
 
         switch (CallFailures.Classify(failure))
@@ -203,14 +222,14 @@ internal sealed class KvConnection : IDisposable
     }
 
     /// <summary>
-    /// Waits before the next attempt. The delay grows with each consecutive failure, up to 5 s, and ends early when an unreachable cluster recovers.
+    /// Waits before the next attempt. The delay grows with each consecutive failure, up to 2 s, and ends early when an unreachable cluster recovers.
     /// </summary>
     /// <param name="failures">The number of consecutive failures, starting at 1.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <remarks>Half of the delay is random, so that clients that lost the same server do not all reconnect at once.</remarks>
     public async Task PauseAsync(int failures, CancellationToken cancellationToken)
     {
-        var longest = Math.Min(5000, 100 << Math.Min(failures, 6));
+        var longest = Math.Min(2000, 100 << Math.Min(failures, 6));
         var pause = Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(longest / 2, longest)), Clock, cancellationToken);
         await (IsLost ? await Task.WhenAny(pause, Latest._reachability.Recovered).ConfigureAwait(false) : pause).ConfigureAwait(false);
     }
@@ -241,18 +260,24 @@ internal sealed class KvConnection : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         var start = Clock.GetTimestamp();
-        var (hasNewToken, mayBeApplied) = (false, false);
+        var (hasNewToken, mayBeApplied, releases, paused) = (false, false, 0, TimeSpan.Zero);
         for (var attempt = 1; ; attempt++)
         {
             ThrowIfClosed();
             var token = _tokens is null || rpc.IsAnonymous ? null : await _tokens.GetAsync(cancellationToken).ConfigureAwait(false);
             var endpoint = _choice.Current;
-            var left = _timeout - Clock.GetElapsedTime(start);
-            // A frozen member must not use up the whole timeout: a repeatable call goes to another member after half of it.
+            var left = _timeout - Clock.GetElapsedTime(start) + paused;
+            // A member that answers probes but not calls must not use up the whole timeout: a repeatable call goes to another member after half of it.
             var timeout = rpc.IsSlow ? _noEnd : rpc.IsRepeatable && _endpoints.Length > 1 ? left / 2 : left;
+            // Other writes keep waiting, because only this member can tell their outcome.
+            // The number of releases is limited, because on a slow link a large message delays the probes.
+            var mayBeReleased = (rpc.IsRepeatable || rpc.IsRetriedByCaller) && releases <= _endpoints.Length;
+            using var call = new CallAttempt(rpc.IsSlow ? null : _monitor, endpoint, cancellationToken);
             try
             {
-                var answer = await _endpoints[endpoint].CallAsync(rpc, request, Telemetry.WithTrace(token), timeout, cancellationToken).ConfigureAwait(false);
+                var answer = await call.WaitAsync(_endpoints[endpoint].CallAsync(rpc, request, Telemetry.WithTrace(token), call.Token), timeout, mayBeReleased)
+                    .ConfigureAwait(false);
+                _monitor?.SawTerm(endpoint, TermOf(answer));
                 Answered(endpoint, start);
                 return answer;
             }
@@ -263,6 +288,7 @@ internal sealed class KvConnection : IDisposable
             catch (RpcException failed)
             {
                 cancellationToken.ThrowIfCancellationRequested();
+                paused += call.Paused;
                 var failure = await ExplainAsync(endpoint, failed, cancellationToken).ConfigureAwait(false);
                 var kind = CallFailures.Classify(failure);
                 if (kind == CallFailure.Refused || (kind == CallFailure.TokenRejected && (hasNewToken || !RejectToken(token))))
@@ -277,9 +303,17 @@ internal sealed class KvConnection : IDisposable
                     continue;
                 }
 
-                Leave(endpoint, start, failure);
+                if (call.IsReleased)
+                {
+                    releases++;
+                }
+                else
+                {
+                    Leave(endpoint, start, failure);
+                }
+
                 mayBeApplied |= kind == CallFailure.Lost && !rpc.IsRepeatable;
-                if (mayBeApplied || Clock.GetElapsedTime(start) + _shortest > _timeout || (failure != failed && _endpoints.Length == 1))
+                if (mayBeApplied || Clock.GetElapsedTime(start) - paused + _shortest > _timeout || (failure != failed && _endpoints.Length == 1))
                 {
                     throw CallFailures.Unanswered(rpc.Name, Clock.GetElapsedTime(start), _options.Describe(_endpoints), mayBeApplied, failure);
                 }
@@ -300,6 +334,10 @@ internal sealed class KvConnection : IDisposable
         : timeout > TimeSpan.Zero ? timeout
         : throw new ArgumentException($"{nameof(KvClientOptions)}.{nameof(KvClientOptions.Timeout)} is {timeout}, but must be positive.", nameof(timeout));
 
+    /// <summary>Returns the term of the frequent kinds of answers; 0 for the others.</summary>
+    private static ulong TermOf(IMessage answer) =>
+        ((answer as TxnResponse)?.Header ?? (answer as RangeResponse)?.Header ?? (answer as PutResponse)?.Header)?.RaftTerm ?? 0;
+
     private void Answered(int endpoint, long since)
     {
         _reachability.Answered(endpoint, since);
@@ -311,7 +349,11 @@ internal sealed class KvConnection : IDisposable
 
     private void Leave(int endpoint, long since, RpcException failure)
     {
-        if (_choice.Leave(endpoint))
+        if (_monitor is not null && CallFailures.IsAboutLeader(failure))
+        {
+            _monitor.Suspect(endpoint);                          // the next endpoint in the list may be the silent leader
+        }
+        else if (_choice.Leave(endpoint))
         {
             Telemetry.Failovers.Add(1);
         }

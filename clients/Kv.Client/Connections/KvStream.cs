@@ -12,6 +12,7 @@ internal sealed class KvStream<TResponse> : IDisposable
     private readonly CancellationTokenSource _end;
     private readonly CancellationToken _cancelled;
     private readonly Task<GrpcResponse> _response;
+    private MemberMonitor.Waiter? _waiter;
 
     /// <summary>Sends the request without waiting; the first read shows whether that worked.</summary>
     /// <param name="parser">Reads responses.</param>
@@ -41,6 +42,16 @@ internal sealed class KvStream<TResponse> : IDisposable
     /// <summary>The token it was opened with.</summary>
     public required Metadata? Token { get; init; }
 
+    /// <summary>Whether the monitor ended the stream. It has then already chosen the next endpoint.</summary>
+    public bool IsReleased => _waiter is { Released.IsCompleted: true };
+
+    /// <summary>Ends the stream when the client leaves its member.</summary>
+    public void EndWith(MemberMonitor.Waiter waiter)
+    {
+        _waiter = waiter;
+        waiter.Released.ContinueWith(_ => End(dispose: false), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+    }
+
     /// <summary>Tells the server that no further request comes, so that it ends the stream after its answer.</summary>
     public void CompleteRequest() => _requestEnds.TrySetResult();
 
@@ -55,15 +66,15 @@ internal sealed class KvStream<TResponse> : IDisposable
         }
         catch (Exception failure) when (CallFailures.Translate(failure, _cancelled) is { } translated)
         {
-            throw translated;
+            throw IsReleased ? new RpcException(new Status(StatusCode.Unavailable, await _waiter!.Released.ConfigureAwait(false))) : translated;
         }
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        _end.Cancel();
-        _end.Dispose();
+        _waiter?.Dispose();
+        End(dispose: true);
         _requestEnds.TrySetResult();
         _response.ContinueWith(
             static response =>
@@ -78,5 +89,21 @@ internal sealed class KvStream<TResponse> : IDisposable
                 }
             },
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+    }
+
+    private void End(bool dispose)
+    {
+        lock (_requestEnds)
+        {
+            if (!_end.IsCancellationRequested)
+            {
+                _end.Cancel();
+            }
+
+            if (dispose)
+            {
+                _end.Dispose();
+            }
+        }
     }
 }

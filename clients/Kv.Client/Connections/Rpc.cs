@@ -10,9 +10,10 @@ namespace Kv.Client.Connections;
 /// <param name="IsAnonymous">Whether it goes without a token.</param>
 /// <param name="NeedsLeader">Whether the member ends the stream when it loses its leader, so that the client moves to another member.</param>
 /// <param name="IsSlow">Whether its duration grows with the store's size. Such a call has no timeout, and only its caller can cancel it.</param>
+/// <param name="IsRetriedByCaller">Whether its caller copes with an unknown outcome, and so prefers an early failure to waiting for a silent member.</param>
 internal sealed record Rpc<TRequest, TResponse>(
     string Service, string Name, MessageParser<TResponse> Parser, bool IsRepeatable = false,
-    bool IsAnonymous = false, bool NeedsLeader = false, bool IsSlow = false)
+    bool IsAnonymous = false, bool NeedsLeader = false, bool IsSlow = false, bool IsRetriedByCaller = false)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {
@@ -28,6 +29,7 @@ internal static class Rpcs
     public static readonly Rpc<DeleteRangeRequest, DeleteRangeResponse> Delete = new("KV", "DeleteRange", DeleteRangeResponse.Parser);
     public static readonly Rpc<TxnRequest, TxnResponse> Txn = new("KV", "Txn", TxnResponse.Parser);
     public static readonly Rpc<TxnRequest, TxnResponse> GuardedTxn = Txn with { IsRepeatable = true };
+    public static readonly Rpc<TxnRequest, TxnResponse> RetriedTxn = Txn with { IsRetriedByCaller = true };
     public static readonly Rpc<CompactionRequest, CompactionResponse> Compact = new("KV", "Compact", CompactionResponse.Parser);
 
     // Both may be retried: an unused second lease simply expires, and revoking a lease twice is harmless.

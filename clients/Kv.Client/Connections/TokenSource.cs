@@ -9,6 +9,9 @@ internal sealed class TokenSource(Func<CancellationToken, Task<string?>> authent
     private readonly SemaphoreSlim _turn = new(1);
     private volatile Metadata? _headers;
 
+    /// <summary>The latest headers; null if a token has to be requested first.</summary>
+    public Metadata? Known => _headers;
+
     /// <summary>Returns the headers to send. The caller must not modify them.</summary>
     public async ValueTask<Metadata> GetAsync(CancellationToken cancellationToken)
     {

@@ -59,7 +59,7 @@ internal sealed class WriteSession(KvConnection connection, string prefix) : IAs
         {
             try
             {
-                var outcome = marker.Read(await connection.CallAsync(Rpcs.Txn, guarded, cancellationToken).ConfigureAwait(false));
+                var outcome = marker.Read(await connection.CallAsync(Rpcs.RetriedTxn, guarded, cancellationToken).ConfigureAwait(false));
                 return outcome is null && lost is not null ? throw lost : outcome;
             }
             catch (KvUnavailableException failure) when (failure != lost)

@@ -1,0 +1,107 @@
+using Kv.Chaos.Network;
+using Kv.Testing.Processes;
+
+namespace Kv.Client.Tests;
+
+/// <summary>Three members of either kind, which a test may pause, cut off from each other, kill and restart.</summary>
+internal sealed class FaultyCluster : IAsyncDisposable
+{
+    private static readonly string[] _names = ["a", "b", "c"];
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-client-cluster-").FullName;
+    private readonly LinkTable _links = new(_names);
+    private readonly BackgroundProcess?[] _processes = new BackgroundProcess?[_names.Length];
+    private readonly int[] _peerPorts = [.. _names.Select(static _ => FreePorts.Next())];
+    private readonly PeerProxy[] _proxies;
+    private readonly ServerKind _kind;
+
+    private FaultyCluster(ServerKind kind)
+    {
+        _kind = kind;
+        _proxies = [.. _names.Select((name, i) => new PeerProxy(name, 0, _peerPorts[i], _links, WhoDialled))];
+    }
+
+    /// <summary>Addresses for clients.</summary>
+    public string[] Urls { get; } = [.. _names.Select(static _ => $"http://127.0.0.1:{FreePorts.Next()}")];
+
+    /// <summary>Starts the members and waits until they have a leader.</summary>
+    public static async Task<FaultyCluster> StartAsync(ServerKind kind)
+    {
+        var cluster = new FaultyCluster(kind);
+        cluster.Launch();
+        await cluster.LeaderAsync();
+        return cluster;
+    }
+
+    /// <summary>Waits until every member serves reads, and returns the index of the leader.</summary>
+    public async Task<int> LeaderAsync()
+    {
+        foreach (var url in Urls)
+        {
+            await using var member = new KvClient(new KvClientOptions { Endpoints = [url], Timeout = TimeSpan.FromMinutes(1) });
+            await member.GetAsync("ready");
+        }
+
+        await using var kv = new KvClient(Urls);
+        var leader = (await kv.Maintenance.GetStatusAsync()).LeaderId;
+        return Array.IndexOf(_names, (await kv.Cluster.ListMembersAsync()).Single(member => member.Id == leader).Name);
+    }
+
+    /// <summary>Pauses a member with SIGSTOP. Returns the action that resumes it.</summary>
+    public Action Pause(int member)
+    {
+        _processes[member]!.Signal(Signals.Stop);
+        return () => _processes[member]!.Signal(Signals.Continue);
+    }
+
+    /// <summary>Drops the data between a member and its peers; clients still reach it. Returns the action that reconnects it.</summary>
+    public Action CutOff(int member) => Cable.Hold(_links.Of(_names[member]));
+
+    /// <summary>Kills all members.</summary>
+    public async Task KillAsync()
+    {
+        for (var i = 0; i < _processes.Length; i++)
+        {
+            if (Interlocked.Exchange(ref _processes[i], null) is { } process)
+            {
+                await process.DisposeAsync();
+            }
+        }
+    }
+
+    /// <summary>Starts all members, without waiting for them.</summary>
+    public void Launch()
+    {
+        var peerUrls = _proxies.Select(static proxy => $"http://127.0.0.1:{proxy.Port}").ToArray();
+        string[] program = _kind == ServerKind.Etcd ? ["etcd", "--pre-vote"] : [KvServer.Host, KvServer.Assembly()];
+        for (var i = 0; i < _names.Length; i++)
+        {
+            _processes[i] = BackgroundProcess.Start(
+                program[0],
+                [
+                    program[1], $"--name={_names[i]}", "--data-dir", Path.Combine(_folder, _names[i]),
+                    $"--listen-client-urls={Urls[i]}", $"--advertise-client-urls={Urls[i]}",
+                    $"--listen-peer-urls=http://127.0.0.1:{_peerPorts[i]}", $"--initial-advertise-peer-urls={peerUrls[i]}",
+                    $"--initial-cluster={string.Join(',', _names.Zip(peerUrls, static (name, url) => $"{name}={url}"))}",
+                ],
+                static _ => { });
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await KillAsync();
+        foreach (var proxy in _proxies)
+        {
+            await proxy.DisposeAsync();
+        }
+
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private string? WhoDialled(int fromPort, int toPort)
+    {
+        int[] ids = [.. _processes.Select(static process => process?.Id ?? -1)];
+        return Array.IndexOf(ids, SocketOwner.Find(fromPort, toPort, ids.Where(static id => id > 0))) is >= 0 and var i ? _names[i] : null;
+    }
+}

@@ -1,0 +1,164 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Persistence;
+using Kv.Client.Akka;
+using Kv.Client.Locks;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace Kv.Client.Tests;
+
+/// <summary>The client leaves a member that stops answering without closing its connections.</summary>
+public sealed class SilentMemberTests(SharedServers servers)
+{
+    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _longestStall = TimeSpan.FromSeconds(5);
+
+    [Theory, EachServer]
+    public async Task Leases_watches_reads_and_session_writes_leave_a_silent_endpoint_and_other_writes_are_not_repeated(ServerKind kind)
+    {
+        var url = await servers.UrlAsync(kind);
+        await using Cable one = new(url), other = new(url);
+        await using var kv = new KvClient(new KvClientOptions { Endpoints = [one.Url, other.Url], Timeout = Timeout.InfiniteTimeSpan });
+        await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3));
+        var from = await kv.Transaction().Then(KvOperation.Put("silent/once", "1", lease)).CommitOnceAsync();
+        await using var watch = kv.WatchAsync("silent/once", new KvWatchOptions { FromRevision = from.Revision }).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+
+        var plugIn = (kv.Connection.Current == 0 ? one : other).Unplug();
+        var plain = kv.PutAsync("silent/plain", "v");
+        var read = kv.Transaction().Then(KvOperation.Get("silent/plain")).CommitAsync();
+        var once = kv.Transaction().Then(KvOperation.Put("silent/once", "2", lease)).CommitOnceAsync();
+
+        // HTTP/2's own pings would close the connection after 15 s, and fail the plain write.
+        await Task.WhenAll(read, once, watch.MoveNextAsync().AsTask()).WaitAsync(_patience);
+        Assert.Equal("2", watch.Current.Value.ToString());
+        Assert.False(plain.IsCompleted);
+        Assert.Null(await kv.GetAsync("silent/plain"));
+
+        plugIn();
+        await plain.WaitAsync(_patience);
+        Assert.Equal(1, (await kv.GetAsync("silent/plain"))!.Version);
+        Assert.Equal(2, (await kv.GetAsync("silent/once"))!.Version);
+        Assert.True(lease.IsHeld);
+    }
+
+    [Theory, EachServer(IsSlow = true)]
+    public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader(ServerKind kind) =>
+        SurviveAsync(kind, rounds: 20, static (cluster, leader) => cluster.Pause(leader));
+
+    [Theory, EachServer(IsSlow = true)]
+    public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) => SurviveAsync(kind, rounds: 6, static (cluster, leader) => cluster.CutOff(leader));
+
+    [Theory, EachServer(IsSlow = true)]
+    public async Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute(ServerKind kind)
+    {
+        await using var cluster = await FaultyCluster.StartAsync(kind);
+        await using var user = await User.StartAsync(cluster.Urls, 0);
+        await using var watcher = new KvClient(cluster.Urls);
+        await using var watch = watcher.WatchAsync("back", new KvWatchOptions { IncludeExisting = true }).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+        var next = watch.MoveNextAsync().AsTask();
+        await cluster.KillAsync();
+        await using var waiting = new KvClient(new KvClientOptions { Endpoints = cluster.Urls, Timeout = TimeSpan.FromMinutes(1) });
+        await Assert.ThrowsAsync<KvUnavailableException>(() => waiting.GetAsync("back"));
+
+        cluster.Launch();
+        await waiting.GetAsync("back");
+        var back = Stopwatch.StartNew();
+        await Task.WhenAll(user.WorkAsync(), waiting.PutAsync("back", "v"), next).WaitAsync(_patience);
+        Assert.InRange(back.Elapsed, TimeSpan.Zero, _longestStall);
+    }
+
+    /// <summary>Each round has one client that starts at each member, and the fault lasts until an abandoned lease has expired under the new leader.</summary>
+    private static async Task SurviveAsync(ServerKind kind, int rounds, Func<FaultyCluster, int, Action> fault)
+    {
+        await using var cluster = await FaultyCluster.StartAsync(kind);
+        await using var kv = new KvClient(cluster.Urls);
+        await using var held = await new KvLockProvider(kv, ttl: TimeSpan.FromSeconds(3)).CreateLock("lock").AcquireAsync();
+        var longest = TimeSpan.Zero;
+        for (var round = 0; round < rounds; round++)
+        {
+            var leader = await cluster.LeaderAsync();
+            await using User a = await User.StartAsync(cluster.Urls, 0), b = await User.StartAsync(cluster.Urls, 1), c = await User.StartAsync(cluster.Urls, 2);
+            long abandoned;
+            await using (var gone = new KvClient(cluster.Urls))
+            {
+                abandoned = await gone.PutAsync("abandoned", "", await gone.GrantLeaseAsync(TimeSpan.FromSeconds(3)));
+            }
+
+            var mend = fault(cluster, leader);
+            var stall = Stopwatch.StartNew();
+            await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
+            var stalled = stall.Elapsed;
+            await kv.WatchAsync("abandoned", new KvWatchOptions { FromRevision = abandoned + 1 }).FirstAsync().AsTask().WaitAsync(_patience);
+            mend();
+            await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
+            Assert.True(stalled <= _longestStall, $"round {round}: stalled for {stalled}");
+            Assert.True(a.Lease.IsHeld && b.Lease.IsHeld && c.Lease.IsHeld, $"round {round}: a lease was lost; stalled for {stalled}");
+            longest = stalled > longest ? stalled : longest;
+        }
+
+        Assert.False(held.HandleLostToken.IsCancellationRequested);
+        Assert.True((await kv.Transaction().If(held.StillHeld).CommitAsync()).Succeeded);
+        TestContext.Current.TestOutputHelper?.WriteLine($"longest stall: {longest}");
+    }
+
+    /// <summary>An application with a short lease, a watch and a persistent actor.</summary>
+    private sealed class User(KvClient kv, IHost host, KvLease lease, string id) : IAsyncDisposable
+    {
+        private readonly IActorRef _counter = host.Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create(() => new Counter(id)));
+        private readonly IAsyncEnumerator<KvEvent> _watch = kv.WatchAsync(id, new KvWatchOptions { FromRevision = 1 }).GetAsyncEnumerator();
+        private long _count;
+
+        public KvLease Lease => lease;
+
+        public static async Task<User> StartAsync(string[] urls, int first)
+        {
+            var kv = new KvClient(urls);
+            while (kv.Connection.Current != first)               // the first endpoint is drawn at random
+            {
+                await kv.DisposeAsync();
+                kv = new KvClient(urls);
+            }
+
+            var builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddSingleton(kv).AddAkka("user", static akka => akka.WithKvPersistence().AddHocon("akka.loglevel = OFF", HoconAddMode.Prepend));
+            var host = builder.Build();
+            await host.StartAsync();
+            var user = new User(kv, host, await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3)), $"user-{Guid.NewGuid():N}");
+            await user.WorkAsync();
+            return user;
+        }
+
+        /// <summary>Reads, persists an event, and writes a key that the watch must report exactly once.</summary>
+        public async Task WorkAsync()
+        {
+            var persisted = _counter.Ask<long>("count", _patience);
+            await Task.WhenAll(kv.GetAsync(id), kv.Transaction().Then(KvOperation.Put(id, "")).CommitOnceAsync(), _watch.MoveNextAsync().AsTask());
+            Assert.Equal(++_count, _watch.Current.Entry.Version);
+            Assert.Equal(_count, await persisted);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await host.StopAsync();
+            host.Dispose();
+            await lease.DisposeAsync();
+            await kv.DisposeAsync();
+        }
+    }
+
+    private sealed class Counter : ReceivePersistentActor
+    {
+        public Counter(string id)
+        {
+            PersistenceId = id;
+            Command<string>(command => Persist(command, _ => Sender.Tell(LastSequenceNr)));
+        }
+
+        public override string PersistenceId { get; }
+    }
+}
