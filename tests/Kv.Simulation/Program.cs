@@ -11,7 +11,7 @@ internal static class Program
     {
         var seeds = new Option<ulong>("--seeds") { Description = "How many seeds to run.", DefaultValueFactory = static _ => 300 };
         var first = new Option<ulong>("--first-seed") { Description = "The first seed.", DefaultValueFactory = static _ => 1 };
-        var members = new Option<int>("--members") { Description = "Number of initial members: 1, 3 or 5.", DefaultValueFactory = static _ => 3 };
+        var members = new Option<int>("--members") { Description = "Number of initial members: 1 to 5.", DefaultValueFactory = static _ => 3 };
         var faultTime = new Option<double>("--fault-time")
         {
             Description = "Simulated seconds of faults in each seed.",

@@ -88,10 +88,16 @@ internal static class SimBatch
             hash of all      {all.Value:x16}
             faults           {reports.Sum(static r => r.Faults.Values.Sum())}
             """));
-        foreach (var fault in reports.SelectMany(static r => r.Faults).GroupBy(static f => f.Key, static f => f.Value)
-            .OrderBy(static f => f.Key, StringComparer.Ordinal))
+        List(reports.SelectMany(static r => r.Faults), output);
+        output.WriteLine("answered writes and linearizable reads");
+        List(reports.SelectMany(static r => r.Served), output);
+    }
+
+    private static void List(IEnumerable<KeyValuePair<string, int>> counts, TextWriter output)
+    {
+        foreach (var kind in counts.GroupBy(static count => count.Key, static count => count.Value).OrderBy(static kind => kind.Key, StringComparer.Ordinal))
         {
-            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {fault.Sum(),8}  {fault.Key}"));
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {kind.Sum(),8}  {kind.Key}"));
         }
     }
 }

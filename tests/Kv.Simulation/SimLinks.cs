@@ -109,7 +109,7 @@ internal sealed class SimLinks
                 span *= 10;
             }
 
-            var at = _world.Timeline.Now + span.Ticks;
+            var at = _world.Timeline.Now + link.Delay.Ticks + span.Ticks;
             if (KeepsOrder)
             {
                 at = link.LastArrival = Math.Max(at, link.LastArrival + 1);
@@ -154,6 +154,9 @@ internal sealed class SimLink
 {
     private const int MaxHeld = 10_000;
     private readonly List<Action> _held = [];
+
+    /// <summary>The time that the distance adds to every message.</summary>
+    public TimeSpan Delay { get; set; }
 
     /// <summary>Whether all messages are dropped, including those in flight.</summary>
     public bool IsCut { get; set; }

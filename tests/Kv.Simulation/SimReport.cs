@@ -12,4 +12,8 @@ namespace Kv.Simulation;
 /// <param name="Faults">Faults by kind.</param>
 internal sealed record SimReport(
     ulong Seed, ulong Hash, long Events, TimeSpan Simulated, int Answers, int Operations,
-    long Messages, int Snapshots, IReadOnlyDictionary<string, int> Faults);
+    long Messages, int Snapshots, IReadOnlyDictionary<string, int> Faults)
+{
+    /// <summary>Answered writes and linearizable reads, by the member's role and the number of voters.</summary>
+    public IReadOnlyDictionary<string, int> Served { get; init; } = new Dictionary<string, int>();
+}

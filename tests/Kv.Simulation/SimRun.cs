@@ -24,6 +24,7 @@ internal sealed class SimRun
     private readonly InvariantChecker _checker;
     private readonly HistoryRecorder _history;
     private readonly FaultInjector _faults;
+    private readonly Hardware _hardware;
     private readonly List<KvCalls> _callers = [];
     private readonly List<WatchClient> _watchers = [];
     private readonly List<LeaseClient> _lessees = [];
@@ -50,7 +51,8 @@ internal sealed class SimRun
         _checker = new InvariantChecker();
         _world.Checker = _checker;
         _history = new HistoryRecorder(new WorldClock(_world));
-        _faults = new FaultInjector(_world, plan.Faults, _random.Fork());
+        _faults = new FaultInjector(_world, plan.Faults, _random.Fork(), aimsAtWrites: true);
+        _hardware = new Hardware(_world, _random.Fork());
         _absences = plan.Faults.HasFlag(FaultKinds.Absences) ? new Absences(_world, _faults, _random.Fork()) : null;
         _checker.LostEnd = (leader, index, kept, lost) =>
         {
@@ -99,6 +101,7 @@ internal sealed class SimRun
         {
             Start();
             _faults.Begin();
+            _hardware.Vary(() => _workEnds);
             Advance(() => false, _world.Setup.Plan.FaultTime);
             Advance(() => !_faults.IsLasting, _longestFault);
             Recover();
@@ -115,11 +118,15 @@ internal sealed class SimRun
 
         return new SimReport(
             _world.Setup.Seed, _world.Fingerprint.Value, _world.Fingerprint.Events, new TimeSpan(_world.Timeline.Now),
-            _callers.Sum(static c => c.Answers), _history.Count, _world.Links.Counts.Sent, _backups!.Taken, _faults.Counts);
+            _callers.Sum(static c => c.Answers), _history.Count, _world.Links.Counts.Sent, _backups!.Taken, _faults.Counts)
+        {
+            Served = _world.Served,
+        };
     }
 
     private void Start()
     {
+        _hardware.Install();
         _world.Setup.Plan.Plant?.Invoke(_world);
         if (_absences is not null)
         {
@@ -144,6 +151,9 @@ internal sealed class SimRun
             _working.Add(new KeyClient(Caller()).RunAsync(() => _workEnds));
         }
 
+        var bursts = new BurstClient(Caller());
+        _world.WantsLoad = bursts.Begin;
+        _working.Add(bursts.RunAsync(() => _workEnds));
         if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Memory))
         {
             _working.Add(Caller().AskAsync(_world.Machines[0], new KvRequest.Put(MemoryFaults.Key, "value")));

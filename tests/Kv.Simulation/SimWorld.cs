@@ -5,6 +5,7 @@ using Kv.Actors.Peers;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
 using Kv.Simulation.Checkers;
+using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
 
@@ -69,6 +70,15 @@ internal sealed class SimWorld
 
     /// <summary>Checks every turn and every message.</summary>
     public InvariantChecker? Checker { get; set; }
+
+    /// <summary>Called within the turn in which a member reaches a stage of a write.</summary>
+    public Action<SimMachine, WriteStage> Reached { get; set; } = static (_, _) => { };
+
+    /// <summary>Asks the clients for a burst of calls, because something is about to happen that should meet calls in flight.</summary>
+    public Action WantsLoad { get; set; } = static () => { };
+
+    /// <summary>Answered writes and linearizable reads, by the member's role and the number of voters.</summary>
+    public SortedDictionary<string, int> Served { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Called when a machine's process has ended.</summary>
     public Action<SimMachine> ProcessEnded { get; set; } = static _ => { };
@@ -185,10 +195,16 @@ internal sealed class SimWorld
             again = false;
             foreach (var machine in Machines)
             {
-                while (machine.Process is { Ready: true } process)
+                while (machine is { IsLosingPower: false, Process: { Ready: true } process })
                 {
                     again = true;
+                    var applied = process.Node?.PublishedState.Current.AppliedIndex;
                     process.RunOne();
+                    if (process.Node?.PublishedState.Current.AppliedIndex > applied)
+                    {
+                        Reached(machine, WriteStage.EntryApplied);
+                    }
+
                     AfterTurn(process);
                     if (machine.Original is null)
                     {

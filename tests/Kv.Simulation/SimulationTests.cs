@@ -23,6 +23,28 @@ public class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Three_members_keep_their_guarantees_under_all_faults() => Hold(SimPlan.Cluster, AtMost(TestLength.Of(8, 100)));
 
+    /// <summary>Shortcuts that are safe with three voters are not safe with other numbers.</summary>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(4)]
+    [InlineData(5)]
+    public void Other_numbers_of_members_keep_their_guarantees_under_all_faults(int members) =>
+        Hold(SimPlan.Cluster with { Members = members }, AtMost(TestLength.Of(1, 10)));
+
+    [Fact]
+    public void Power_fails_at_every_stage_of_a_write_while_followers_answer_clients()
+    {
+        var missing = Enum.GetValues<WriteStage>().Select(PowerCuts.NameOf)
+            .Concat(["3 voters: read at a follower", "3 voters: write at a follower"]).ToHashSet(StringComparer.Ordinal);
+        for (var seed = 1UL; seed <= 40 && missing.Count > 0; seed++)
+        {
+            var report = SimRun.Run(seed, SimPlan.Cluster with { Faults = FaultKinds.Crashes });
+            missing.ExceptWith(report.Faults.Keys.Concat(report.Served.Keys));
+        }
+
+        Assert.Empty(missing);
+    }
+
     /// <summary>Disks lose files, are rolled back or hang for minutes.</summary>
     [Fact]
     public void Members_whose_disks_lose_data_keep_what_a_majority_has() => Hold(SimPlan.Accidents, AtMost(TestLength.Of(4, 20)));

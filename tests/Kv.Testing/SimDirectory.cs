@@ -7,6 +7,8 @@ internal sealed class SimDirectory
 
     public Dictionary<string, SimFile> Names { get; private set; } = new(StringComparer.Ordinal);
 
+    public IReadOnlyDictionary<string, SimFile> Durable => _durable;
+
     public List<Action<Dictionary<string, SimFile>>> Pending { get; } = [];
 
     public void Put(string name, SimFile file) => Change(names => names[name] = file);

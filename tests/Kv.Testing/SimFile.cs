@@ -16,6 +16,9 @@ internal sealed class SimFile(long born, long dated)
 
     public byte[] Content { get; private set; } = [];
 
+    /// <summary>The synced bytes; valid until the next change.</summary>
+    public ReadOnlyMemory<byte> Durable => _durable;
+
     /// <summary>Offset of a byte that the device cannot read any more; -1 for none.</summary>
     public long UnreadableAt { get; set; } = -1;
 

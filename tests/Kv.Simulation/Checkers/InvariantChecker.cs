@@ -18,8 +18,10 @@ internal sealed class InvariantChecker
     private readonly RaftInvariants _raft = new();
     private readonly DurabilityChecker _durability;
     private readonly DataLossChecker _loss = new();
+    private readonly MajorityChecker _majority = new();
     private readonly SortedDictionary<ulong, ConfState?> _confs = [];
     private ulong _scanned;
+    private ulong _applied;                                    // the highest index that any member has applied
     private int _lostEnds;
     private ViolationException? _wrong;
     private readonly Dictionary<int, (SimProcess Process, StoreRoot Root)> _seen = [];
@@ -36,6 +38,9 @@ internal sealed class InvariantChecker
     /// <summary>The surviving changes, by revision.</summary>
     public StoreHistory Changes { get; } = new();
 
+    /// <summary>Checks linearizable reads as they are answered.</summary>
+    public ReadChecker Reads { get; } = new();
+
     /// <summary>Highest index seen committed anywhere.</summary>
     public ulong Committed => _raft.Committed;
 
@@ -47,7 +52,11 @@ internal sealed class InvariantChecker
     {
         _loss.Forgot(member, kept);
         _durability.Lost(member);
+        _majority.Lost(member);
     }
+
+    /// <summary>Records a violation that was found within a member's turn. It is thrown at the next check.</summary>
+    public void Found(ViolationException? violation) => _wrong ??= violation;
 
     /// <summary>Whether a member has yet to get back what its disk lost.</summary>
     public bool HasForgotten(ulong member) => _loss.HasForgotten(member);
@@ -82,8 +91,10 @@ internal sealed class InvariantChecker
                 _raft.Restarted(core.Id);
                 _durability.Restarted(core);
                 _loss.IsBack(core.Id, HeldBy(core));
+                _majority.Restarted(machine, core.Id);
             }
 
+            _majority.Look(machine, core.Id);
             if (machine.IsLeftBehind)
             {
                 CheckLeftBehind(machine, core);
@@ -99,6 +110,7 @@ internal sealed class InvariantChecker
             }
 
             CheckConf(machine, core);
+            CheckApplied(machine, Math.Max(core.Log.Applying, process.Node?.PublishedState.Current.AppliedIndex ?? 0));
         }
         catch (RaftBugException e)
         {
@@ -210,7 +222,8 @@ internal sealed class InvariantChecker
 
         _raft.Forget(kept);
         _durability.Clear();
-        _scanned = Math.Min(_scanned, kept);
+        (_scanned, _applied) = (Math.Min(_scanned, kept), Math.Min(_applied, kept));
+        Reads.End();
         foreach (var index in _confs.Keys.Where(index => index > kept).ToList())
         {
             _confs.Remove(index);
@@ -331,6 +344,26 @@ internal sealed class InvariantChecker
         throw new ViolationException(
             $"n{machine.Number} uses {core.ConfState}, but of the changes released for applying, up to {handedOver}, "
                 + $"the newest at {newest} resulted in {_confs.GetValueOrDefault(newest)}");
+    }
+
+    /// <summary>Checks the entries that no member has applied before. An entry counts as applied once it is passed to the store.</summary>
+    private void CheckApplied(SimMachine machine, ulong applied)
+    {
+        for (; _applied < Math.Min(applied, Committed); _applied++)
+        {
+            var entry = _raft.CommittedAt(_applied + 1);
+            var (after, before) = ((ConfState?)null, (ConfState?)null);
+            foreach (var (_, state) in _confs.TakeWhile(change => change.Key < entry.Index))
+            {
+                (after, before) = (state ?? after, after);     // a refused change has no state
+            }
+
+            // Each initial member creates the entries of term 1 from its configuration, so they cannot be lost.
+            if (entry.Term > 1 && after is not null)
+            {
+                _majority.Applied(machine, entry, after, before ?? after);
+            }
+        }
     }
 
     private void LookAt(SimMachine machine, SimProcess process, StoreRoot root)

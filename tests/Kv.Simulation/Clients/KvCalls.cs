@@ -6,6 +6,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
+using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Testing.History;
 
@@ -40,7 +41,7 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
     {
         var pending = history.Begin(Name, request, ConnectionTo(to));
         caller.World.Trace?.Write($"{Name} -> n{to.Number}: {request}");
-        var reply = await caller.Call(to, node => DoAsync(node, request, caller.World, user), _patience);
+        var reply = await caller.Call(to, node => ServeAsync(to, node, request), _patience);
         var ended = reply.How switch
         {
             Ending.Refused => pending.Failed("nobody listens"),
@@ -73,6 +74,33 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
 
     /// <summary>The caller as a gateway passes it to the node, with the auth revision of its check.</summary>
     private static AuthCaller CallerOf(AuthState auth, string user) => auth.IsEnabled ? new AuthCaller(user, auth.Revision) : AuthCaller.Anonymous;
+
+    /// <summary>Runs a call on a member, and reports a write or a linearizable read at the moment of its answer.</summary>
+    private async Task<Outcome<KvAnswer>> ServeAsync(SimMachine machine, KvNode node, KvRequest request)
+    {
+        var world = caller.World;
+        var least = world.Checker?.Reads.Newest ?? default;
+        var outcome = await DoAsync(node, request, world, user);
+        if (!outcome.Ok || request is KvRequest.Range { Serializable: true } || machine.Process?.Raft is not { } core)
+        {
+            return outcome;
+        }
+
+        var isRead = request is KvRequest.Range;
+        if (isRead)
+        {
+            world.Checker?.Found(world.Checker.Reads.Read(machine, outcome.Value.Revision, least));
+        }
+        else
+        {
+            world.Checker?.Reads.Wrote(machine, outcome.Value.Revision);
+        }
+
+        var kind = $"{core.ConfState.Voters.Length} voters: {(isRead ? "read" : "write")} at a {(node.Status.Raft.IsLeader ? "leader" : "follower")}";
+        world.Served[kind] = world.Served.GetValueOrDefault(kind) + 1;
+        world.Reached(machine, isRead ? WriteStage.ReadAnswered : WriteStage.WriteAnswered);
+        return outcome;
+    }
 
     private static async Task<Outcome<KvAnswer>> DoAsync(KvNode node, KvRequest request, SimWorld world, string user)
     {

@@ -17,10 +17,15 @@ internal sealed class FaultInjector
     private readonly Operator _operator;
     private readonly MemoryFaults _memory;
     private readonly SizeFaults? _sizes;
+    private readonly PowerCuts? _cuts;
     private readonly int _longestGap;
     private bool _ended;
 
-    public FaultInjector(SimWorld world, FaultKinds kinds, Prng random)
+    /// <param name="world">The machines and links.</param>
+    /// <param name="kinds">The kinds of faults.</param>
+    /// <param name="random">Decides on the faults and their moments.</param>
+    /// <param name="aimsAtWrites">Whether crashes include power failures at the stages of a write.</param>
+    public FaultInjector(SimWorld world, FaultKinds kinds, Prng random, bool aimsAtWrites = false)
     {
         (_world, _random) = (world, random);
         _disks = new DiskFaults(world, random, Count);
@@ -33,6 +38,13 @@ internal sealed class FaultInjector
         if (kinds.HasFlag(FaultKinds.Crashes))
         {
             _makers.AddRange([(3, Kill), (2, CutPower), (1, CutAllPower), (4, _disks.CutPowerWithin)]);
+        }
+
+        if (kinds.HasFlag(FaultKinds.Crashes) && aimsAtWrites)
+        {
+            var cuts = _cuts = new PowerCuts(world, random, Count);
+            world.Reached = cuts.Reached;
+            _makers.Add((7, _ => cuts.Aim()));
         }
 
         if (kinds.HasFlag(FaultKinds.Disks))
@@ -144,6 +156,7 @@ internal sealed class FaultInjector
     {
         _ended = true;
         _world.Links.Heal();
+        _cuts?.End();
         _disks.End();
         _members.End();
         _sizes?.End();
@@ -278,7 +291,7 @@ internal sealed class FaultInjector
         machine.Disk.FailAt = long.MaxValue;
         _operator.Look(machine);
         var isLong = _world.Setup.Plan.Faults.HasFlag(FaultKinds.Absences) && !_ended && _random.NextBool(0.3);
-        _world.Timeline.After(TimeSpan.FromMilliseconds(_random.NextInt(5, isLong ? 30_000 : 4000)), machine.Start);
+        _world.Timeline.After(_cuts?.TakeDowntime(machine) ?? TimeSpan.FromMilliseconds(_random.NextInt(5, isLong ? 30_000 : 4000)), machine.Start);
         _members.Follow(machine);
     }
 

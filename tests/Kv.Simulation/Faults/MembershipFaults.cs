@@ -38,6 +38,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             }
 
             count("leader transfer", leader.Number);
+            world.WantsLoad();
             process.Queue(() => Begin(() => node.TransferLeaderAsync(target.Status.Self, CancellationToken.None)));
         }
     }
@@ -210,10 +211,11 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
         }
     });
 
-    private static void Ask(SimMachine through, Func<KvNode, Task> call)
+    private void Ask(SimMachine through, Func<KvNode, Task> call)
     {
         if (through.Process is { Node: { } node } process)
         {
+            world.WantsLoad();
             process.Queue(() => Begin(() => call(node)));
         }
     }

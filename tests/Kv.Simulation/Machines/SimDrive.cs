@@ -1,17 +1,27 @@
 using Kv.Actors.Model;
+using Kv.Simulation.Faults;
 
 namespace Kv.Simulation.Machines;
 
-/// <summary>Simulates the latency of a machine's disk: usually a fraction of a millisecond, sometimes much longer, sometimes endless.</summary>
+/// <summary>Simulates the latency of a machine's disk: from a fraction of a millisecond to tens of milliseconds, sometimes much longer or endless.</summary>
 internal sealed class SimDrive(SimMachine machine, Prng random)
 {
+    private static readonly TimeSpan _normal = TimeSpan.FromMicroseconds(900);
     private readonly List<(SimProcess Process, string Name, Action Work)> _held = [];
+    private int _logSteps;
 
     /// <summary>Shortest time of a step.</summary>
     public TimeSpan Fastest { get; set; } = TimeSpan.FromMicroseconds(80);
 
     /// <summary>Longest usual time of a step.</summary>
-    public TimeSpan Slowest { get; set; } = TimeSpan.FromMicroseconds(900);
+    public TimeSpan Slowest { get; set; } = _normal;
+
+    /// <summary>The disk's typical time for a sync. Each step takes half to one and a half times as long, and a few take five times as long.</summary>
+    /// <remarks>If null, a step takes between <see cref="Fastest"/> and <see cref="Slowest"/>. Otherwise only a slowed disk adds that time.</remarks>
+    public TimeSpan? SyncTime { get; set; }
+
+    /// <summary>Whether a write of the log is waiting for the disk.</summary>
+    public bool IsWritingLog => _logSteps > 0;
 
     /// <summary>Whether the disk hangs.</summary>
     public bool IsStuck { get; private set; }
@@ -25,9 +35,16 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
             return;
         }
 
-        var span = Fastest + ((Slowest - Fastest) * random.NextDouble());
-        machine.World.Timeline.After(span, () =>
+        var isLog = name.StartsWith("log", StringComparison.Ordinal) && name != "log segments";
+        if (isLog)
         {
+            _logSteps++;
+            machine.World.Reached(machine, WriteStage.LogWriteBegun);
+        }
+
+        machine.World.Timeline.After(Latency(), () =>
+        {
+            _logSteps -= isLog ? 1 : 0;
             if (process.IsGone)
             {
                 return;
@@ -45,7 +62,7 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
     }
 
     /// <summary>Restores the usual latency.</summary>
-    public void BeNormal() => Slowest = TimeSpan.FromMicroseconds(900);
+    public void BeNormal() => Slowest = _normal;
 
     /// <summary>Makes the disk hang from now on.</summary>
     public void Stick()
@@ -70,5 +87,16 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
                 After(process, name, work);
             }
         }
+    }
+
+    private TimeSpan Latency()
+    {
+        var span = Fastest + ((Slowest - Fastest) * random.NextDouble());
+        if (SyncTime is not { } sync)
+        {
+            return span;
+        }
+
+        return (sync * (0.5 + random.NextDouble()) * (random.NextBool(0.03) ? 5 : 1)) + (Slowest > _normal ? span : TimeSpan.Zero);
     }
 }

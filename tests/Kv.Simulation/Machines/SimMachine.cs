@@ -4,7 +4,9 @@ using Kv.Actors.Metrics;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Raft;
+using Kv.Simulation.Checkers;
 using Kv.Simulation.Clients;
+using Kv.Simulation.Faults;
 using Kv.Testing;
 
 namespace Kv.Simulation.Machines;
@@ -18,6 +20,7 @@ internal sealed class SimMachine
     private readonly Prng _random;
     private ViolationException? _wrong;
     private NodeId? _differing;
+    private string? _newCheckpoint;
 
     public SimMachine(SimWorld world, int number, Prng random)
     {
@@ -72,6 +75,9 @@ internal sealed class SimMachine
 
     /// <summary>Whether its process is paused. Its disk and the network keep running.</summary>
     public bool IsPaused { get; private set; }
+
+    /// <summary>Whether its power fails as soon as the current turn ends.</summary>
+    public bool IsLosingPower { get; set; }
 
     /// <summary>The process whose Raft was checked last.</summary>
     public SimProcess? RaftLooked { get; set; }
@@ -299,6 +305,7 @@ internal sealed class SimMachine
     public void PowerFail()
     {
         World.Trace?.Write($"n{Number} loses power");
+        IsLosingPower = false;
         Disk.Crash();
         End(closesConnections: false);
     }
@@ -327,6 +334,9 @@ internal sealed class SimMachine
         World.Trace?.Write($"n{Number} resumes");
     }
 
+    /// <summary>Returns the path of the checkpoint that was renamed since the last call; null if there is none.</summary>
+    public string? TakeNewCheckpoint() => Interlocked.Exchange(ref _newCheckpoint, null);
+
     /// <summary>Checks whether the process, or the whole machine, has stopped by itself.</summary>
     public void LookAfter()
     {
@@ -335,7 +345,7 @@ internal sealed class SimMachine
             throw _wrong;
         }
 
-        if (Disk.HasCrashed)
+        if (Disk.HasCrashed || IsLosingPower)
         {
             PowerFail();
         }
@@ -394,10 +404,31 @@ internal sealed class SimMachine
         _wrong ??= new ViolationException($"ended by itself: n{Number}, {disk}: {process.Error ?? why}");
     }
 
-    private SimDisk NewDisk() => new(_random.NextInt(int.MaxValue), _random.NextBool(0.5) ? 512 : 4096)
+    private SimDisk NewDisk() => new(_random.NextInt(int.MaxValue), _random.NextBool(0.5) ? 512 : 4096) { Observer = Observe };
+
+    /// <summary>Called before each change of the disk.</summary>
+    private void Observe(string path, string what, long offset, long length)
     {
-        Observer = (path, what, offset, length) => World.Happened(Happening.Disk, Number, Fingerprint.Of(what) ^ Fingerprint.Of(path), (offset << 20) ^ length),
-    };
+        World.Happened(Happening.Disk, Number, Fingerprint.Of(what) ^ Fingerprint.Of(path), (offset << 20) ^ length);
+        if (what == "sync" && path.EndsWith(".kvwal", StringComparison.Ordinal))
+        {
+            World.Reached(this, WriteStage.LogSync);
+            World.Reached(this, WriteStage.LogSynced);         // a cut for this stage takes effect after the turn
+        }
+        else if (what == "sync directory" && _newCheckpoint is not null)
+        {
+            World.Reached(this, WriteStage.CheckpointRenamed);
+            World.Reached(this, WriteStage.CheckpointStored);
+        }
+        else if (path.EndsWith(".tmp", StringComparison.Ordinal) && DurableLog.IsCheckpoint(path[..^4]))
+        {
+            _newCheckpoint = what == "rename" ? path[..^4] : null;
+            if (what is "sync" or "rename")
+            {
+                World.Reached(this, WriteStage.CheckpointWrite);
+            }
+        }
+    }
 
     private async Task BootAsync(SimProcess process)
     {

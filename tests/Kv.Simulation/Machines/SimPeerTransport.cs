@@ -2,7 +2,9 @@ using Akka.Actor;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
+using Kv.Actors.Raft;
 using Kv.Actors.Remoting;
+using Kv.Simulation.Faults;
 
 namespace Kv.Simulation.Machines;
 
@@ -78,6 +80,10 @@ internal sealed class SimPeerTransport(SimProcess process) : IPeerTransport
             if (message is PeerMessage.Consensus consensus && from.Machine.Original is null)
             {
                 world.Checker?.Sent(consensus.Message, from.Raft);
+                if (consensus.Message is RaftMessage.Append { Entries.Count: > 0 } or RaftMessage.AppendAccepted)
+                {
+                    world.Reached(from.Machine, consensus.Message is RaftMessage.Append ? WriteStage.EntrySent : WriteStage.EntryAcknowledged);
+                }
             }
 
             foreach (var sent in world.Rewrite(from, to, message))

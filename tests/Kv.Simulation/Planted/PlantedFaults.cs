@@ -108,6 +108,12 @@ internal static class PlantedFaults
     {
         world.PlantedHocon = "kv.raft.max-append-bytes = 1";         // one entry at a time: an old entry is replicated before the new leader's first
         (world.Links.Slowest, world.Links.Loss) = (TimeSpan.FromMilliseconds(1), 0);
+        foreach (var link in world.Links.All)
+        {
+            link.Delay = TimeSpan.Zero;
+        }
+
+        Each(world, static machine => machine.Drive.SyncTime = null);
         var led = new Dictionary<SimProcess, ulong>();
         var serving = false;
         world.AfterTurn = process =>
