@@ -14,14 +14,14 @@ internal sealed class ServerCluster : StartedServer
     private IReadOnlyList<ServerProcess> _members;
 
     /// <summary>Starts the members on empty folders below <paramref name="folder"/>.</summary>
-    public ServerCluster(ServerKind kind, string folder, int members)
+    public ServerCluster(ServerKind kind, string folder, IReadOnlyList<MemberSite> sites)
         : base(kind)
     {
         Folder = folder;
-        var peers = Enumerable.Range(1, members).Select(static number => (Name: $"m{number}", Peer: FreeEndPoint())).ToArray();
-        var initial = string.Join(',', peers.Select(static member => $"{member.Name}=http://{member.Peer}"));
+        var peers = sites.Select(static (site, at) => (Name: $"m{at + 1}", Site: site)).ToArray();
+        var initial = string.Join(',', peers.Select(static member => $"{member.Name}=http://{member.Site.Advertised}"));
         _members = [.. peers.Select(member =>
-            new ServerProcess(kind, Directory.CreateDirectory(Path.Combine(folder, member.Name)).FullName, member.Name, member.Peer, initial))];
+            new ServerProcess(kind, Directory.CreateDirectory(Path.Combine(folder, member.Name)).FullName, member.Name, member.Site, initial))];
     }
 
     /// <inheritdoc/>
@@ -71,10 +71,11 @@ internal sealed class ServerCluster : StartedServer
         {
             while (await AskAsync(member, Put, KvWorkloads.MakePut(new byte[512], "ready/", 0).ToArray()) is null)
             {
-                member.ThrowIfEnded();
+                member.ThrowIfExited();
                 if (Stopwatch.GetElapsedTime(started) > ReadyLimit)
                 {
-                    throw new InvalidOperationException($"{Name}: the member on {member.Client} took no put within {ReadyLimit.TotalSeconds:0} s.");
+                    throw new InvalidOperationException(
+                        $"{Name}: the member on {member.Client} took no put within {ReadyLimit.TotalSeconds:0} s:\n{member.Tail()}");
                 }
 
                 await Task.Delay(20);

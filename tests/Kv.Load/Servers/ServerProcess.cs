@@ -21,15 +21,15 @@ internal sealed class ServerProcess : StartedServer
     /// <param name="kind">The program.</param>
     /// <param name="folder">An empty folder for this process.</param>
     /// <param name="member">Its name in the cluster.</param>
-    /// <param name="peer">Its peer address.</param>
+    /// <param name="site">Its peer addresses and its disk.</param>
     /// <param name="initialCluster">The value of <c>--initial-cluster</c>.</param>
-    public ServerProcess(ServerKind kind, string folder, string member, IPEndPoint peer, string initialCluster)
+    public ServerProcess(ServerKind kind, string folder, string member, MemberSite site, string initialCluster)
         : base(kind)
     {
         (_kind, _member, _initialCluster) = (kind, member, initialCluster);
         Folder = folder;
         Client = FreeEndPoint();
-        Peer = peer;
+        Site = site;
         _process = Launch();
     }
 
@@ -39,8 +39,8 @@ internal sealed class ServerProcess : StartedServer
     /// <inheritdoc/>
     public override IPEndPoint Client { get; }
 
-    /// <summary>Address for peers.</summary>
-    public IPEndPoint Peer { get; }
+    /// <summary>Its peer addresses and its disk.</summary>
+    public MemberSite Site { get; }
 
     /// <inheritdoc/>
     protected override int? ProcessId => _process.Id;
@@ -108,14 +108,20 @@ internal sealed class ServerProcess : StartedServer
     /// <exception cref="InvalidOperationException">The process ended, or was started over a minute ago.</exception>
     public void ThrowIfEnded()
     {
-        if (!_process.IsRunning)
-        {
-            throw new InvalidOperationException($"{Name} ended with code {_process.Ended.GetAwaiter().GetResult()}:\n{Tail()}");
-        }
-
+        ThrowIfExited();
         if (SinceLaunch > StartLimit)
         {
             throw new InvalidOperationException($"{Name} did not answer on {Client} within {StartLimit.TotalSeconds:0} s:\n{Tail()}");
+        }
+    }
+
+    /// <summary>Throws if the process has ended.</summary>
+    /// <exception cref="InvalidOperationException">It has. The message has the end of its log.</exception>
+    public void ThrowIfExited()
+    {
+        if (!_process.IsRunning)
+        {
+            throw new InvalidOperationException($"{Name} ended with code {_process.Ended.GetAwaiter().GetResult()}:\n{Tail()}");
         }
     }
 
@@ -132,13 +138,14 @@ internal sealed class ServerProcess : StartedServer
     private BackgroundProcess Launch()
     {
         _launched = Stopwatch.GetTimestamp();
-        return BackgroundProcess.Start(
+        Func<string, IEnumerable<string>, Action<string>, string?, BackgroundProcess> start = Site.Syncs is { } slow ? slow.Start : BackgroundProcess.Start;
+        return start(
             _kind.Program,
             [
                 .. _kind.Arguments, $"--data-dir={Folder}/data",
                 $"--listen-client-urls={_kind.Security.Scheme}://{Client}",
                 $"--advertise-client-urls={_kind.Security.Scheme}://{Client}", .. _kind.Security.Flags,
-                $"--listen-peer-urls=http://{Peer}", $"--initial-advertise-peer-urls=http://{Peer}",
+                $"--listen-peer-urls=http://{Site.Peer}", $"--initial-advertise-peer-urls=http://{Site.Advertised}",
                 $"--name={_member}", $"--initial-cluster={_initialCluster}", "--log-level=warn", "--quota-backend-bytes=8589934592",
             ],
             Keep,
@@ -157,7 +164,8 @@ internal sealed class ServerProcess : StartedServer
         }
     }
 
-    private string Tail()
+    /// <summary>The last lines of its log.</summary>
+    public string Tail()
     {
         lock (_tail)
         {

@@ -25,8 +25,8 @@ internal abstract class StartedServer(ServerKind kind) : Target, IDisposable
         var folder = Directory.CreateDirectory(Path.Combine(root, $"kv-load-{Guid.NewGuid():N}")).FullName;
         var peer = FreeEndPoint();
         StartedServer server = members == 1
-            ? new ServerProcess(kind, folder, "default", peer, $"default=http://{peer}")
-            : new ServerCluster(kind, folder, members);
+            ? new ServerProcess(kind, folder, "default", new MemberSite(peer), $"default=http://{peer}")
+            : new ServerCluster(kind, folder, [.. Enumerable.Range(0, members).Select(static _ => new MemberSite(FreeEndPoint()))]);
         try
         {
             await server.SecureAsync();

@@ -38,9 +38,12 @@ public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
     /// <param name="arguments">The arguments, unquoted.</param>
     /// <param name="output">Receives each line of standard output and standard error, on any thread.</param>
     /// <param name="folder">The working directory; null for the current directory.</param>
-    public static BackgroundProcess Start(string program, IEnumerable<string> arguments, Action<string> output, string? folder = null)
+    public static BackgroundProcess Start(string program, IEnumerable<string> arguments, Action<string> output, string? folder = null) =>
+        Adopt(Command.Start(program, arguments, folder: folder), output);
+
+    /// <summary>Takes over a process from <see cref="Command.Start"/>.</summary>
+    internal static BackgroundProcess Adopt(Process process, Action<string> output)
     {
-        var process = Command.Start(program, arguments, folder: folder);
         s_running.TryAdd(process.Id, process);
         void Keep(object sender, DataReceivedEventArgs line)
         {

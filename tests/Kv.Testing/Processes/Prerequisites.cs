@@ -66,6 +66,9 @@ public static class Prerequisites
                 yield return Environment.GetEnvironmentVariable("KV_INTEROP_NODE_MODULES") is { Length: > 0 } ? null : "KV_INTEROP_NODE_MODULES is not set";
                 yield return Try($"Node's {module} cannot be loaded", "node -e 'require(process.argv[1])' \"$KV_INTEROP_NODE_MODULES/$0\"", module);
                 break;
+            case ["slow-syncs"]:
+                yield return SlowSyncs.Obstacle();
+                break;
             case ["etcd-3.4"]:
                 yield return OnPath("etcd");
                 yield return Try("etcd is not version 3.4", "etcd --version | grep -q 'Version: 3[.]4[.]'");
