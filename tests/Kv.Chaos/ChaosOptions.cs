@@ -38,6 +38,9 @@ internal sealed record ChaosOptions
     /// <summary>Whether members use TLS to each other, with certificates that are renewed during the run.</summary>
     public bool PeerTls { get; init; }
 
+    /// <summary>Whether the members' syncs are delayed by 2 to 20 ms, differently for each member and in each round.</summary>
+    public bool SlowSyncs { get; init; }
+
     /// <summary>Whether any faults are injected.</summary>
     public bool Faults { get; init; } = true;
 

@@ -62,6 +62,9 @@ internal sealed record RoundReport
 /// <summary>The report of all rounds.</summary>
 internal sealed record ChaosReport(IReadOnlyList<RoundReport> Rounds, string? KeptIn)
 {
+    /// <summary>The number of delayed syncs of each member; empty without slow syncs.</summary>
+    public IReadOnlyList<long> DelayedSyncs { get; init; } = [];
+
     /// <summary>The findings of all rounds.</summary>
     public IReadOnlyList<Violation> Violations => [.. Rounds.SelectMany(static r => r.Violations)];
 
@@ -76,6 +79,11 @@ internal sealed record ChaosReport(IReadOnlyList<RoundReport> Rounds, string? Ke
                 + $"{Rounds.Sum(static r => r.Events)} watch events, {Rounds.Sum(static r => r.Leases)} leases");
         text.AppendLine("faults: " + string.Join(", ", Rounds.SelectMany(static r => r.Faults).GroupBy(static f => f.Key, StringComparer.Ordinal)
             .OrderBy(static g => g.Key, StringComparer.Ordinal).Select(static g => $"{g.Key} {g.Sum(static f => f.Value)}")));
+        if (DelayedSyncs.Count > 0)
+        {
+            text.AppendLine("delayed syncs of each member: " + string.Join(", ", DelayedSyncs));
+        }
+
         text.AppendLine(CultureInfo.InvariantCulture, $"violations: {Violations.Count}{(KeptIn is null ? "" : $"; logs and history in {KeptIn}")}");
         foreach (var violation in Violations.Take(10))
         {

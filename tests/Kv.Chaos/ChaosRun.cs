@@ -11,7 +11,7 @@ internal static class ChaosRun
     {
         // A low count of entries between snapshots, so that a member that was away needs one.
         await using var cluster = await ChaosCluster.StartAsync(
-            options.Kind, proxies: true, options.FillDisk, options.PeerTls, options.Build, "--snapshot-count=1000");
+            options.Kind, proxies: true, options.FillDisk, options.PeerTls, options.SlowSyncs, options.Build, "--snapshot-count=1000");
         options.Log(
             $"seed {options.Seed}, {options.Kind}{(options.PeerTls ? ", TLS between members" : "")}, "
                 + $"{options.Time.TotalSeconds:F0}s of faults{(cluster.Fillable is null ? ", no disk to fill" : "")}");
@@ -20,6 +20,11 @@ internal static class ChaosRun
         while (left > TimeSpan.Zero && !cancellation.IsCancellationRequested)
         {
             var time = left < options.Round * 1.5 ? left : options.Round;
+            if (options.SlowSyncs)
+            {
+                options.Log($"syncs are delayed: {cluster.DelaySyncs(ClientSeed.Of(options.Seed + rounds.Count, "syncs"))}");
+            }
+
             var round = new ChaosRound(options with { Seed = options.Seed + rounds.Count, Time = time }, cluster, initial, late);
             var report = await round.RunAsync(cancellation);
             rounds.Add(report);
@@ -34,7 +39,7 @@ internal static class ChaosRun
             (initial, late) = (report.Final, round.StillUnknown);
         }
 
-        return new ChaosReport(rounds, kept);
+        return new ChaosReport(rounds, kept) { DelayedSyncs = [.. cluster.Members.Select(static member => member.Syncs?.Count).OfType<long>()] };
     }
 
     private static string Keep(ChaosOptions options, ChaosCluster cluster, ChaosRound round)

@@ -18,7 +18,7 @@ internal static class Failover
     /// <returns>The times, in order of the kills.</returns>
     public static async Task<IReadOnlyList<TimeSpan>> RunAsync(ServerKind kind, string? build, int kills, Action<string> log, CancellationToken cancellation)
     {
-        await using var cluster = await ChaosCluster.StartAsync(kind, proxies: false, smallDisk: false, peerTls: false, build);
+        await using var cluster = await ChaosCluster.StartAsync(kind, proxies: false, smallDisk: false, peerTls: false, slowSyncs: false, build);
         var times = new List<TimeSpan>();
         for (var kill = 1; kill <= kills && !cancellation.IsCancellationRequested; kill++)
         {

@@ -26,6 +26,14 @@ var update = new Option<bool>("--update")
     Description = "Instead of faults, updates the members in turn from the --gateway build to this build, with one rollback.",
 };
 var peerTls = new Option<bool>("--peer-tls") { Description = "Uses mutual TLS between members. With --server kv, a fault renews the certificates." };
+var slowSyncs = new Option<bool>("--slow-syncs") { Description = "Delays the members' syncs by 2 to 20 ms, differently for each member and in each round." };
+slowSyncs.Validators.Add(static result =>
+{
+    if (result.GetValueOrDefault<bool>() && Kv.Testing.Processes.SlowSyncs.Obstacle() is { } obstacle)
+    {
+        result.AddError(obstacle);
+    }
+});
 var keep = new Option<string?>("--keep") { Description = "Folder for logs and history when a check fails." };
 var kills = new Option<int>("--kills") { Description = "How often the leader is killed.", DefaultValueFactory = static _ => 100 };
 foreach (var positive in (Option<double>[])[minutes, round, pace])
@@ -50,6 +58,7 @@ var run = new Command("run", "Runs three members under load and faults, and chec
     calm,
     update,
     peerTls,
+    slowSyncs,
     keep,
 };
 run.SetAction(async (given, cancellation) =>
@@ -66,6 +75,7 @@ run.SetAction(async (given, cancellation) =>
         Pace = TimeSpan.FromMilliseconds(given.GetRequiredValue(pace)),
         Faults = !given.GetValue(calm),
         PeerTls = given.GetValue(peerTls),
+        SlowSyncs = given.GetValue(slowSyncs),
         KeepIn = given.GetValue(keep),
         Log = Console.WriteLine,
     }, cancellation);

@@ -19,7 +19,8 @@ internal static class RecipeRun
     public static async Task<(IReadOnlyList<Trial> Trials, IReadOnlyList<Violation> Violations)> RunAsync(
         ChaosOptions options, CancellationToken cancellation = default)
     {
-        await using var cluster = await ChaosCluster.StartAsync(options.Kind, proxies: true, smallDisk: false, peerTls: false, options.Build);
+        await using var cluster = await ChaosCluster.StartAsync(
+            options.Kind, proxies: true, smallDisk: false, peerTls: false, slowSyncs: false, options.Build);
         await MemberStatus.WholeAsync(cluster);                     // a fault may need the members' files
         options.Log($"seed {options.Seed}, {options.Kind}, {options.Time.TotalSeconds:F0}s of faults");
         var (endpoints, seed) = (cluster.Members.Select(static member => member.ClientUrl).ToArray(), options.Seed);

@@ -35,9 +35,11 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <param name="proxies">Whether peers connect through proxies. Without proxies, links between members cannot be cut.</param>
     /// <param name="smallDisk">Whether the last member's data goes on a small disk of its own, if one can be mounted.</param>
     /// <param name="peerTls">Whether peers use mutual TLS.</param>
+    /// <param name="slowSyncs">Whether syncs can be delayed, with <see cref="DelaySyncs"/>.</param>
     /// <param name="build">Which build, as in <see cref="ServerKinds.Start"/>.</param>
     /// <param name="flags">More flags for each.</param>
-    public static async Task<ChaosCluster> StartAsync(ServerKind kind, bool proxies, bool smallDisk, bool peerTls, string? build, params string[] flags)
+    public static async Task<ChaosCluster> StartAsync(
+        ServerKind kind, bool proxies, bool smallDisk, bool peerTls, bool slowSyncs, string? build, params string[] flags)
     {
         var folder = Directory.CreateTempSubdirectory("kv-chaos-").FullName;
         string[] names = ["m1", "m2", "m3"];
@@ -67,6 +69,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
                 PeerPort = ports[name].Peer,
                 DataFolder = Path.Combine(DiskOf(name)?.FolderFromOutside ?? folder, name),
                 LogFile = Path.Combine(folder, name + ".log"),
+                Syncs = slowSyncs ? new SlowSyncs(TimeSpan.Zero) : null,
             }),
         ];
         var cluster = new ChaosCluster(folder, disk, certificates, members, new LinkTable(names));
@@ -85,6 +88,22 @@ internal sealed class ChaosCluster : IAsyncDisposable
             await cluster.DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Gives one member's syncs a delay of 2 ms, another's 20 ms, and the third's a delay in between. The seed decides which gets which.</summary>
+    /// <returns>The delays, for the log.</returns>
+    public string DelaySyncs(int seed)
+    {
+        const int FastestMs = 2, SlowestMs = 20;
+        var random = new Random(seed);
+        int[] delays = [FastestMs, random.Next(FastestMs + 1, SlowestMs), SlowestMs];
+        random.Shuffle(delays);
+        foreach (var (member, delay) in Members.Zip(delays))
+        {
+            (member.Syncs ?? throw new InvalidOperationException("the cluster was started without slow syncs")).Delay = TimeSpan.FromMilliseconds(delay);
+        }
+
+        return string.Join(", ", Members.Zip(delays, static (member, delay) => $"{member.Name} {delay} ms"));
     }
 
     /// <summary>Starts stopped members and resumes paused members. Links heal when the faults that cut them end.</summary>

@@ -46,6 +46,9 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
     /// <summary>Data directory.</summary>
     public required string DataFolder { get; init; }
 
+    /// <summary>Delays its syncs; null leaves them as fast as the disk is.</summary>
+    public SlowSyncs? Syncs { get; init; }
+
     /// <summary>File with the process's output.</summary>
     public required string LogFile { get; init; }
 
@@ -75,7 +78,8 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
         lock (_lock)
         {
             _log ??= new StreamWriter(LogFile, append: true) { AutoFlush = true };
-            var process = BackgroundProcess.Start(_command[0], [.. _command[1..], .. flags], Keep);
+            string[] arguments = [.. _command[1..], .. flags];
+            var process = Syncs?.Start(_command[0], arguments, Keep) ?? BackgroundProcess.Start(_command[0], arguments, Keep);
             _log.WriteLine($"--- start {Incarnation + 1}, process {process.Id}: {string.Join(' ', _command)}");
             (_endIsExpected, _paused) = (false, false);
             Volatile.Write(ref _process, process);
@@ -167,6 +171,7 @@ internal sealed class MemberProcess(string name, string[] command, string[] flag
             _log = null;
         }
 
+        Syncs?.Dispose();
         _one.Dispose();
     }
 

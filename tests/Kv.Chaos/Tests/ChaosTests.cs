@@ -18,13 +18,16 @@ public sealed class ChaosTests(ITestOutputHelper output)
     private static readonly int _defaultSeconds = TestLength.Of(15, 25, 90);
     private static readonly int _tlsSeconds = TestLength.Of(8, 15, 40);
 
+    /// <summary>The members have slow disks of different speeds, where the system allows it. The test with TLS runs at the disk's own speed.</summary>
     [Fact]
     public async Task A_cluster_under_faults_shows_its_clients_one_store()
     {
-        var report = await ChaosRun.RunAsync(Options(ServerKind.KvActors, Number("KV_CHAOS_SECONDS") ?? _defaultSeconds));
-        output.WriteLine(report.Summary());
+        var obstacle = SlowSyncs.Obstacle();
+        var report = await ChaosRun.RunAsync(Options(ServerKind.KvActors, Number("KV_CHAOS_SECONDS") ?? _defaultSeconds) with { SlowSyncs = obstacle is null });
+        output.WriteLine($"{report.Summary()}\n{obstacle}");
         Assert.True(report.Violations.Count == 0, $"seed {report.Rounds[0].Seed}\n{report.Summary()}");
         Assert.All(report.Rounds, static r => Assert.True(r.Known > 2 * r.Time.TotalSeconds, $"too little was done to prove anything: {r}"));
+        Assert.Equal(obstacle is null ? 3 : 0, report.DelayedSyncs.Count(static syncs => syncs > 0));
     }
 
     [Fact]
