@@ -5,7 +5,7 @@ using Akka.Dispatch.SysMsg;
 namespace Kv.Actors.Clustering;
 
 /// <summary>Stops a node's actors from handling messages as soon as its lease may have expired, even after a process pause. Thread-safe.</summary>
-/// <remarks><see cref="FencedMailbox"/> checks it before each message. A closed fence reopens only if the node had not joined yet.</remarks>
+/// <remarks><see cref="FencedMailbox"/> checks it before each message. A closed fence reopens only through <see cref="Open"/>.</remarks>
 internal sealed class ClusterFence
 {
     private readonly ConcurrentDictionary<IActorRef, bool> _heldUp = new();
@@ -16,11 +16,7 @@ internal sealed class ClusterFence
     public bool IsOpen => !_isClosed && _guard.IsOpen;
 
     /// <summary>The lease that it depends on.</summary>
-    public IClusterLease? Lease
-    {
-        get => _guard.Lease;
-        set => _guard = new Guard(value);
-    }
+    public IClusterLease? Lease => _guard.Lease;
 
     /// <summary>Whether an actor may handle messages. A blocked actor is woken when the fence opens.</summary>
     public bool LetsPass(IActorRef actor)
@@ -34,10 +30,11 @@ internal sealed class ClusterFence
         return IsOpen;                                         // it may have been opened before the actor was noted
     }
 
-    /// <summary>Forgets the lease and resumes all actors. Only for a node that is in no cluster.</summary>
-    public void Open()
+    /// <summary>Resumes all actors, for as long as a lease is held.</summary>
+    /// <param name="lease">The lease of the node's heartbeat key; null only for a node that is in no cluster.</param>
+    public void Open(IClusterLease? lease)
     {
-        _guard = new Guard(null);
+        Interlocked.Exchange(ref _guard, new Guard(lease));
         foreach (var actor in _heldUp.Keys)
         {
             _heldUp.TryRemove(actor, out _);
@@ -46,6 +43,9 @@ internal sealed class ClusterFence
             ((IInternalActorRef)actor).SendSystemMessage(new Unwatch((IInternalActorRef)actor, ActorRefs.Nobody));
         }
     }
+
+    /// <summary>Closes the fence until the next <see cref="Open"/>.</summary>
+    public void Suspend() => _guard.End();
 
     /// <summary>Closes the fence permanently.</summary>
     public void Close() => _isClosed = true;
@@ -69,5 +69,7 @@ internal sealed class ClusterFence
                 return !_isOver;
             }
         }
+
+        public void End() => _isOver = true;
     }
 }

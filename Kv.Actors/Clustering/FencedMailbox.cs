@@ -6,13 +6,24 @@ using Kv.Actors.Dispatch;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>The default mailbox of actors in an Akka cluster. It delivers no message once the node's lease may have expired.</summary>
+/// <summary>The default mailbox of actors in an Akka cluster. It keeps its messages while the node's lease may have expired.</summary>
 /// <remarks>Akka's own actors are not blocked, because they stop the others. System messages bypass the mailbox's queue.</remarks>
 internal sealed class FencedMailbox(Akka.Actor.Settings settings, Config config) : MailboxType(settings, config), IProducesMessageQueue<UnboundedMessageQueue>
 {
+    private bool _hasPlugin;
+
     /// <inheritdoc/>
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) =>
-        FencedQueue.SetupFor(owner, system) is { } setup ? new FencedQueue(new UnboundedMessageQueue(), setup, owner) : new UnboundedMessageQueue();
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system)
+    {
+        if (!_hasPlugin)
+        {
+            // The first mailbox is the root guardian's, so the plugin is there before any other actor.
+            _hasPlugin = true;
+            FencingPlugin.AddTo(system);
+        }
+
+        return FencedQueue.SetupFor(owner, system) is { } setup ? new FencedQueue(new UnboundedMessageQueue(), setup, owner) : new UnboundedMessageQueue();
+    }
 }
 
 /// <summary>The same for actors that stash messages.</summary>
@@ -31,7 +42,10 @@ internal class FencedQueue(IMessageQueue queue, MembershipPolicyActorSetup setup
     public IActorRef Owner => owner;
 
     /// <inheritdoc/>
-    public ActorPacer? Pacer => setup.Pacer;
+    public ActorPacer? Pacer => IsThrottled ? setup.Pacer : null;
+
+    /// <summary>Whether a busy actor is throttled. A bounded queue would drop messages meanwhile.</summary>
+    public bool IsThrottled { get; init; } = true;
 
     /// <inheritdoc/>
     public PacedTurns? Turns { get; set; }
@@ -73,9 +87,11 @@ internal class FencedQueue(IMessageQueue queue, MembershipPolicyActorSetup setup
 }
 
 /// <summary>A queue with two ends behind a <see cref="ClusterFence"/>.</summary>
-internal sealed class FencedDeque(UnboundedDequeMessageQueue queue, MembershipPolicyActorSetup setup, IActorRef owner)
+internal sealed class FencedDeque(IMessageQueue queue, MembershipPolicyActorSetup setup, IActorRef owner)
     : FencedQueue(queue, setup, owner), IUnboundedDequeBasedMessageQueueSemantics
 {
+    private readonly IDequeBasedMessageQueueSemantics _deque = (IDequeBasedMessageQueueSemantics)queue;
+
     /// <inheritdoc/>
-    public void EnqueueFirst(Envelope envelope) => queue.EnqueueFirst(envelope);
+    public void EnqueueFirst(Envelope envelope) => _deque.EnqueueFirst(envelope);
 }

@@ -14,7 +14,7 @@ internal interface IClusterStore
     /// <exception cref="IOException">The store does not answer.</exception>
     Task<IClusterLease> GrantAsync(TimeSpan ttl);
 
-    /// <summary>Writes a node's key, if the conditions hold.</summary>
+    /// <summary>Writes nodes' keys, if the conditions hold.</summary>
     /// <returns>The revision of the write; 0 if a condition did not hold.</returns>
     /// <exception cref="IOException">The store does not answer; the write may still have been applied.</exception>
     Task<long> WriteAsync(ClusterWrite write);
@@ -30,14 +30,18 @@ internal interface IClusterLease : IAsyncDisposable
     bool IsHeld { get; }
 }
 
-/// <summary>A change of one node's key.</summary>
-/// <param name="Node">The new value.</param>
-/// <param name="Lease">The lease that its key belongs to; 0 keeps the present one.</param>
-internal sealed record ClusterWrite(ClusterNode Node, long Lease)
+/// <summary>A conditional change of the nodes' keys, in one transaction.</summary>
+internal sealed record ClusterWrite
 {
-    /// <summary>Whether there must be no node at all.</summary>
-    public bool IsFirst { get; init; }
+    /// <summary>Keys to write, each with its <see cref="ClusterNode.Lease"/>.</summary>
+    public IReadOnlyList<ClusterNode> Puts { get; init; } = [];
+
+    /// <summary>A key to delete; null for none.</summary>
+    public ClusterNode? Delete { get; init; }
 
     /// <summary>Nodes whose keys must be unchanged. A <see cref="ClusterNode.Modified"/> of 0 requires the key to be missing.</summary>
     public IReadOnlyList<ClusterNode> Unchanged { get; init; } = [];
+
+    /// <summary>A revision after which no key under <see cref="ClusterNode.Prefix"/> may have been written; null for no such condition.</summary>
+    public long? NoneAfter { get; init; }
 }

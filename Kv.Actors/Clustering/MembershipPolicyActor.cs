@@ -8,18 +8,15 @@ using Kv.Actors.Model;
 namespace Kv.Actors.Clustering;
 
 /// <summary>
-/// Carries out the decisions of <see cref="MembershipPolicy"/>: keeps the node's lease, joins, removes other nodes, and stops the actor system.
+/// Runs the node's <see cref="StoreMembership"/>, and carries out its decisions in Akka.Cluster: joins, removes other nodes, and stops the actor system.
 /// </summary>
-/// <remarks>It polls ten times a second, because reading the store's state is cheap. At most one request to the store is pending.</remarks>
+/// <remarks>It polls ten times a second, because reading the store's state is cheap.</remarks>
 internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
 {
     /// <summary>A dedicated thread, so that no other actor delays the renewal of the lease.</summary>
     public const string Dispatcher = "kv.judge-dispatcher";
 
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>A gap between two ticks of at least this length means that the process was paused.</summary>
-    private static readonly TimeSpan _pauseThreshold = TimeSpan.FromSeconds(1);
 
     /// <summary>Time after which an attempt to join is repeated, through another node if there is one.</summary>
     private static readonly TimeSpan _joinAgain = TimeSpan.FromSeconds(2);
@@ -29,13 +26,8 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     private readonly ClusterNode _self;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<int> _quarantined = [];
-    private MembershipPolicy _policy;
-    private IClusterStore _store = null!;                       // set before the first tick
-    private IReadOnlyList<AkkaMember> _unconfirmed = [];        // the members at the time of the pending read
+    private StoreMembership _membership = null!;                // set before the first tick
     private State _state;
-    private int _attempts;
-    private MonotonicTime? _lastTick;
-    private TimeSpan _pausedFor;                                 // the last pause since the lease was known to be valid
     private string? _obstacle;
     private string _doubt = "";                                 // why this node may have to restart its join
     private (string Through, MonotonicTime At, int Attempts) _joined;
@@ -49,16 +41,15 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
             System = cluster.SelfAddress.System,
             Akka = typeof(Cluster).Assembly.GetName().Version?.ToString(3) ?? "",
         };
-        _policy = new MembershipPolicy(_self);
     }
 
     private enum State
     {
-        /// <summary>No request is pending, so the actor may send one.</summary>
-        Idle,
+        /// <summary>The actor follows the store.</summary>
+        Running,
 
-        /// <summary>A request to the store or to Akka is pending.</summary>
-        AwaitingAnswer,
+        /// <summary>The actor has asked Akka whether the cancelled attempt to join had succeeded.</summary>
+        Withdrawing,
 
         /// <summary>The actor system is stopping. The actor makes no further decisions.</summary>
         Leaving,
@@ -88,28 +79,12 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
         switch (message)
         {
             case IClusterStore store:
-                _store = store;
+                var self = Self;
+                _membership = new StoreMembership(_self with { Timeouts = _setup.Timeouts }, _setup, store, _log, () => self.Tell(Tick.Instance));
                 Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TimeSpan.Zero, _interval);
                 break;
             case Tick:
-                DetectPause();
-                Decide(_store.Current, Members(), isCertain: false);
-                break;
-            case ClusterView view:
-                EndRequest();
-                Decide(view, _unconfirmed, isCertain: true);
-                break;
-            case Written written:
-                EndRequest();
-                if (written.Revision > 0)
-                {
-                    _policy.Entered(written.Revision);
-                }
-
-                break;
-            case Status.Failure failed:
-                EndRequest();
-                _log.Debug("an Akka cluster request to the store failed: {0}", failed.Cause.GetBaseException().Message);
+                Decide();
                 break;
             case ClusterEvent.CurrentClusterState { Members.Count: 0 }:
                 RestartJoin();
@@ -118,7 +93,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 Leave(_doubt);                                  // it has already joined, and other nodes may depend on it
                 break;
             case ThisActorSystemQuarantinedEvent quarantined:
-                Leave($"{NameOf(quarantined.RemoteAddress)} has quarantined it");
+                Leave(WithCause($"{NameOf(quarantined.RemoteAddress)} has quarantined it"));
                 break;
             default:
                 Unhandled(message);
@@ -126,26 +101,32 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Decide(ClusterView view, IReadOnlyList<AkkaMember> members, bool isCertain)
+    private void Decide()
     {
-        if (_state == State.Leaving)
+        if (_state != State.Running)
         {
             return;
         }
 
-        PolicyStep step = _setup.Fence.IsOpen ? _policy.Decide(view, members, MonotonicTime.Now(_setup.Clock), isCertain)
-            : members.Count > 0 ? new PolicyStep.Leave(WhyLate())
-            : new PolicyStep.RestartJoin(WhyLate());
-        switch (step)
+        var shutdown = CoordinatedShutdown.Get(Context.System).ShutdownReason;
+        if (shutdown is CoordinatedShutdown.ClusterDowningReason)
+        {
+            Leave(WithCause("another node has downed it"));
+            return;
+        }
+
+        var isLeaving = shutdown is not null || _cluster.State.Members.Any(member =>
+            member.UniqueAddress == _cluster.SelfUniqueAddress && member.Status is MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down);
+        switch (_membership.Tick(Members(), isLeaving))
         {
             case PolicyStep.Wait { IsOwnMistake: true } wait when _setup.IsApplication:
                 Explain(wait.Obstacle);
-                Stop(wait.Obstacle!);
+                Stop($"this node cannot join the Akka cluster: {wait.Obstacle}");
                 break;
             case PolicyStep.Wait wait:
                 Explain(wait.Obstacle);
                 break;
-            case PolicyStep.RestartJoin restart when _state == State.Idle:
+            case PolicyStep.RestartJoin restart:
                 Withdraw(restart.Reason);
                 break;
             case PolicyStep.Join join:
@@ -155,78 +136,13 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
                 Remove(down.Members);
                 break;
             case PolicyStep.Leave leave:
-                Leave(leave.Reason);
+                Leave(WithCause(leave.Reason));
                 break;
-            case PolicyStep.Enter enter when _state == State.Idle:
-                Explain(null);
-                if (enter.Note is not null)
-                {
-                    _log.Warning("the Akka cluster: {0}", enter.Note);
-                }
-
-                Ask(EnterAsync(enter));
-                break;
-            case PolicyStep.Update update when _state == State.Idle:
-                Ask(WriteAsync(new ClusterWrite(update.Node, 0) { Unchanged = [update.Node] }));
-                break;
-            case PolicyStep.Evict asked when _state == State.Idle:
-                _log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", asked.Node.Address);
-                Ask(WriteAsync(new ClusterWrite(asked.Node, 0) { Unchanged = asked.Seen.Nodes }));
-                break;
-            case PolicyStep.Confirm when _state == State.Idle:
-                _unconfirmed = members;
-                Ask(_store.ReadAsync());
-                break;
-            default:
-                break;                                         // another request is under way
         }
     }
 
-    /// <summary>Records how long the process was paused, which explains a lost lease.</summary>
-    private void DetectPause()
-    {
-        var now = MonotonicTime.Now(_setup.Clock);
-        if (_lastTick is { } last && now.Since(last) is var gap && gap >= _pauseThreshold)
-        {
-            _pausedFor = gap;
-        }
-        else if (_setup.Fence.IsOpen)
-        {
-            _pausedFor = TimeSpan.Zero;
-        }
-
-        _lastTick = now;
-    }
-
-    private string WhyLate() => _pausedFor == TimeSpan.Zero
-        ? "it could not renew its lease in time"
-        : string.Create(CultureInfo.InvariantCulture, $"its process was paused for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
-
-    private void EndRequest() => _state = _state == State.Leaving ? State.Leaving : State.Idle;
-
-    /// <summary>Pipes the store's answer, or its failure, to this actor.</summary>
-    private void Ask<T>(Task<T> answer)
-    {
-        _state = State.AwaitingAnswer;
-        answer.PipeTo(Self);
-    }
-
-    private async Task<Written> EnterAsync(PolicyStep.Enter enter)
-    {
-        // The lease is stored before the write, whose answer may be lost.
-        var lease = _setup.Fence.Lease ??= await _store.GrantAsync(_setup.Lease).ConfigureAwait(false);
-        IReadOnlyList<ClusterNode> unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }];
-        var revision = await _store.WriteAsync(
-            new ClusterWrite(enter.Node, lease.Id) { IsFirst = enter.Through is null, Unchanged = unchanged }).ConfigureAwait(false);
-        return new Written(revision);
-    }
-
-    /// <summary>Changes the key of a registered node; a later tick sees the result.</summary>
-    private async Task<Written> WriteAsync(ClusterWrite write)
-    {
-        await _store.WriteAsync(write).ConfigureAwait(false);
-        return new Written(0);
-    }
+    /// <summary>Puts the cause of the node's suspension, if there is one, before the reason for leaving.</summary>
+    private string WithCause(string reason) => _membership?.WhySuspended() is { } cause ? $"{cause}; {reason}" : reason;
 
     private void Join(IReadOnlyList<string> through)
     {
@@ -244,7 +160,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     /// <summary>Cancels the attempt to join, and asks Akka whether the attempt had already succeeded.</summary>
     private void Withdraw(string reason)
     {
-        (_state, _doubt) = (State.AwaitingAnswer, reason);
+        (_state, _doubt) = (State.Withdrawing, reason);
         if (_joined.Attempts > 0)
         {
             // Akka refuses this address, which cancels the previous attempt. The name appears in Akka's log line.
@@ -263,20 +179,8 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
         }
 
         _log.Info("this node has not joined the Akka cluster yet, and starts over: {0}", _doubt);
-        var lease = _setup.Fence.Lease;
-        _setup.Fence.Open();
-        (_policy, _joined) = (new MembershipPolicy(_self with { Attempt = ++_attempts }), default);
-        Ask(GiveBackAsync(lease));
-    }
-
-    private static async Task<Written> GiveBackAsync(IClusterLease? lease)
-    {
-        if (lease is not null)
-        {
-            await lease.DisposeAsync().ConfigureAwait(false);
-        }
-
-        return new Written(0);
+        _membership.RestartJoin();
+        (_state, _joined) = (State.Running, default);
     }
 
     private void Remove(IReadOnlyList<AkkaMember> members)
@@ -303,24 +207,24 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
+        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is not (null or CoordinatedShutdown.ClusterDowningReason))
         {
-            _state = State.Leaving;                            // a graceful shutdown is running, and the others removed it first
+            _state = State.Leaving;                            // a graceful shutdown is running
             _setup.Fence.Close();
             return;
         }
 
-        _log.Warning(
-            "this node's actors in the Akka cluster are stopped: {0}{1}", reason,
-            _setup.IsApplication ? ". This process ends with exit code 1, and joins again when it is restarted" : "");
-        Stop(reason);
+        var line = $"this node's actors in the Akka cluster are stopped: {reason}"
+            + (_setup.IsApplication ? ". This process ends with exit code 1, and joins again when it is restarted" : "");
+        _log.Warning("{0}", line);
+        Stop(line);
     }
 
-    private void Stop(string reason)
+    private void Stop(string line)
     {
         _state = State.Leaving;
         _setup.Fence.Close();
-        _setup.Left.TrySetResult(reason);
+        _setup.Left.TrySetResult(line);
 
         // Skips the graceful phases, which take time and need actors that still handle messages.
         _ = CoordinatedShutdown.Get(Context.System).Run(OutOfCluster.Instance, CoordinatedShutdown.PhaseActorSystemTerminate);
@@ -334,7 +238,7 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
             _log.Error("this node cannot join the Akka cluster: {0}", obstacle);
         }
 
-        _obstacle = obstacle;
+        _obstacle = _setup.Obstacle = obstacle;
     }
 
     private List<AkkaMember> Members() =>
@@ -351,10 +255,6 @@ internal sealed class MembershipPolicyActor : UntypedActor, IWithTimers
     }
 
     private static string NameOf(Address address) => $"{address.Host}:{address.Port}";
-
-    /// <summary>The answer to a write.</summary>
-    /// <param name="Revision">The revision at which this node entered; 0 when it did not, or had before.</param>
-    private sealed record Written(long Revision);
 
     /// <summary>The shutdown reason. With Akka's reason for a downed node, Akka.Hosting would set its own exit code.</summary>
     private sealed class OutOfCluster : CoordinatedShutdown.Reason

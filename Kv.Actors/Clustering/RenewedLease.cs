@@ -44,9 +44,16 @@ internal sealed class RenewedLease : IClusterLease
 
     private async Task RenewAsync()
     {
-        if (!IsHeld || Volatile.Read(ref _waiting) >= 2 * Renewals)
+        if (!IsHeld)
         {
-            return;                                            // the actor system stops and revokes the lease
+            _isOver = true;                                    // the node resumes with a new lease
+            await _timer.DisposeAsync().ConfigureAwait(false);
+            return;
+        }
+
+        if (Volatile.Read(ref _waiting) >= 2 * Renewals)
+        {
+            return;
         }
 
         var (asked, seconds) = (MonotonicTime.Now(_clock).Nanoseconds, -1L);

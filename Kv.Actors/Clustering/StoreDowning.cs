@@ -8,7 +8,7 @@ namespace Kv.Actors.Clustering;
 internal sealed class StoreDowning(ActorSystem system, Cluster cluster) : IDowningProvider
 {
     /// <inheritdoc/>
-    /// <remarks>None: a node's actors have stopped when its lease ends.</remarks>
+    /// <remarks>None: a node's actors are suspended when its lease ends.</remarks>
     public TimeSpan DownRemovalMargin => TimeSpan.Zero;
 
     /// <inheritdoc/>
@@ -16,6 +16,7 @@ internal sealed class StoreDowning(ActorSystem system, Cluster cluster) : IDowni
     {
         get
         {
+            FencingPlugin.AddTo(system);                       // in case the application has replaced the default mailbox
             var setup = system.Settings.Setup.Get<MembershipPolicyActorSetup>().Value;
             return ActorProps.Of(() => new MembershipPolicyActor(cluster, setup)).WithDispatcher(MembershipPolicyActor.Dispatcher);
         }

@@ -109,6 +109,7 @@ internal sealed class ActorSystemPlan
             .WithFallback(WorkerThreadsConfigurator.LowPriority).WithFallback(ReferenceConfig.EventPlugins)
             .WithFallback(ExtensionDispatcher.Defaults(Extensions));
         return new AkkaClusterParts(
-            _settings.Akka.System, new MergedConfig(merged), new MemberAkkaStreams(_settings.AkkaAddress), _settings.MaxPeerMessageBytes, _settings.Akka.Lease);
+            _settings.Akka.System, new MergedConfig(merged), new MemberAkkaStreams(_settings.AkkaAddress), _settings.MaxPeerMessageBytes,
+            _settings.Akka.Timeouts);
     }
 }

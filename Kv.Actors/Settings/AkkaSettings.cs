@@ -11,6 +11,9 @@ public sealed partial record AkkaSettings
     /// <summary>Shortest lease of a node: elections take up to two election timeouts, and renewals must be able to continue afterwards.</summary>
     private static readonly TimeSpan _shortestLease = TimeSpan.FromSeconds(3);
 
+    /// <summary>Upper limits. Together they stay well below the hour after which the store forgets a silent node.</summary>
+    private static readonly TimeSpan _longestLease = TimeSpan.FromMinutes(5), _longestDownAfter = TimeSpan.FromMinutes(30);
+
     /// <summary>Whether the Akka cluster is enabled.</summary>
     public required bool IsCluster { get; init; }
 
@@ -20,8 +23,14 @@ public sealed partial record AkkaSettings
     /// <summary>Addresses from which processes may join without presenting a certificate.</summary>
     public required IReadOnlyList<IPNetwork> Nodes { get; init; }
 
-    /// <summary>The time from a node's last heartbeat until the others consider it gone. The node has stopped itself by then.</summary>
+    /// <summary>TTL of a node's lease. A node that cannot renew it has suspended its actors before it ends.</summary>
     public required TimeSpan Lease { get; init; }
+
+    /// <summary>The time after the end of a node's lease at which the others evict it, unless its process is evidently gone.</summary>
+    public TimeSpan DownAfter { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>Both times together.</summary>
+    internal NodeTimeouts Timeouts => new(Lease, DownAfter);
 
     /// <summary>The time after the last request for which busy actors leave a processor to the store; zero disables throttling.</summary>
     public required TimeSpan BusyActorRest { get; init; }
@@ -37,8 +46,22 @@ public sealed partial record AkkaSettings
             : throw new ConfigurationException($"kv.akka.system is \"{name}\": it must consist of letters, digits, - and _"),
         Nodes = [.. Strings(config, "kv.akka.nodes").Select(Parse)],
         BusyActorRest = AtMost(config, "kv.akka.busy-actor-rest", TimeSpan.FromSeconds(1)),
-        Lease = TimeSpan.FromSeconds(Math.Ceiling(3 * electionTimeout.TotalSeconds)) is var lease && lease > _shortestLease ? lease : _shortestLease,
+        Lease = ReadLease(config, electionTimeout),
+        DownAfter = AtMost(config, "kv.akka.down-after", _longestDownAfter),
     };
+
+    private static TimeSpan ReadLease(Config config, TimeSpan electionTimeout)
+    {
+        var lease = AtMost(config, "kv.akka.lease", _longestLease);
+        if (lease == TimeSpan.Zero)
+        {
+            return TimeSpan.FromSeconds(Math.Max(Math.Ceiling(3 * electionTimeout.TotalSeconds), _shortestLease.TotalSeconds));
+        }
+
+        return lease >= _shortestLease && lease.Ticks % TimeSpan.TicksPerSecond == 0
+            ? lease
+            : throw new ConfigurationException($"kv.akka.lease is {config.GetString("kv.akka.lease")}: it must be 0s, or whole seconds from 3s to 300s");
+    }
 
     private static IPNetwork Parse(string text) =>
         IPAddress.TryParse(text, out var address) ? new IPNetwork(address, address.GetAddressBytes().Length * 8)

@@ -168,11 +168,17 @@ public static class ReferenceConfig
             singleton-proxy.singleton-identification-interval = 300ms
             sharding {
               retry-interval = 1s
+              # These actors fail when a write to the store times out. Restart them soon after the store is back.
+              coordinator-failure-backoff = 500ms
+              shard-failure-backoff = 1s
+              entity-restart-backoff = 1s
               state-store-mode = ddata
               remember-entities-store = eventsourced
             }
           }
           remote.flush-wait-on-shutdown = 500ms
+          # Akka.Remote would quarantine a node after a pause of three minutes. The store decides when a node is gone.
+          remote.initial-system-message-delivery-timeout = 2h
           scheduler.implementation = "Kv.Actors.Node.SleepingScheduler, Kv.Actors"
           coordinated-shutdown {
             run-by-clr-shutdown-hook = off

@@ -12,6 +12,7 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
     private readonly KvClient _kv;
     private readonly NodeAddresses _addresses;
     private readonly CancellationTokenSource _ended = new();
+    private readonly Dictionary<string, ClusterKey> _watched = new(StringComparer.Ordinal);
     private readonly Task _following;
     private volatile ClusterView _current = ClusterView.None;
 
@@ -32,7 +33,7 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
     public Task<ClusterView> ReadAsync() => AskAsync(async () =>
     {
         var entries = await _kv.ListAsync(_keys).ConfigureAwait(false);
-        return ClusterView.Of(entries.Revision, entries.Select(static entry => (entry.Key.ToString(), NodeOf(entry))));
+        return ClusterView.Of(entries.Revision, entries.Select(KeyOf));
     });
 
     /// <inheritdoc/>
@@ -43,9 +44,9 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
     public Task<long> WriteAsync(ClusterWrite write) => AskAsync(async () =>
     {
         var txn = _kv.Transaction();
-        if (write.IsFirst)
+        if (write.NoneAfter is { } revision)
         {
-            txn.If(KvCondition.Missing(_keys));
+            txn.If(KvCondition.ModRevision(_keys).LessThan(revision + 1));
         }
 
         foreach (var node in write.Unchanged)
@@ -53,9 +54,19 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
             txn.If(KvCondition.ModRevision(node.Key).EqualTo(node.Modified));
         }
 
-        var put = KvOperation.Put(write.Node.Key, write.Node.ToJson());
-        (put.Proto.RequestPut.Lease, put.Proto.RequestPut.IgnoreLease) = (write.Lease, write.Lease == 0);
-        var done = await txn.Then(put).CommitAsync(_ended.Token).ConfigureAwait(false);
+        foreach (var node in write.Puts)
+        {
+            var put = KvOperation.Put(node.Key, node.ToJson());
+            put.Proto.RequestPut.Lease = node.Lease;
+            txn.Then(put);
+        }
+
+        if (write.Delete is { } deleted)
+        {
+            txn.Then(KvOperation.Delete(deleted.Key));
+        }
+
+        var done = await txn.CommitAsync(_ended.Token).ConfigureAwait(false);
         return done.Succeeded ? done.Revision : 0;
     });
 
@@ -66,7 +77,7 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
         await _following.ConfigureAwait(false);
     }
 
-    private static ClusterNode? NodeOf(KvEntry entry) => ClusterNode.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision);
+    private static ClusterKey KeyOf(KvEntry entry) => ClusterKey.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.LeaseId);
 
     private static async Task<T> AskAsync<T>(Func<Task<T>> question)
     {
@@ -102,34 +113,25 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
 
     private void Take(KvEventBatch batch)
     {
-        var keys = new Dictionary<string, ClusterNode?>(StringComparer.Ordinal);
-        if (!batch.IsReset)
+        if (batch.IsReset)
         {
-            foreach (var node in _current.Nodes)
-            {
-                keys[node.Key] = node;
-            }
-
-            if (_current.Unreadable is { } unreadable)
-            {
-                keys[unreadable] = null;
-            }
+            _watched.Clear();
         }
 
         foreach (var change in batch)
         {
             if (change.Kind == KvEventKind.Delete)
             {
-                keys.Remove(change.Key.ToString());
+                _watched.Remove(change.Key.ToString());
             }
             else
             {
-                keys[change.Key.ToString()] = NodeOf(change.Entry);
+                _watched[change.Key.ToString()] = KeyOf(change.Entry);
             }
         }
 
-        _current = ClusterView.Of(batch.Revision, keys.Select(static key => (key.Key, key.Value)));
-        _addresses.Set([.. _current.Nodes.Select(static node => node.Address[..node.Address.LastIndexOf(':')]).Distinct()]);
+        _current = ClusterView.Of(batch.Revision, _watched.Values);
+        _addresses.Set([.. _current.Nodes.Select(static node => node.Host).Distinct()]);
     }
 
     /// <summary>A lease that is held through the client.</summary>

@@ -39,29 +39,35 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
                 $"{nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)} is \"{options.Address}\": it must be http://HOST:PORT or https://HOST:PORT");
         _settings = KvSettings.Read(ConfigurationFactory.ParseString(HoconOverlay.Lists(
                 ("kv.peer.listen-urls", [ListenUrl()]), ("kv.peer.advertise-urls", [options.Address]), ("kv.akka.nodes", options.Nodes))
+            + Timeouts
             + HoconOverlay.Text("kv.peer.tls.cert-file", options.CertificateFile)
             + HoconOverlay.Text("kv.peer.tls.key-file", options.KeyFile)
             + HoconOverlay.Text("kv.peer.tls.trusted-ca-file", options.CertificateAuthorityFile)).WithFallback(ReferenceConfig.Load()));
         _trusted = new TrustedSenders(_settings.Akka.Nodes, _nodes.Has);
         _network = new PeerNetwork(
             _settings, new ListenSockets(ReusesPort: false, ReusesAddress: false), TextResponses.NotFound, NullLogger.Instance, TimeProvider.System);
-        Cluster = new EmbeddedCluster(this, _settings.MaxPeerMessageBytes, _settings.Akka.Lease);
+        Cluster = new EmbeddedCluster(this, _settings.MaxPeerMessageBytes, _settings.Akka.Timeouts);
     }
 
     /// <summary>The application's actor system in the cluster.</summary>
     public EmbeddedCluster Cluster { get; }
 
+    /// <summary>The times of the options that are set, as HOCON.</summary>
+    private string Timeouts => Setting("kv.akka.lease", _options.Lease) + Setting("kv.akka.down-after", _options.DownAfter);
+
     /// <summary>Connects to the store. The node joins the cluster once the store responds.</summary>
+    /// <param name="config">The actor system's configuration, for the times that the options do not set.</param>
     /// <param name="client">The application's client; null creates a new one.</param>
     /// <param name="logs">The host's loggers.</param>
     /// <exception cref="IOException">The address cannot be bound; the message names it.</exception>
-    public void Start(KvClient? client, ILoggerFactory logs)
+    public void Start(Config config, KvClient? client, ILoggerFactory logs)
     {
         if (_failure is not null)
         {
             throw new StartException($"{_failure.Message} ({nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)})", _failure);
         }
 
+        Cluster.Policy.Timeouts = AkkaSettings.Read(ConfigurationFactory.ParseString(Timeouts).WithFallback(config), electionTimeout: TimeSpan.Zero).Timeouts;
         client ??= _ownClient = new KvClient(new KvClientOptions { Endpoints = [.. _options.Endpoints] }, logs.CreateLogger<KvClient>());
         _store = new ClientClusterStore(client, _nodes, Cluster.Policy.Store);
     }
@@ -132,6 +138,8 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
 
         await _network.DisposeAsync().ConfigureAwait(false);
     }
+
+    private static string Setting(string key, TimeSpan? time) => time is { } set ? FormattableString.Invariant($"{key} = {(long)set.TotalMilliseconds}ms\n") : "";
 
     /// <summary>The address to listen on. A host name becomes the wildcard address, because it may resolve to this machine only elsewhere.</summary>
     private string ListenUrl() => _address.HostNameType == UriHostNameType.Dns && _address.Host != "localhost"

@@ -1,9 +1,15 @@
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Configuration;
+using Akka.DependencyInjection;
 using Akka.Hosting;
 using Kv.Actors.Clustering;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Kv.Hosting;
@@ -11,11 +17,14 @@ namespace Kv.Hosting;
 /// <summary>Makes an application's actor system a node of the Akka cluster whose membership the store decides.</summary>
 /// <param name="streams">The streams of its Akka.Remote.</param>
 /// <param name="maxBytes">Size limit of a message.</param>
-/// <param name="lease">How long after its last heartbeat the other nodes consider this node gone.</param>
-internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSpan lease)
+/// <param name="timeouts">When this node is suspended and evicted.</param>
+internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes, NodeTimeouts timeouts)
 {
     /// <summary>Receives the store, and reports why the node had to leave.</summary>
-    public MembershipPolicyActorSetup Policy { get; } = new(lease, TimeProvider.System) { IsApplication = true };
+    public MembershipPolicyActorSetup Policy { get; init; } = new(timeouts, TimeProvider.System) { IsApplication = true };
+
+    /// <summary>Sets the exit code of the process.</summary>
+    public Action<int> SetExitCode { get; init; } = static code => Environment.ExitCode = code;
 
     /// <summary>Adds the configuration and the components that Akka creates by name.</summary>
     public void AddTo(AkkaConfigurationBuilder akka)
@@ -24,7 +33,8 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
             .AddHocon(ReferenceConfig.ClusterDefaults, HoconAddMode.Append)
             .AddHocon(ConfigurationFactory.ParseString("akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 60s"), HoconAddMode.Append)
             .AddSetup(new AkkaTransportSetup(streams, maxBytes))
-            .AddSetup(Policy);
+            .AddSetup(Policy)
+            .WithHealthCheck("kv-cluster", (system, _, _) => Task.FromResult(CheckHealth(system)));
     }
 
     /// <summary>Checks that the application's configuration does not conflict with the store's control of the cluster.</summary>
@@ -54,8 +64,32 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
 
         // A node can only rejoin as a new process. A failure exit code makes the service manager restart it.
         _ = Policy.Left.Task.ContinueWith(
-            static _ => Environment.ExitCode = 1, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _ => SetExitCode(1), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+
+        // The host and Akka log their own shutdown, so the reason is repeated after them.
+        var services = DependencyResolver.For(system).Resolver;
+        var log = services.GetService<ILoggerFactory>()?.CreateLogger("Kv.Hosting") ?? NullLogger.Instance;
+        services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(() =>
+        {
+            if (Policy.Left.Task.IsCompletedSuccessfully)
+            {
+                SetExitCode(1);                                // Akka.Hosting sets another code for a downed node
+                LogExit(log, Policy.Left.Task.Result);
+            }
+        });
     }
+
+    /// <summary>Checks whether the node's actors run in the cluster. A state that ends without a restart is only degraded.</summary>
+    public HealthCheckResult CheckHealth(ActorSystem system) =>
+        Policy.Left.Task.IsCompletedSuccessfully ? HealthCheckResult.Unhealthy(Policy.Left.Task.Result)
+        : Policy.Obstacle is { } obstacle ? HealthCheckResult.Unhealthy($"this node cannot join the Akka cluster: {obstacle}")
+        : !Policy.Fence.IsOpen ? HealthCheckResult.Degraded("this node's actors are suspended until it can renew its lease in the store")
+        : AkkaCluster.Get(system).SelfMember.Status switch
+        {
+            MemberStatus.Up or MemberStatus.WeaklyUp => HealthCheckResult.Healthy(),
+            MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down => HealthCheckResult.Degraded("this node is leaving the Akka cluster"),
+            _ => HealthCheckResult.Degraded("this node has not joined the Akka cluster yet"),
+        };
 
     /// <summary>Waits until the actor system has terminated, then notifies the other nodes.</summary>
     public async Task LeaveAsync(ActorSystem system)
@@ -63,4 +97,7 @@ internal sealed class EmbeddedCluster(IAkkaStreams streams, int maxBytes, TimeSp
         await system.WhenTerminated.ConfigureAwait(false);
         await Policy.ReleaseAsync().ConfigureAwait(false);
     }
+
+    [LoggerMessage(1, LogLevel.Critical, "{Reason}")]
+    private static partial void LogExit(ILogger log, string reason);
 }

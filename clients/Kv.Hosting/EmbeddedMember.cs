@@ -46,7 +46,7 @@ internal sealed class EmbeddedMember
         if (_settings.Akka.IsCluster)
         {
             _streams = new MemberAkkaStreams(_settings.AkkaAddress);
-            _cluster = new EmbeddedCluster(_streams, _settings.MaxPeerMessageBytes, _settings.Akka.Lease);
+            _cluster = new EmbeddedCluster(_streams, _settings.MaxPeerMessageBytes, _settings.Akka.Timeouts);
         }
     }
 

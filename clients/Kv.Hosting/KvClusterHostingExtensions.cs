@@ -10,15 +10,15 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Hosting;
 
-/// <summary>Lets an application's actor system join the Akka cluster of the members.</summary>
+/// <summary>Lets an application's actor system join an Akka cluster that the store manages.</summary>
 public static class KvClusterHostingExtensions
 {
-    /// <summary>Joins the members' Akka cluster (<c>kv.akka.cluster = on</c>) as a node without a copy of the store.</summary>
+    /// <summary>Makes the actor system a node of an Akka cluster whose membership the store decides. The node has no copy of the store.</summary>
     /// <remarks>
-    /// The actor system has the same name as the members' (<c>kv.akka.system</c>). Roles, sharding and singletons come from Akka.Cluster.Hosting, without
-    /// seed nodes and split brain resolver. If the process cannot reach the store for a few seconds, its actors stop and it ends with exit code 1, so
-    /// that its service manager starts it again. Persistent actors keep their events in the store, as those in the members do, unless
-    /// the application names another journal.
+    /// All actor systems with one name form one cluster. The members need no setting for it; with <c>kv.akka.cluster = on</c> they are nodes too. Roles,
+    /// sharding and singletons come from Akka.Cluster.Hosting, without seed nodes and split brain resolver. While the process cannot reach the store,
+    /// its actors are suspended, and the health check <c>kv-cluster</c> is degraded. If other nodes evict it, it ends with exit code 1, so that its
+    /// service manager starts it again. Persistent actors keep their events in the store, unless the application names another journal.
     /// </remarks>
     /// <param name="akka">The actor system's builder.</param>
     /// <param name="endpoints">Client URLs of members; see <see cref="KvClusterOptions.Endpoints"/>.</param>
@@ -31,7 +31,7 @@ public static class KvClusterHostingExtensions
         akka.WithKvCluster(new KvClusterOptions { Endpoints = endpoints });
 
     /// <summary>
-    /// Joins the members' Akka cluster with an address and certificates of its own. Otherwise as
+    /// Joins an Akka cluster with an address, certificates and timeouts of its own. Otherwise as
     /// <see cref="WithKvCluster(AkkaConfigurationBuilder, string[])"/>.
     /// </summary>
     /// <param name="akka">The actor system's builder.</param>
@@ -56,6 +56,7 @@ public static class KvClusterHostingExtensions
             });
             process.Cluster.Check(system, name: null);
             process.Start(
+                system.Settings.Config,
                 options.Endpoints.Count == 0 ? services.GetService<KvClient>() : null,
                 services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
             return Task.CompletedTask;

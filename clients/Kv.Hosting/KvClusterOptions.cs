@@ -1,6 +1,6 @@
 namespace Kv.Hosting;
 
-/// <summary>Options of a process that joins the members' Akka cluster without a copy of the store.</summary>
+/// <summary>Options of a process that joins an Akka cluster without a copy of the store.</summary>
 /// <example><code>
 /// builder.Services.AddAkka("kv", akka => akka.WithKvCluster(new KvClusterOptions
 /// {
@@ -31,4 +31,16 @@ public sealed record KvClusterOptions
 
     /// <summary>Addresses and networks from which further processes may connect over http, as <c>kv.akka.nodes</c>. Registered nodes always may.</summary>
     public IReadOnlyList<string> Nodes { get; init; } = ["127.0.0.1", "::1"];
+
+    /// <summary>
+    /// TTL of this node's lease, in whole seconds from 3 to 300. Its actors are suspended while it cannot renew the lease. Null uses <c>kv.akka.lease</c>
+    /// of the actor system's configuration, by default 3 s.
+    /// </summary>
+    public TimeSpan? Lease { get; init; }
+
+    /// <summary>
+    /// How long after the end of its lease this node is evicted if it stays silent, up to 30 minutes. Null uses <c>kv.akka.down-after</c> of the
+    /// actor system's configuration, by default 20 s.
+    /// </summary>
+    public TimeSpan? DownAfter { get; init; }
 }

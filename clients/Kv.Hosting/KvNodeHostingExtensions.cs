@@ -12,7 +12,7 @@ public static class KvNodeHostingExtensions
     /// </summary>
     /// <remarks>
     /// Actors that are added after it get it with <c>KvNode.Of(system)</c>. It logs to the host's loggers. The health check
-    /// <c>kv-node</c> fails when the member can no longer work.
+    /// <c>kv-node</c> fails when the member can no longer work. With <c>kv.akka.cluster = on</c>, the check <c>kv-cluster</c> reports on the Akka cluster.
     /// </remarks>
     /// <example><code>
     /// builder.Services.AddAkka("kv", akka => akka

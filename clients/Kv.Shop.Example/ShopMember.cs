@@ -23,6 +23,7 @@ internal static class ShopMember
             .WithClustering(new ClusterOptions { Roles = ["shop"] })
             .WithKvNode($$"""
                 kv.akka.cluster = on
+                kv.akka.down-after = 3s          # a paused member loses its carts sooner than by default
                 kv.name = member{{number}}
                 kv.data-dir = "{{folder}}/{{number}}"
                 kv.client { listen-urls = ["http://127.0.0.1:{{port + 10 + number}}"], advertise-urls = ["http://127.0.0.1:{{port + 10 + number}}"] }

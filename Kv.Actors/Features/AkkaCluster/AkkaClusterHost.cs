@@ -6,6 +6,7 @@ using Akka.Event;
 using Kv.Actors.Clustering;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Remoting;
+using Kv.Actors.Settings;
 
 namespace Kv.Actors.AkkaCluster;
 
@@ -14,8 +15,8 @@ namespace Kv.Actors.AkkaCluster;
 /// <param name="Config">The system's configuration.</param>
 /// <param name="Streams">The streams of its Akka.Remote.</param>
 /// <param name="MaxBytes">Size limit of a message.</param>
-/// <param name="Lease">TTL of the lease after which the other nodes consider this one dead.</param>
-internal sealed record AkkaClusterParts(string Name, Config Config, MemberAkkaStreams Streams, int MaxBytes, TimeSpan Lease);
+/// <param name="Timeouts">When the node is suspended and evicted.</param>
+internal sealed record AkkaClusterParts(string Name, Config Config, MemberAkkaStreams Streams, int MaxBytes, NodeTimeouts Timeouts);
 
 /// <summary>Runs the member's actor system in the Akka cluster, separately from the node's own. If it has to leave, a new system replaces it.</summary>
 internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore store, ActorPacer? pacer, TimeProvider clock, ILoggingAdapter log)
@@ -67,7 +68,7 @@ internal sealed class AkkaClusterHost(AkkaClusterParts parts, IClusterStore stor
     /// <summary>Runs one actor system until it ends, or the member stops.</summary>
     private async Task RunOnceAsync(Action<ActorSystem> started)
     {
-        var policy = new MembershipPolicyActorSetup(parts.Lease, clock) { Pacer = pacer };
+        var policy = new MembershipPolicyActorSetup(parts.Timeouts, clock) { Pacer = pacer };
         var system = new ActorSystemImpl(parts.Name, parts.Config, ActorSystemSetup.Create(new AkkaTransportSetup(parts.Streams, parts.MaxBytes), policy));
         system.Start();
         try

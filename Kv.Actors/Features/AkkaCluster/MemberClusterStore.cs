@@ -31,15 +31,15 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
     public async Task<long> WriteAsync(ClusterWrite write)
     {
         var txn = new TxnRequest();
-        if (write.IsFirst)
+        if (write.NoneAfter is { } revision)
         {
             txn.Compare.Add(new Compare
             {
                 Key = ByteString.CopyFrom(_keys.Key),
                 RangeEnd = ByteString.CopyFrom(_keys.End ?? []),
-                Target = Compare.Types.CompareTarget.Create,
-                Result = Compare.Types.CompareResult.Equal,
-                CreateRevision = 0,
+                Target = Compare.Types.CompareTarget.Mod,
+                Result = Compare.Types.CompareResult.Less,
+                ModRevision = revision + 1,
             });
         }
 
@@ -54,16 +54,15 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
             });
         }
 
-        txn.Success.Add(new RequestOp
+        txn.Success.Add(write.Puts.Select(static node => new RequestOp
         {
-            RequestPut = new PutRequest
-            {
-                Key = ByteString.CopyFromUtf8(write.Node.Key),
-                Value = ByteString.CopyFrom(write.Node.ToJson()),
-                Lease = write.Lease,
-                IgnoreLease = write.Lease == 0,
-            },
-        });
+            RequestPut = new PutRequest { Key = ByteString.CopyFromUtf8(node.Key), Value = ByteString.CopyFrom(node.ToJson()), Lease = node.Lease },
+        }));
+        if (write.Delete is { } deleted)
+        {
+            txn.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(deleted.Key) } });
+        }
+
         var done = Unwrap(await services.Commit(txn).ConfigureAwait(false));
         return done.Succeeded ? done.Header.Revision : 0;
     }
@@ -79,8 +78,7 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
         var entries = new KvState(root).Range(_keys);
         return ClusterView.Of(
             root.CurrentRevision,
-            entries.Select(static entry =>
-                (entry.Key.ToString(), ClusterNode.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision))));
+            entries.Select(static entry => ClusterKey.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.Lease.Value)));
     }
 
     private static T Unwrap<T>(Outcome<T> outcome)

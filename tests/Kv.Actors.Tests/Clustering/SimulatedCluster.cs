@@ -1,11 +1,33 @@
-using Kv.Actors.Clustering;
-using Kv.Actors.Model;
-
 namespace Kv.Actors.Tests.Clustering;
 
+/// <summary>A wrong behaviour that the simulation must detect.</summary>
+public enum PlantedBug
+{
+    /// <summary>Everything is correct.</summary>
+    None,
+
+    /// <summary>An eviction succeeds although the node has resumed.</summary>
+    UnconditionalEviction,
+
+    /// <summary>A node resumes although it has been evicted.</summary>
+    UnconditionalResume,
+
+    /// <summary>A lease counts from the answer to its grant or renewal, instead of the request.</summary>
+    LeaseCountsFromAnswer,
+
+    /// <summary>The probe takes a paused process for one that is gone.</summary>
+    PausedPortRefuses,
+
+    /// <summary>Reads succeed without a leader, so an outage of the store counts as silence.</summary>
+    ReadsWithoutLeader,
+
+    /// <summary>The fence relies on the monotonic clock alone.</summary>
+    SleepGoesUnnoticed,
+}
+
 /// <summary>
-/// Simulates an Akka cluster and its membership policies in virtual time: a store that expires leases, gossip, and a singleton on the oldest node in
-/// each node's view. The seed determines everything.
+/// Simulates an Akka cluster's membership in virtual time: a store that expires leases, gossip, and a singleton on the oldest node in each node's
+/// view. The seed determines everything.
 /// </summary>
 /// <remarks>
 /// Gossip is modelled on Akka's: connected nodes share which nodes have joined and which were removed. Nodes know nothing else, so any node that sees
@@ -14,439 +36,189 @@ namespace Kv.Actors.Tests.Clustering;
 internal sealed class SimulatedCluster
 {
     public const int Step = 100;                               // milliseconds
-    private const int Ttl = 3_000;
+    public const int TheStore = -1;
 
-    private readonly Random _random;
-    private readonly Node[] _nodes;
-    private readonly List<ClusterView> _history = [ClusterView.None];
-    private readonly Dictionary<string, (ClusterNode Node, long Lease)> _keys = [];
-    private readonly Dictionary<long, long> _expiries = [];
-    private readonly Dictionary<int, string> _addresses = [];  // of each run of a node
-    private readonly Dictionary<int, int> _order = [];         // in which the runs were let in
-    private readonly bool[,] _cut;
+    private readonly HashSet<(int, int)> _cuts = [];
+    private readonly List<(long At, Action Run)> _requests = [];
     private readonly Queue<string> _trace = new();
-    private long _revision = 1;
-    private long _nextLease;
-    private int _nextUid;
-    private long _now;
 
     public SimulatedCluster(int seed, int nodes)
     {
-        _random = new Random(seed);
-        _cut = new bool[nodes + 1, nodes + 1];                 // the last one is the store
-        _nodes = [.. Enumerable.Range(0, nodes).Select(i => new Node(this, i))];
+        (Random, Store, Checks) = (new Random(seed), new SimulatedStore(this), new MembershipChecks(this));
+        Nodes = [.. Enumerable.Range(0, nodes).Select(i => new SimulatedNode(this, i))];
     }
 
-    /// <summary>Number of times that the singleton moved.</summary>
+    public PlantedBug Bug { get; init; }
+
+    /// <summary>Whether some requests and answers are late or lost.</summary>
+    public bool IsLossy { get; set; }
+
+    public Random Random { get; }
+
+    public SimulatedStore Store { get; }
+
+    public MembershipChecks Checks { get; }
+
+    public IReadOnlyList<SimulatedNode> Nodes { get; }
+
+    public long Now { get; private set; }
+
+    /// <summary>The address of each run of a node.</summary>
+    public Dictionary<int, string> Addresses { get; } = [];
+
+    /// <summary>The order in which the runs were admitted.</summary>
+    public Dictionary<int, int> Order { get; } = [];
+
+    /// <summary>Number of times that the singleton moved or resumed.</summary>
     public int Moves { get; private set; }
 
     /// <summary>Number of runs that ended by themselves.</summary>
-    public int Departures { get; private set; }
+    public int Departures { get; set; }
 
     /// <summary>The latest events, for a failure message.</summary>
     public string Trace => string.Join('\n', _trace);
 
     /// <summary>The nodes that run the singleton now.</summary>
-    public IReadOnlyList<int> Singletons => [.. _nodes.Where(static node => node.RunsSingleton).Select(static node => node.Index)];
+    public IReadOnlyList<int> Singletons => [.. Nodes.Where(static node => node.RunsSingleton).Select(static node => node.Index)];
 
-    /// <summary>Whether all nodes are in one cluster.</summary>
-    public bool IsWhole => _nodes.All(node => node.IsUp && node.Known.SetEquals(_nodes[0].Known)) && _nodes[0].Known.Count == _nodes.Length;
+    /// <summary>Whether all nodes are in one cluster and run their actors.</summary>
+    public bool IsWhole => Nodes.All(node => node.HandlesMessages && node.Known.SetEquals(Nodes[0].Known)) && Nodes[0].Known.Count == Nodes.Count;
 
-    /// <summary>Lets time pass, with faults or without.</summary>
-    public void Run(int milliseconds, bool faults)
+    /// <summary>Lets time pass, with random faults or without.</summary>
+    public void Run(long milliseconds, bool faults = false)
     {
-        for (var end = _now + milliseconds; _now < end; _now += Step)
+        for (var end = Now + milliseconds; Now < end; Now += Step)
         {
             if (faults)
             {
                 BreakSomething();
             }
 
-            ExpireLeases();
+            Store.ExpireLeases();
+            var due = _requests.FindAll(request => request.At <= Now);
+            _requests.RemoveAll(request => request.At <= Now);
+            due.ForEach(static request => request.Run());
+            if (Nodes.All(static node => node.IsAlive && !node.Runs))
+            {
+                Checks.Pass();
+                Nodes.ToList().ForEach(static node => node.Turn());
+                continue;
+            }
+
+            Checks.Pass();
+            Checks.CheckFences();
             var before = Singletons;
-            foreach (var node in _nodes.OrderBy(_ => _random.Next()))
+            foreach (var node in Nodes.OrderBy(_ => Random.Next()))
             {
                 node.Turn();
             }
 
             Gossip();
-            var after = Singletons;
-            if (after.Count > 0 && !after.SequenceEqual(before))
+            if (Singletons is [_, ..] after && !after.SequenceEqual(before))
             {
                 Moves++;
                 Note($"the singleton runs on {string.Join(", ", after)}");
             }
 
-            if (after.Count > 1)
-            {
-                throw new InvalidOperationException($"two singletons:\n{Trace}");
-            }
+            Checks.CheckFences();
         }
     }
 
-    /// <summary>Stops all nodes, and restarts them soon. Some keys remain, as no majority was left to delete them.</summary>
-    public void RestartAll(int keysLeft)
+    /// <summary>Lets time pass until a condition holds, and returns whether it does within the limit.</summary>
+    public bool RunUntil(Func<bool> holds, long milliseconds)
     {
-        foreach (var node in _nodes)
+        for (var end = Now + milliseconds; Now < end && !holds();)
         {
-            node.Restart(givesBack: node.Index >= keysLeft);
+            Run(Step);
         }
 
-        Departures = 0;
+        return holds();
     }
 
-    /// <summary>Ends all faults.</summary>
+    /// <summary>Repairs the network. Pauses and outages end by themselves.</summary>
     public void Heal()
     {
-        Array.Clear(_cut);
-        foreach (var node in _nodes)
+        _cuts.Clear();
+        IsLossy = false;
+    }
+
+    public void Cut(int one, int other)
+    {
+        _cuts.UnionWith(one == other ? [] : [(one, other), (other, one)]);
+        Note($"{one} and {(other == TheStore ? "the store" : other)} are cut off from each other");
+    }
+
+    public bool IsCut(int one, int other) => _cuts.Contains((one, other));
+
+    /// <summary>Whether a connection to an address is refused, because no process listens there.</summary>
+    public bool IsRefusing(int from, string address) => Nodes.Single(node => address.StartsWith($"node{node.Index}:", StringComparison.Ordinal)) is var host
+        && !IsCut(from, host.Index) && (host.Address != address || !(Bug == PlantedBug.PausedPortRefuses ? host.Runs : host.IsAlive));
+
+    /// <summary>Draws the time that a request or an answer takes.</summary>
+    public long Delay() => IsLossy && Random.Next(12) == 0 ? Random.Next(Random.Next(5_000)) : 0;
+
+    public bool LosesAnswer() => IsLossy && Random.Next(20) == 0;
+
+    /// <summary>Lets a request arrive at the store, even if its sender has ended by then.</summary>
+    public void After(long delay, Action request)
+    {
+        if (delay == 0)
         {
-            node.Resume();
+            request();
+        }
+        else
+        {
+            _requests.Add((Now + delay, request));
         }
     }
 
-    private void BreakSomething()
+    public void Note(string text)
     {
-        var node = _nodes[_random.Next(_nodes.Length)];
-        switch (_random.Next(400))
-        {
-            case 0 or 1:
-                node.Crash();
-                break;
-            case 2 or 3:
-                node.Pause(_random.Next(100, 8_000));
-                break;
-            case < 8:
-                var other = _random.Next(_nodes.Length + 1);
-                _cut[node.Index, other] = _cut[other, node.Index] = true;
-                Note($"{node.Index} and {(other == _nodes.Length ? "the store" : other)} are cut off from each other");
-                break;
-            case < 12:
-                Array.Clear(_cut);
-                break;
-        }
-    }
-
-    private void ExpireLeases()
-    {
-        foreach (var (lease, expiry) in _expiries.Where(pair => pair.Value <= _now).ToList())
-        {
-            _expiries.Remove(lease);
-            Revoke(lease);
-        }
-    }
-
-    private void Revoke(long lease)
-    {
-        _expiries.Remove(lease);
-        if (_keys.Values.FirstOrDefault(key => key.Lease == lease).Node is { } node)
-        {
-            _keys.Remove(node.Address);
-            Note($"the key of {node.Address} is gone");
-            Publish();
-        }
-    }
-
-    private void Publish() => _history.Add(ClusterView.Of(++_revision, _keys.Values.Select(static key => (key.Node.Key, (ClusterNode?)key.Node))));
-
-    private long Write(ClusterWrite write)
-    {
-        if ((write.IsFirst && _keys.Count > 0)
-            || write.Unchanged.Any(node => (_keys.TryGetValue(node.Address, out var key) ? key.Node.Modified : 0) != node.Modified)
-            || (write.Lease != 0 && !_expiries.ContainsKey(write.Lease)))
-        {
-            return 0;
-        }
-
-        var exists = _keys.TryGetValue(write.Node.Address, out var old);
-        _keys[write.Node.Address] =
-            (write.Node with { Created = exists ? old.Node.Created : _revision + 1, Modified = _revision + 1 }, write.Lease == 0 ? old.Lease : write.Lease);
-        Publish();
-        return _revision;
-    }
-
-    private void Gossip()
-    {
-        foreach (var node in _nodes.Where(static node => node is { Runs: true, Known.Count: > 0 }))
-        {
-            foreach (var other in _nodes.Where(other =>
-                other is { Runs: true, Known.Count: > 0 } && other != node && !_cut[node.Index, other.Index]
-                    && other.Known.Contains(node.Self) && node.Known.Contains(other.Self)))
-            {
-                node.Removed.UnionWith(other.Removed);
-                node.Known.UnionWith(other.Known);
-                node.Known.ExceptWith(node.Removed);
-            }
-        }
-    }
-
-    private void Note(string text)
-    {
-        _trace.Enqueue($"{_now / 1000.0:0.0}  {text}");
-        if (_trace.Count > 60)
+        _trace.Enqueue($"{Now / 1000.0:0.0}  {text}");
+        if (_trace.Count > 80)
         {
             _trace.Dequeue();
         }
     }
 
-    /// <summary>One node: its membership policy, its lease and its gossip state.</summary>
-    private sealed class Node(SimulatedCluster cluster, int index)
+    private void BreakSomething()
     {
-        private readonly string _address = $"{index}:1";
-        private MembershipPolicy _policy = null!;
-        private ClusterFence _fence = new();
-        private Lease? _lease;
-        private (HashSet<int> Known, HashSet<int> Removed)? _welcome;
-        private int _attempt;
-        private long _startAt;
-        private long _pausedUntil;
-
-        public int Index => index;
-
-        public bool Runs { get; private set; }
-
-        public int Self { get; private set; }
-
-        /// <summary>The nodes that it considers members.</summary>
-        public SortedSet<int> Known { get; } = [];
-
-        public HashSet<int> Removed { get; } = [];
-
-        public bool IsUp => Runs && Known.Contains(Self);
-
-        /// <summary>A paused process handles nothing. When it resumes, its fence runs before its messages.</summary>
-        public bool RunsSingleton => IsUp && _pausedUntil <= cluster._now && Known.MinBy(uid => cluster._order[uid]) == Self && _fence.IsOpen;
-
-        private bool ReachesStore => !cluster._cut[index, cluster._nodes.Length];
-
-        public void Crash()
+        var node = Nodes[Random.Next(Nodes.Count)];
+        var untilEviction = (int)(node.Timeouts.Lease + node.Timeouts.DownAfter).TotalMilliseconds;
+        switch (Random.Next(500))
         {
-            Stop("crashes", cluster._random.Next(100, 6_000));
-            _lease = null;                                     // nobody gives it back
+            case 0 or 1:
+                node.Crash(Random.Next(100, 6_000));
+                node.Port += Random.Next(2);
+                break;
+            case 2:
+                node.Pause(Random.Next(100, 30_000), sleeps: Random.Next(2) == 0 && Nodes.All(static any => any.Timeouts.DownAfter > TimeSpan.Zero));
+                break;
+            case < 7:
+                node.Pause(Random.Next(untilEviction - 500, untilEviction + 1_000));          // resuming races with the eviction
+                break;
+            case 7:
+                Store.Stop(Random.Next(1_000, 15_000));
+                break;
+            case < 11:
+                Cut(node.Index, Random.Next(TheStore, Nodes.Count));
+                break;
+            case < 15:
+                _cuts.Clear();
+                break;
         }
+    }
 
-        public void Restart(bool givesBack)
+    private void Gossip()
+    {
+        foreach (var node in Nodes.Where(static node => node is { Runs: true, IsMember: true }))
         {
-            if (_lease is { } lease)
+            foreach (var other in Nodes.Where(other =>
+                other is { Runs: true, IsMember: true } && other != node && !IsCut(node.Index, other.Index)
+                    && other.Known.Contains(node.Self) && node.Known.Contains(other.Self)))
             {
-                if (givesBack)
-                {
-                    cluster.Revoke(lease.Id);
-                }
-                else
-                {
-                    cluster._expiries[lease.Id] = cluster._now + Ttl + cluster._random.Next(2_000);          // counted from when there is a leader again
-                }
-            }
-
-            _lease = null;
-            Stop("is stopped", cluster._random.Next(100, 2_000));
-        }
-
-        public void Pause(int milliseconds)
-        {
-            cluster.Note($"{index} is paused for {milliseconds} ms");
-            _pausedUntil = cluster._now + milliseconds;
-        }
-
-        public void Resume() => _pausedUntil = 0;
-
-        public void Turn()
-        {
-            if (_pausedUntil > cluster._now)
-            {
-                return;
-            }
-
-            if (!Runs)
-            {
-                if (cluster._now >= _startAt)
-                {
-                    Start();
-                }
-
-                return;
-            }
-
-            _lease?.Renew();
-            if (_welcome is { } welcome)
-            {
-                _welcome = null;
-                Known.UnionWith(welcome.Known);
-                Removed.UnionWith(welcome.Removed);
-            }
-
-            if (!_fence.IsOpen && !IsUp && !Removed.Contains(Self))
-            {
-                RestartJoin("could not renew its lease in time");
-                return;
-            }
-
-            if (!_fence.IsOpen || Removed.Contains(Self))
-            {
-                Leave("could not renew its lease in time, or was removed");
-                return;
-            }
-
-            // A member's own copy of the store may be behind.
-            var view = cluster._history[Math.Max(0, cluster._history.Count - 1 - (ReachesStore ? cluster._random.Next(3) : 1 + cluster._random.Next(3)))];
-            Carry(_policy.Decide(view, Members(), new MonotonicTime(cluster._now * 1_000_000)));
-        }
-
-        private void Carry(PolicyStep step)
-        {
-            switch (step)
-            {
-                case PolicyStep.Enter enter when ReachesStore:
-                    _fence.Lease = _lease ??= new Lease(this);
-                    var revision = cluster.Write(
-                        new ClusterWrite(enter.Node, _lease.Id)
-                        {
-                            IsFirst = enter.Through is null,
-                            Unchanged = enter.Through is null ? [] : [enter.Through, enter.Node with { Modified = 0 }],
-                        });
-                    if (revision > 0 && cluster._random.Next(10) > 0)          // the answer may be lost
-                    {
-                        _policy.Entered(revision);
-                    }
-
-                    break;
-                case PolicyStep.Join { Through.Count: 0 }:
-                    cluster.Note($"{index} begins a cluster");
-                    cluster._order.TryAdd(Self, cluster._order.Count);
-                    Known.Add(Self);
-                    break;
-                case PolicyStep.Join join:
-                    var through = cluster._nodes.FirstOrDefault(node =>
-                        join.Through.Contains(node._address) && node.IsUp && node._pausedUntil <= cluster._now && !cluster._cut[index, node.Index]);
-                    if (through is not null && cluster._random.Next(3) == 0)
-                    {
-                        if (through.Removed.Contains(Self))
-                        {
-                            Leave($"{through.Index} has quarantined it");
-                            break;
-                        }
-
-                        cluster.Note($"{index} joins through {through.Index}");
-                        cluster._order.TryAdd(Self, cluster._order.Count);
-                        through.Known.Add(Self);
-                        _welcome = ([.. through.Known], [.. through.Removed]);
-                    }
-
-                    break;
-                case PolicyStep.Update update when ReachesStore:
-                    cluster.Write(new ClusterWrite(update.Node, 0) { Unchanged = [update.Node] });
-                    break;
-                case PolicyStep.Evict ask when ReachesStore:
-                    cluster.Write(new ClusterWrite(ask.Node, 0) { Unchanged = ask.Seen.Nodes });
-                    break;
-                case PolicyStep.Confirm when ReachesStore:
-                    Carry(_policy.Decide(cluster._history[^1], Members(), new MonotonicTime(cluster._now * 1_000_000), isCertain: true));
-                    break;
-                case PolicyStep.Down down:
-                    foreach (var member in down.Members)
-                    {
-                        cluster.Note($"{index} removes {member.Address}");
-                        Removed.Add(member.Uid);
-                        Known.Remove(member.Uid);
-                    }
-
-                    break;
-                case PolicyStep.RestartJoin restart:
-                    RestartJoin(restart.Reason);
-                    break;
-                case PolicyStep.Leave leave:
-                    Leave(leave.Reason);
-                    break;
+                node.Hear(other);
             }
         }
-
-        private void Start()
-        {
-            (Runs, Self, _fence) = (true, ++cluster._nextUid, new ClusterFence());
-            cluster._addresses[Self] = _address;
-            (_welcome, _attempt) = (null, 0);
-            CreatePolicy();
-            Known.Clear();
-            Removed.Clear();
-        }
-
-        private void CreatePolicy() => _policy = new MembershipPolicy(new ClusterNode(_address, Self) { System = "kv", Akka = "1", Attempt = _attempt });
-
-        /// <summary>Any admission from now on is ignored.</summary>
-        private void RestartJoin(string reason)
-        {
-            cluster.Note($"{index} restarts its join: {reason}");
-            if (_lease is { } lease && ReachesStore)
-            {
-                cluster.Revoke(lease.Id);
-            }
-
-            (_lease, _welcome, _fence, _attempt) = (null, null, new ClusterFence(), _attempt + 1);
-            CreatePolicy();
-        }
-
-        private void Leave(string reason)
-        {
-            cluster.Departures++;
-            Stop(reason, 500);
-            if (_lease is { } lease && ReachesStore)
-            {
-                cluster.Revoke(lease.Id);
-            }
-
-            _lease = null;
-        }
-
-        private void Stop(string reason, int pause)
-        {
-            cluster.Note($"{index} stops: {reason}");
-            Runs = false;
-            _startAt = cluster._now + pause;
-            Known.Clear();
-        }
-
-        private List<AkkaMember> Members() => [.. Known.Select(uid => new AkkaMember(
-            cluster._addresses[uid],
-            uid,
-            cluster._nodes.Any(node => node.Self == uid && node.Runs && node._pausedUntil <= cluster._now && !cluster._cut[index, node.Index])))];
-
-        /// <summary>The node's own view of its lease, which it renews six times per TTL.</summary>
-        private sealed class Lease : IClusterLease
-        {
-            private readonly Node _node;
-            private long _renewed;
-            private long _tried;
-
-            public Lease(Node node)
-            {
-                (_node, Id, _renewed, _tried) = (node, ++node.Cluster._nextLease, node.Cluster._now, node.Cluster._now);
-                node.Cluster._expiries[Id] = _renewed + Ttl;
-            }
-
-            public long Id { get; }
-
-            public bool IsHeld => _node.Cluster._now - _renewed < Ttl * 9 / 10;
-
-            public void Renew()
-            {
-                var cluster = _node.Cluster;
-                if (cluster._now - _tried < Ttl / 6)
-                {
-                    return;
-                }
-
-                _tried = cluster._now;
-                if (_node.ReachesStore && cluster._expiries.ContainsKey(Id))
-                {
-                    cluster._expiries[Id] = cluster._now + Ttl;
-                    _renewed = cluster._random.Next(20) > 0 ? cluster._now : _renewed;             // the answer may be lost
-                }
-            }
-
-            public ValueTask DisposeAsync() => ValueTask.CompletedTask;
-        }
-
-        private SimulatedCluster Cluster => cluster;
     }
 }

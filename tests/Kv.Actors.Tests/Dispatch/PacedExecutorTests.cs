@@ -39,7 +39,7 @@ public sealed class PacedExecutorTests : IDisposable
         _system = ActorSystem.Create(
             "paced",
             ActorSystemSetup.Create(
-                BootstrapSetup.Create().WithConfig(config), new MembershipPolicyActorSetup(TimeSpan.FromSeconds(3), _clock) { Pacer = pacer }));
+                BootstrapSetup.Create().WithConfig(config), new MembershipPolicyActorSetup(default, _clock) { Pacer = pacer }));
     }
 
     public void Dispose()

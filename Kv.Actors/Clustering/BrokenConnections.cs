@@ -1,0 +1,58 @@
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Clustering;
+
+/// <summary>Handles nodes that reach the store but not each other. They record that in their keys; the node with the most broken connections is evicted.</summary>
+/// <remarks>A connection counts as broken only while both nodes run. The time starts again when either of them has been paused or suspended.</remarks>
+internal sealed class BrokenConnections
+{
+    /// <summary>How much longer than its lease a node must be unreachable. The lease of a paused node has ended by then.</summary>
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(7);
+
+    private static readonly TimeSpan _oldNodesLease = TimeSpan.FromSeconds(3);
+
+    /// <summary>A gap between two decisions of at least this length means that this node was paused or suspended.</summary>
+    private static readonly TimeSpan _pauseThreshold = TimeSpan.FromSeconds(2);
+
+    private Dictionary<(string Address, long Lease), MonotonicTime> _missedSince = [];
+    private MonotonicTime _decidedAt;
+
+    /// <summary>Decides on the next step of a running member.</summary>
+    public PolicyStep Decide(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now)
+    {
+        if (now.Since(_decidedAt) >= _pauseThreshold)
+        {
+            _missedSince.Clear();
+        }
+
+        // A node that is in, but unknown to the gossip here, is in another part of the cluster.
+        var heard = members.Where(static member => member.IsReachable).Select(static member => (member.Address, member.Uid)).ToHashSet();
+        var unheard = view.Nodes.Where(node => node is { IsIn: true, IsSilent: false } && !heard.Contains((node.Address, node.Uid))).ToList();
+        (_decidedAt, _missedSince) = (now, unheard.ToDictionary(RunOf, node => _missedSince.GetValueOrDefault(RunOf(node), now)));
+        List<string> missed =
+        [
+            .. unheard.Where(node => now.Since(_missedSince[RunOf(node)]) >= _patience + (node.Timeouts?.Lease ?? _oldNodesLease))
+                .Select(static node => node.Address).Order(StringComparer.Ordinal),
+        ];
+        if (!missed.SequenceEqual(own.Misses))
+        {
+            return new PolicyStep.Update(own with { Misses = missed });
+        }
+
+        return FindNodeToEvict(view) is { } evicted && !view.Nodes.Any(static node => node.IsEvicted)
+            ? new PolicyStep.Evict(evicted with { IsEvicted = true }, view)
+            : new PolicyStep.Wait();
+    }
+
+    /// <summary>Identifies the time for which a node has run without a suspension.</summary>
+    private static (string Address, long Lease) RunOf(ClusterNode node) => (node.Address, (node.Heartbeat ?? node).Lease);
+
+    /// <summary>Finds the node with the most broken connections, and among those the newest; null if all nodes reach each other.</summary>
+    private static ClusterNode? FindNodeToEvict(ClusterView view) =>
+        view.Nodes.SelectMany(node => node.Misses.Select(view.Find).OfType<ClusterNode>().Select(missed => (node, missed)))
+            .Where(static pair => !pair.node.IsSilent && !pair.missed.IsSilent && pair.node.Modified > (pair.missed.Heartbeat?.Modified ?? 0))
+            .SelectMany(static pair => (ClusterNode[])[pair.node, pair.missed])
+            .GroupBy(static node => node)
+            .OrderByDescending(static node => node.Count()).ThenByDescending(static node => node.Key.Created)
+            .FirstOrDefault()?.Key;
+}

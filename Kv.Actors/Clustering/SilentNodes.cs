@@ -1,0 +1,79 @@
+using System.Globalization;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Clustering;
+
+/// <summary>Decides when a node whose lease has ended is evicted: at once if its process is evidently gone, otherwise after its grace period.</summary>
+/// <remarks>
+/// Silence is measured between linearizable reads, which succeed only while this node runs and the store has a leader. A long gap between two reads
+/// counts as a short one. All evidence belongs to one revision of the registration, so it is discarded when the node resumes or is replaced.
+/// </remarks>
+/// <param name="self">The observing node.</param>
+internal sealed class SilentNodes(ClusterNode self)
+{
+    private static readonly TimeSpan _readInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _longestGap = TimeSpan.FromMilliseconds(750);
+
+    private List<Silence> _silent = [];
+
+    /// <summary>Takes the current state of the nodes that this one may evict.</summary>
+    /// <param name="isCertain">Whether a linearizable read has just been answered.</param>
+    public void Observe(IEnumerable<ClusterNode> nodes, MonotonicTime now, bool isCertain)
+    {
+        _silent = [.. nodes.Where(static node => node.IsSilent).Select(node => Find(node) ?? new Silence(node))];
+        foreach (var silence in isCertain ? _silent : [])
+        {
+            var gap = now.Since(silence.ReadAt ?? now);
+            (silence.Length, silence.ReadAt) = (silence.Length + (gap < _longestGap ? gap : _longestGap), now);
+        }
+    }
+
+    /// <summary>Returns the nodes whose ports are to be probed now. Probes become rarer, because each one waits in a paused process's accept queue.</summary>
+    public List<ClusterNode> TakeProbes(MonotonicTime now)
+    {
+        var due = _silent.FindAll(silence =>
+            silence.Node.Address != self.Address && (silence.ProbedAt is not { } last || now.Since(last) >= (2 * _readInterval) + (silence.Length / 8)));
+        due.ForEach(silence => silence.ProbedAt = now);
+        return due.ConvertAll(static silence => silence.Node);
+    }
+
+    /// <summary>Records that the port of a node from <see cref="TakeProbes"/> has refused a connection.</summary>
+    public void Refused(ClusterNode node) => Find(node)?.IsRefusing = true;
+
+    /// <summary>Decides on an eviction or a read; null if neither is due.</summary>
+    public PolicyStep? Decide(MonotonicTime now)
+    {
+        foreach (var silence in _silent)
+        {
+            if (WhyEvict(silence) is { } reason)
+            {
+                return new PolicyStep.EvictSilent(silence.Node, reason);
+            }
+        }
+
+        return _silent.Any(silence => silence.ReadAt is not { } last || now.Since(last) >= _readInterval) ? new PolicyStep.Confirm() : null;
+    }
+
+    private string? WhyEvict(Silence silence) =>
+        silence.Node.Address == self.Address ? "this node has its address now"
+        : silence.IsRefusing ? "its port refuses connections"
+        : silence.Node.IsEvicted ? "other nodes could not reach it"
+        : silence.Length >= silence.Node.Timeouts?.DownAfter
+            ? string.Create(CultureInfo.InvariantCulture, $"it has been silent for {silence.Length.TotalSeconds:0} s (kv.akka.down-after)")
+        : null;
+
+    private Silence? Find(ClusterNode node) => _silent.Find(silence => silence.Node.Modified == node.Modified && silence.Node.Address == node.Address);
+
+    private sealed class Silence(ClusterNode node)
+    {
+        public ClusterNode Node => node;
+
+        public TimeSpan Length { get; set; }
+
+        public MonotonicTime? ReadAt { get; set; }
+
+        public MonotonicTime? ProbedAt { get; set; }
+
+        public bool IsRefusing { get; set; }
+    }
+}

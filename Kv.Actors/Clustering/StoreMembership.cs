@@ -1,0 +1,303 @@
+using System.Globalization;
+using Akka.Event;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Clustering;
+
+/// <summary>Carries out the decisions of <see cref="MembershipPolicy"/> that concern the store and the fence. Not thread-safe.</summary>
+/// <remarks>
+/// At most one request to the store is pending, and <see cref="Tick"/> handles its answer. A request that is not answered in time is abandoned. Every
+/// write is conditional, and a later read shows whether it was applied.
+/// </remarks>
+/// <param name="self">This node, as it registers itself.</param>
+/// <param name="wake">Asks for a call of <see cref="Tick"/>, from any thread.</param>
+internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSetup setup, IClusterStore store, ILoggingAdapter log, Action wake)
+{
+    /// <summary>No store writes this many revisions in a second. A restore raises the revision by more.</summary>
+    private const long MaxRevisionsPerSecond = 1_000_000;
+
+    /// <summary>A gap between two ticks of at least this length means that the process was paused.</summary>
+    private static readonly TimeSpan _pauseThreshold = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest time between two linearizable reads. They keep the known revision fresh, by which a restore is detected.</summary>
+    private static readonly TimeSpan _readInterval = TimeSpan.FromSeconds(30);
+
+    private readonly List<(ClusterNode Node, Task<bool> IsRefusing)> _probes = [];
+    private MembershipPolicy _policy = new(self);
+    private Request? _pending;
+    private (ClusterView View, IReadOnlyList<AkkaMember> Members)? _read;
+    private int _attempts;
+    private long _localRevision;
+    private bool _doubtsLocalView;
+    private (long Revision, MonotonicTime At, DateTimeOffset WallTime)? _lastRead;
+    private HashSet<string> _unreadable = [];
+    private DateTimeOffset? _lastTick;                          // wall times, which include the sleep of a machine
+    private DateTimeOffset _lastOpen;
+    private TimeSpan _pausedFor;                                 // the longest pause since the fence was known to be open
+    private bool _isSuspended;
+
+    private NodeLeases Leases => setup.Leases;
+
+    private TimeSpan RequestTimeout => TimeSpan.FromSeconds(Math.Min(setup.Timeouts.Lease.TotalSeconds / 2, 3));
+
+    private MonotonicTime Now => MonotonicTime.Now(setup.Clock);
+
+    /// <summary>Handles the store's answer and takes the next step. Call it ten times a second.</summary>
+    /// <param name="members">The nodes in Akka's gossip; empty until this node has joined.</param>
+    /// <param name="isLeaving">Whether this node is leaving the Akka cluster.</param>
+    /// <returns>The step. The caller carries out those that concern Akka.Cluster.</returns>
+    public PolicyStep Tick(IReadOnlyList<AkkaMember> members, bool isLeaving)
+    {
+        Leases.Check();
+        WatchFence();
+        TakeAnswers();
+        var (read, local) = (_read, store.Current);
+        _doubtsLocalView |= local.Revision - _localRevision is < 0 or > MaxRevisionsPerSecond
+            || (_lastRead is { } last && Now.Since(last.At) >= _readInterval);
+        (_read, _localRevision) = (null, local.Revision);
+        var lease = new OwnLease(Leases.Short?.Id ?? 0, Leases.Short is { } held && setup.Fence.Lease == held && setup.Fence.IsOpen)
+        {
+            IsLeaving = isLeaving,
+            IsForgotten = _isSuspended && setup.Clock.GetUtcNow() - _lastOpen >= NodeLeases.RegistrationTtl * 0.75,
+        };
+
+        // Akka may have admitted this node during the read. The read proves nothing about such members.
+        var isCertain = read is { } answer && members.All(member => answer.Members.Any(known => known.Uid == member.Uid));
+        var step = _policy.Decide(read?.View ?? local, members, lease, Now, isCertain);
+        WarnOfUnreadable(local);
+        foreach (var node in _policy.Silent.TakeProbes(Now))
+        {
+            _probes.Add((node, Waking(setup.IsRefusing(node))));
+        }
+
+        Carry(step, members);
+        return step;
+    }
+
+    /// <summary>Explains why the node's actors are suspended; null if they are not.</summary>
+    public string? WhySuspended()
+    {
+        WatchFence();
+        return !_isSuspended ? null
+            : _pausedFor == TimeSpan.Zero ? "it could not renew its lease in time"
+            : string.Create(CultureInfo.InvariantCulture, $"its process was paused for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
+    }
+
+    /// <summary>Releases the node's keys and starts over. Only for a node that is in no cluster, so its actors run without a lease.</summary>
+    public void RestartJoin()
+    {
+        Abandon();
+        setup.Fence.Open(null);
+        (_policy, _read, _isSuspended) = (new MembershipPolicy(self with { Attempt = ++_attempts }), null, false);
+        Send(Leases.RevokeAllAsync(), static () => { });
+    }
+
+    private void Carry(PolicyStep step, IReadOnlyList<AkkaMember> members)
+    {
+        switch (step)
+        {
+            case PolicyStep.Resume:
+                Resume();
+                break;
+            case PolicyStep.Suspend:
+                Leases.RetireShort();
+                break;
+            case PolicyStep when _pending is not null:
+                break;
+            case PolicyStep when step is PolicyStep.Confirm || _doubtsLocalView:
+                Read(members);
+                break;
+            case PolicyStep.Register register:
+                Register(register);
+                break;
+            case PolicyStep.Update update:
+                Write(new ClusterWrite { Puts = [update.Node], Unchanged = [update.Node] }, static _ => { });
+                break;
+            case PolicyStep.Evict(var node, var seen):
+                Write(
+                    new ClusterWrite { Puts = [node], Unchanged = seen.Nodes },
+                    _ => log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", node.Address));
+                break;
+            case PolicyStep.EvictSilent(var node, var reason):
+                Write(
+                    new ClusterWrite { Delete = node, Unchanged = [node] },
+                    _ => log.Warning("Akka cluster node {0} is evicted: its lease has ended, and {1}", node.Address, reason));
+                break;
+        }
+    }
+
+    private void Resume()
+    {
+        setup.Fence.Open(Leases.Short);
+        _ = Leases.RevokeRetiredAsync();
+        if (_isSuspended)
+        {
+            log.Info("this node's actors in the Akka cluster have resumed after {0:0.0} s", (setup.Clock.GetUtcNow() - _lastOpen).TotalSeconds);
+        }
+
+        (_isSuspended, _pausedFor, _lastOpen) = (false, TimeSpan.Zero, setup.Clock.GetUtcNow());
+        wake();
+    }
+
+    /// <summary>Gets the leases that are missing, then writes both keys.</summary>
+    private void Register(PolicyStep.Register step)
+    {
+        if (!step.IsShortLived && Leases.Registration is null)
+        {
+            Grant(NodeLeases.RegistrationTtl, Leases.SetRegistration);
+        }
+        else if (Leases.Short is not { } lease)
+        {
+            Grant(setup.Timeouts.Lease, granted => Leases.SetShort(granted, setup.Timeouts.Lease));
+        }
+        else
+        {
+            var write = new ClusterWrite
+            {
+                Puts = [step.Node with { Lease = step.IsShortLived ? lease.Id : Leases.Registration!.Id }, step.Node.ToHeartbeat(lease.Id)],
+                Unchanged = step.Through is null ? [step.Node] : [step.Node, step.Through],
+                NoneAfter = step.FirstAt,
+            };
+            Write(write, revision =>
+            {
+                _policy.Entered(revision);
+                if (step.Note is not null)
+                {
+                    log.Warning("the Akka cluster: {0}", step.Note);
+                }
+            });
+        }
+
+        void Grant(TimeSpan ttl, Action<IClusterLease> keep)
+        {
+            var granted = store.GrantAsync(ttl);
+            Send(
+                granted,
+                () =>
+                {
+                    keep(granted.Result);
+                    Register(step);
+                },
+                () => RevokeAsync(granted));
+        }
+    }
+
+    /// <summary>Revokes a lease whose grant was abandoned. It would otherwise be renewed for ever.</summary>
+    private static async Task RevokeAsync(Task<IClusterLease> granted)
+    {
+        await ((Task)granted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (granted.IsCompletedSuccessfully)
+        {
+            await granted.Result.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Sends a write, and reads afterwards, whatever its outcome.</summary>
+    private void Write(ClusterWrite write, Action<long> applied)
+    {
+        var written = store.WriteAsync(write);
+        Send(written, () =>
+        {
+            _doubtsLocalView = true;
+            if (written.Result > 0)
+            {
+                applied(written.Result);
+            }
+        });
+    }
+
+    private void Read(IReadOnlyList<AkkaMember> members)
+    {
+        var (sent, wallTime, seen, view) = (Now, setup.Clock.GetUtcNow(), _policy.Revision, store.ReadAsync());
+        Send(view, () =>
+        {
+            if (view.Result.Revision < seen || IsRaised(view.Result.Revision))
+            {
+                _policy.Restored();
+            }
+
+            (_read, _lastRead, _doubtsLocalView) = ((view.Result, members), (view.Result.Revision, sent, wallTime), false);
+        });
+    }
+
+    /// <summary>Whether the revision has risen faster since the last read than writes can raise it.</summary>
+    private bool IsRaised(long revision) => _lastRead is { } last && revision - last.Revision
+        > MaxRevisionsPerSecond * (1 + Math.Max(Now.Since(last.At).TotalSeconds, (setup.Clock.GetUtcNow() - last.WallTime).TotalSeconds));
+
+    private void Send(Task answer, Action succeeded, Func<Task>? abandoned = null) =>
+        _pending = new Request(Waking(answer), Now.Plus(RequestTimeout), succeeded, abandoned);
+
+    /// <summary>Asks for a tick when a task succeeds. A failure waits for the next regular tick, which limits the rate of retries.</summary>
+    private T Waking<T>(T task)
+        where T : Task
+    {
+        _ = task.ContinueWith(
+            _ => wake(), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
+        return task;
+    }
+
+    private void TakeAnswers()
+    {
+        foreach (var probe in _probes.FindAll(static probe => probe.IsRefusing.IsCompleted))
+        {
+            _probes.Remove(probe);
+            if (probe.IsRefusing is { IsCompletedSuccessfully: true, Result: true })
+            {
+                _policy.Silent.Refused(probe.Node);
+            }
+        }
+
+        if (_pending is not { } request)
+        {
+            return;
+        }
+
+        if (request.Answer.IsCompletedSuccessfully)
+        {
+            _pending = null;
+            request.Succeeded();
+        }
+        else if (request.Answer.IsCompleted || Now >= request.Deadline)
+        {
+            log.Debug("an Akka cluster request to the store failed: {0}", request.Answer.Exception?.GetBaseException().Message ?? "no answer in time");
+            _doubtsLocalView = true;
+            Abandon();
+        }
+    }
+
+    private void Abandon()
+    {
+        _ = _pending?.Abandoned?.Invoke();
+        _pending = null;
+    }
+
+    /// <summary>Logs a suspension, and records how long the process was paused, which explains it.</summary>
+    private void WatchFence()
+    {
+        var now = setup.Clock.GetUtcNow();
+        var gap = now - (_lastTick ?? now);
+        (_lastTick, _pausedFor) = (now, gap >= _pauseThreshold && gap > _pausedFor ? gap : _pausedFor);
+        if (setup.Fence.IsOpen)
+        {
+            (_lastOpen, _pausedFor) = (now, gap < _pauseThreshold ? TimeSpan.Zero : _pausedFor);
+        }
+        else if (!_isSuspended)
+        {
+            _isSuspended = true;
+            log.Warning("this node's actors in the Akka cluster are suspended until it reaches the store: {0}", WhySuspended());
+        }
+    }
+
+    private void WarnOfUnreadable(ClusterView view)
+    {
+        foreach (var key in view.Unreadable.Where(key => !_unreadable.Contains(key.Name)))
+        {
+            log.Warning("the Akka cluster: the key {0} is not a valid node entry, and is ignored", key.Name);
+        }
+
+        _unreadable = [.. view.Unreadable.Select(static key => key.Name)];
+    }
+
+    private sealed record Request(Task Answer, MonotonicTime Deadline, Action Succeeded, Func<Task>? Abandoned);
+}
