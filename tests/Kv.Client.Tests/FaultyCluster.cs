@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Kv.Chaos.Network;
 using Kv.Testing.Processes;
 
@@ -28,8 +29,16 @@ internal sealed class FaultyCluster : IAsyncDisposable
     {
         var cluster = new FaultyCluster(kind);
         cluster.Launch();
-        await cluster.LeaderAsync();
-        return cluster;
+        try
+        {
+            await cluster.LeaderAsync();
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Waits until every member serves reads, and returns the index of the leader.</summary>
@@ -44,6 +53,21 @@ internal sealed class FaultyCluster : IAsyncDisposable
         await using var kv = new KvClient(Urls);
         var leader = (await kv.Maintenance.GetStatusAsync()).LeaderId;
         return Array.IndexOf(_names, (await kv.Cluster.ListMembersAsync()).Single(member => member.Id == leader).Name);
+    }
+
+    /// <summary>Waits until a follower knows another leader, and returns how long that took.</summary>
+    public async Task<TimeSpan> ElectionAsync(int oldLeader)
+    {
+        var elapsed = Stopwatch.StartNew();
+        await using var follower = new KvClient(Urls[(oldLeader + 1) % Urls.Length]);
+        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        var before = await follower.Maintenance.GetStatusAsync();
+        while (await follower.Maintenance.GetStatusAsync() is var now && (now.LeaderId == before.LeaderId || now.LeaderId == 0))
+        {
+            await poll.WaitForNextTickAsync();
+        }
+
+        return elapsed.Elapsed;
     }
 
     /// <summary>Pauses a member with SIGSTOP. Returns the action that resumes it.</summary>

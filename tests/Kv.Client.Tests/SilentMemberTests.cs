@@ -11,16 +11,17 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>The client leaves a member that stops answering without closing its connections.</summary>
-public sealed class SilentMemberTests(SharedServers servers)
+public sealed class SilentMemberTests
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan _longestStall = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _oneElection = TimeSpan.FromSeconds(2.1);
 
     [Theory, EachServer]
     public async Task Leases_watches_reads_and_session_writes_leave_a_silent_endpoint_and_other_writes_are_not_repeated(ServerKind kind)
     {
-        var url = await servers.UrlAsync(kind);
-        await using Cable one = new(url), other = new(url);
+        await using var server = await Server.StartAsync(kind);  // other tests compact the shared servers, which would reset the watch
+        await using Cable one = new(server.Url), other = new(server.Url);
         await using var kv = new KvClient(new KvClientOptions { Endpoints = [one.Url, other.Url], Timeout = Timeout.InfiniteTimeSpan });
         await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3));
         var from = await kv.Transaction().Then(KvOperation.Put("silent/once", "1", lease)).CommitOnceAsync();
@@ -50,7 +51,8 @@ public sealed class SilentMemberTests(SharedServers servers)
         SurviveAsync(kind, rounds: 20, static (cluster, leader) => cluster.Pause(leader));
 
     [Theory, EachServer(IsSlow = true)]
-    public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) => SurviveAsync(kind, rounds: 6, static (cluster, leader) => cluster.CutOff(leader));
+    public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) =>
+        SurviveAsync(kind, rounds: 6, static (cluster, leader) => cluster.CutOff(leader));
 
     [Theory, EachServer(IsSlow = true)]
     public async Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute(ServerKind kind)
@@ -77,12 +79,14 @@ public sealed class SilentMemberTests(SharedServers servers)
     {
         await using var cluster = await FaultyCluster.StartAsync(kind);
         await using var kv = new KvClient(cluster.Urls);
-        await using var held = await new KvLockProvider(kv, ttl: TimeSpan.FromSeconds(3)).CreateLock("lock").AcquireAsync();
-        var longest = TimeSpan.Zero;
+        await using var held = await new KvLockProvider(kv, ttl: TimeSpan.FromSeconds(7)).CreateLock("lock").AcquireAsync();
+        var (longest, repeatedElections) = (TimeSpan.Zero, 0);
         for (var round = 0; round < rounds; round++)
         {
             var leader = await cluster.LeaderAsync();
-            await using User a = await User.StartAsync(cluster.Urls, 0), b = await User.StartAsync(cluster.Urls, 1), c = await User.StartAsync(cluster.Urls, 2);
+            await using var a = await User.StartAsync(cluster.Urls, 0);
+            await using var b = await User.StartAsync(cluster.Urls, 1);
+            await using var c = await User.StartAsync(cluster.Urls, 2);
             long abandoned;
             await using (var gone = new KvClient(cluster.Urls))
             {
@@ -90,24 +94,31 @@ public sealed class SilentMemberTests(SharedServers servers)
             }
 
             var mend = fault(cluster, leader);
-            var stall = Stopwatch.StartNew();
+            var (stall, election) = (Stopwatch.StartNew(), cluster.ElectionAsync(leader));
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var stalled = stall.Elapsed;
             await kv.WatchAsync("abandoned", new KvWatchOptions { FromRevision = abandoned + 1 }).FirstAsync().AsTask().WaitAsync(_patience);
             mend();
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
-            Assert.True(stalled <= _longestStall, $"round {round}: stalled for {stalled}");
-            Assert.True(a.Lease.IsHeld && b.Lease.IsHeld && c.Lease.IsHeld, $"round {round}: a lease was lost; stalled for {stalled}");
+            var report = $"round {round}: leader {leader}, elected after {await election}, stalled for {stalled}";
+            TestContext.Current.TestOutputHelper?.WriteLine(report);
+            Assert.True(stalled <= _longestStall, report);
+
+            // After a split vote there is no leader for longer than a 3-second lease lasts. Only the lock has to survive that.
+            var isRepeated = await election > _oneElection;
+            repeatedElections += isRepeated ? 1 : 0;
+            Assert.True(isRepeated || (a.Lease.IsHeld && b.Lease.IsHeld && c.Lease.IsHeld), $"{report}\n{string.Join('\n', a.Log, b.Log, c.Log)}");
             longest = stalled > longest ? stalled : longest;
         }
 
+        Assert.InRange(repeatedElections, 0, rounds / 3);
         Assert.False(held.HandleLostToken.IsCancellationRequested);
         Assert.True((await kv.Transaction().If(held.StillHeld).CommitAsync()).Succeeded);
         TestContext.Current.TestOutputHelper?.WriteLine($"longest stall: {longest}");
     }
 
     /// <summary>An application with a short lease, a watch and a persistent actor.</summary>
-    private sealed class User(KvClient kv, IHost host, KvLease lease, string id) : IAsyncDisposable
+    private sealed class User(KvClient kv, IHost host, KvLease lease, LogOfATest log, string id) : IAsyncDisposable
     {
         private readonly IActorRef _counter = host.Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create(() => new Counter(id)));
         private readonly IAsyncEnumerator<KvEvent> _watch = kv.WatchAsync(id, new KvWatchOptions { FromRevision = 1 }).GetAsyncEnumerator();
@@ -115,20 +126,23 @@ public sealed class SilentMemberTests(SharedServers servers)
 
         public KvLease Lease => lease;
 
+        public string Log => string.Join('\n', log.Lines);
+
         public static async Task<User> StartAsync(string[] urls, int first)
         {
-            var kv = new KvClient(urls);
+            var (options, log) = (new KvClientOptions { Endpoints = urls }, new LogOfATest());
+            var kv = new KvClient(options, log);
             while (kv.Connection.Current != first)               // the first endpoint is drawn at random
             {
                 await kv.DisposeAsync();
-                kv = new KvClient(urls);
+                kv = new KvClient(options, log);
             }
 
             var builder = Host.CreateEmptyApplicationBuilder(null);
             builder.Services.AddSingleton(kv).AddAkka("user", static akka => akka.WithKvPersistence().AddHocon("akka.loglevel = OFF", HoconAddMode.Prepend));
             var host = builder.Build();
             await host.StartAsync();
-            var user = new User(kv, host, await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3)), $"user-{Guid.NewGuid():N}");
+            var user = new User(kv, host, await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3)), log, $"user-{Guid.NewGuid():N}");
             await user.WorkAsync();
             return user;
         }

@@ -3,7 +3,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 
 namespace Kv.Client.Connections;
 
-/// <summary>Renews a lease. While no member has answered, it sends the renewal to one member after the other, and takes the first answer.</summary>
+/// <summary>Renews a lease. When the answer is late, it sends the renewal to all members, again and again, and takes the first answer.</summary>
 /// <remarks>
 /// A renewal may be repeated without harm. Earlier attempts stay open, so a slow network still works. New attempts are needed even at a member that is
 /// well, because it may have forwarded the earlier ones to a silent leader.
@@ -13,7 +13,7 @@ namespace Kv.Client.Connections;
 /// <param name="ttl">Its TTL.</param>
 internal sealed class LeaseRenewal(KvConnection connection, long id, TimeSpan ttl)
 {
-    /// <summary>Time without a leader that a lease should survive. With the default settings, an election starts 1 to 2 s after the leader falls silent.</summary>
+    /// <summary>Time without a leader that a lease should survive. By default, an election starts 1 to 2 s after the leader falls silent.</summary>
     private static readonly TimeSpan _election = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan _shortestInterval = TimeSpan.FromMilliseconds(250);
@@ -24,22 +24,27 @@ internal sealed class LeaseRenewal(KvConnection connection, long id, TimeSpan tt
     public static TimeSpan IntervalOf(TimeSpan usable, TimeSpan asked) =>
         TimeSpan.FromTicks(Math.Min(asked.Ticks, Math.Max(_shortestInterval.Ticks, (usable - _election).Ticks)));
 
-    /// <summary>Renews the lease once. At most seven attempts are open at a time.</summary>
+    /// <summary>Renews the lease once. At most seven attempts per member are open at a time.</summary>
     /// <returns>When the answered attempt was sent, and the remaining seconds: 0 if the lease has ended. Null if it was cancelled.</returns>
     public async Task<(long Sent, long Seconds)?> RenewAsync(CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var (open, first, failures) = (new List<Task<Answer>>(), connection.Current, 0);
+        var (open, failures) = (new List<Task<Answer>>(), 0);
         try
         {
-            for (var attempt = 0; !end.IsCancellationRequested; attempt++)
+            for (var members = 1; !end.IsCancellationRequested; members = connection.Endpoints.Count())
             {
                 if (open.Count > 0)
                 {
                     connection.SuspectCurrent();
                 }
 
-                open.Add(SendAsync(first + attempt, end.Token));
+                var first = connection.Current;
+                for (var i = 0; i < members; i++)
+                {
+                    open.Add(SendAsync(first + i, end.Token));
+                }
+
                 var next = Task.Delay(ttl / 20, connection.Clock, end.Token);
                 while (await Task.WhenAny([.. open, next]).ConfigureAwait(false) is Task<Answer> done)
                 {
@@ -51,7 +56,7 @@ internal sealed class LeaseRenewal(KvConnection connection, long id, TimeSpan tt
                     }
 
                     // Log only if the cluster is reachable, every member was tried, and the lease still was not renewed.
-                    if (!end.IsCancellationRequested && ++failures == connection.Endpoints.Count() && !connection.IsLost)
+                    if (!end.IsCancellationRequested && ++failures == connection.Endpoints.Count() + 1 && !connection.IsLost)
                     {
                         connection.Log.LeaseNotRenewed(id, answer.Failure);
                     }

@@ -71,7 +71,8 @@ public sealed class MemberMonitorTests : IProbedMembers, IDisposable
         Array.Fill(_answers, _well);
         Pass(3);
         Assert.True(stream.Released.IsCompleted);
-        Assert.Equal(["Warning: The cluster is unreachable", "Information: The cluster is back"], _log.Lines.Select(static line => line[..line.IndexOf(':', 14)]));
+        Assert.Equal(
+            ["Warning: The cluster is unreachable", "Information: The cluster is back"], _log.Lines.Select(static line => line[..line.IndexOf(':', 14)]));
     }
 
     [Fact]
