@@ -18,7 +18,8 @@ try
         "subscribe" => PublishSubscribe.RunAsync(endpoint, stop.Token),
         "lock" => DistributedLock.RunAsync(endpoint, stop.Token),
         "election" => LeaderElection.RunAsync(endpoint, stop.Token),
-        _ => Console.Out.WriteLineAsync("Name one of: discovery, configuration, subscribe, lock, election."),
+        "stream" => SlowConsumer.RunAsync(endpoint, stop.Token),
+        _ => Console.Out.WriteLineAsync("Name one of: discovery, configuration, subscribe, lock, election, stream."),
     });
 }
 catch (OperationCanceledException)

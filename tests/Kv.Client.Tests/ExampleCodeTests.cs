@@ -29,6 +29,7 @@ public sealed class ExampleCodeTests
     private const string ForClients = """
         global using Akka.Actor;
         global using Akka.Hosting;
+        global using Akka.Streams.Dsl;
         global using Kv.Client;
         global using Kv.Client.Administration;
         global using Kv.Client.Akka;

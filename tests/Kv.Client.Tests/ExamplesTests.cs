@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Kv.Client.Locks;
+using Kv.Client.Tests.Akka;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -52,6 +53,42 @@ public sealed class ExamplesTests(SharedServers servers)
         await second.ReadAsync("this process leads");
     }
 
+    [Fact]
+    public async Task The_slow_consumer_ships_each_order_once_although_its_member_and_then_its_own_process_are_killed()
+    {
+        var members = await KvServer.StartClusterAsync(3);
+        try
+        {
+            var urls = string.Join(',', members.Select(static member => member.Url));
+            await using var kv = new KvClient(urls);
+            Task OrderAsync(int from) =>
+                kv.Transaction().Then([.. Enumerable.Range(from, 4).Select(static i => KvOperation.Put($"orders/{i:00}", "book"))]).CommitOnceAsync();
+            await OrderAsync(0);
+            await using var first = new Example("stream", urls);
+            await first.ReadAsync("shipped orders/00");
+            await OrderAsync(4);
+            await first.ReadAsync("shipped orders/04");
+            var watchers = await Task.WhenAll(members.Select(static member => KvSourceTests.WatchersAsync(member.Url)));
+            await members[Array.IndexOf(watchers, 1)].KillAsync();
+            await OrderAsync(8);
+            await first.ReadAsync("shipped orders/08");
+            await first.DisposeAsync();
+
+            await OrderAsync(12);
+            await using var second = new Example("stream", urls);
+            await second.ReadAsync("continuing after offset");
+            await second.ReadAsync("shipped orders/15");
+            Assert.Equal(Enumerable.Repeat(1L, 16), (await kv.ListAsync(KvRange.Prefix("shipped/"))).Select(static entry => entry.Version));
+        }
+        finally
+        {
+            foreach (var member in members)
+            {
+                await member.DisposeAsync();
+            }
+        }
+    }
+
     private async Task<Example> StartAsync(ServerKind kind, string name) => new(name, await servers.UrlAsync(kind));
 
     private sealed class Example : IAsyncDisposable
@@ -60,8 +97,13 @@ public sealed class ExamplesTests(SharedServers servers)
         private readonly BackgroundProcess _process;
         private bool _isDisposed;
 
-        public Example(string name, string url) => _process = BackgroundProcess.Start(
-            "dotnet", [Path.Combine(AppContext.BaseDirectory, "Kv.Client.Examples.dll"), name, url], line => _lines.Writer.TryWrite(line));
+        public Example(string name, string url)
+        {
+            // The copy beside the tests lacks the assemblies that the tests get from ASP.NET Core.
+            var here = new DirectoryInfo(AppContext.BaseDirectory);
+            var program = Path.Combine(KvServer.Repository(), "clients", "Kv.Client.Examples", "bin", here.Parent!.Name, here.Name, "Kv.Client.Examples.dll");
+            _process = BackgroundProcess.Start("dotnet", [program, name, url], line => _lines.Writer.TryWrite(line));
+        }
 
         /// <summary>Waits for a line that contains a text.</summary>
         public async Task<string> ReadAsync(string text)

@@ -5,8 +5,9 @@ namespace Kv.Client.Connections;
 /// <summary>One attempt of a call at one member. It ends with the answer, at its timeout, or when the monitor releases it.</summary>
 /// <param name="monitor">Probes the member once the answer is late; null for none.</param>
 /// <param name="endpoint">The member.</param>
+/// <param name="clock">Measures the wait.</param>
 /// <param name="cancellationToken">The caller's token.</param>
-internal sealed class CallAttempt(MemberMonitor? monitor, int endpoint, CancellationToken cancellationToken) : IDisposable
+internal sealed class CallAttempt(MemberMonitor? monitor, int endpoint, TimeProvider clock, CancellationToken cancellationToken) : IDisposable
 {
     /// <summary>An answer is late after this time.</summary>
     private static readonly TimeSpan _step = 2 * MemberMonitor.Tick;
@@ -39,9 +40,9 @@ internal sealed class CallAttempt(MemberMonitor? monitor, int endpoint, Cancella
         {
             while (timeout > TimeSpan.Zero && !ended.IsCompleted)
             {
-                var (step, began) = (timeout < _step ? timeout : _step, TimeProvider.System.GetTimestamp());
-                await ended.WaitAsync(step).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                var waited = TimeProvider.System.GetElapsedTime(began);
+                var (step, began) = (timeout < _step ? timeout : _step, clock.GetTimestamp());
+                await ended.WaitAsync(step, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                var waited = clock.GetElapsedTime(began);
                 var paused = waited > step + _longestDelay ? waited : TimeSpan.Zero;
                 (timeout, Paused) = (timeout - waited + paused, Paused + paused);
                 if (!ended.IsCompleted && waiter is null && monitor is not null)

@@ -272,7 +272,7 @@ internal sealed class KvConnection : IDisposable
             // Other writes keep waiting, because only this member can tell their outcome.
             // The number of releases is limited, because on a slow link a large message delays the probes.
             var mayBeReleased = (rpc.IsRepeatable || rpc.IsRetriedByCaller) && releases <= _endpoints.Length;
-            using var call = new CallAttempt(rpc.IsSlow ? null : _monitor, endpoint, cancellationToken);
+            using var call = new CallAttempt(rpc.IsSlow ? null : _monitor, endpoint, TimeProvider.System, cancellationToken);
             try
             {
                 var answer = await call.WaitAsync(_endpoints[endpoint].CallAsync(rpc, request, Telemetry.WithTrace(token), call.Token), timeout, mayBeReleased)

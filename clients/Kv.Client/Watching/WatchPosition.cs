@@ -23,15 +23,17 @@ internal enum WatchStep
 
 /// <summary>The position of a watch in history, from which it resumes when its stream breaks (docs/reference/semantics/watch.md §5).</summary>
 /// <param name="from">First revision of interest; 0 for the store's next revision.</param>
+/// <param name="cluster">The cluster that the revision belongs to; 0 if it is unknown.</param>
 /// <remarks><code>
 ///   response                            Next
 ///   created, revision 7                 8       if it was 0
 ///   events of revisions 9 and 12        13      whole revisions only, so nothing is cut in two
 ///   progress, revision 20               21
 /// </code></remarks>
-internal sealed class WatchPosition(long from)
+internal sealed class WatchPosition(long from, ulong cluster = 0)
 {
-    private ulong _cluster;
+    /// <summary>The id of the cluster that answered last.</summary>
+    public ulong Cluster { get; private set; } = cluster;
 
     /// <summary>The first revision that has not been reported yet; 0 until a server has answered a watch without a start revision.</summary>
     public long Next { get; private set; } = from;
@@ -52,8 +54,8 @@ internal sealed class WatchPosition(long from)
         var header = response.Header;
         if (response.Created)
         {
-            IsOtherCluster = _cluster != 0 && _cluster != header.ClusterId;
-            _cluster = header.ClusterId;
+            IsOtherCluster = Cluster != 0 && Cluster != header.ClusterId;
+            Cluster = header.ClusterId;
             if (Next == 0)
             {
                 Next = header.Revision + 1;

@@ -7,10 +7,10 @@ namespace Kv.Client.Watching;
 
 /// <summary>A watch that outlives its streams: when a stream breaks, a new one resumes from the same position.</summary>
 /// <remarks>Each watch has its own stream, which is read only as fast as the caller consumes events, so a slow reader does not delay others.</remarks>
-internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOptions options)
+internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOptions options, WatchPosition? position = null)
 {
     private const string Description = " desc = ";
-    private readonly WatchPosition _position = new(options.FromRevision);
+    private readonly WatchPosition _position = position ?? new(options.FromRevision);
     private bool _isAuthenticated = true;
     private (string Reason, int Losses)? _broke;
     private int _failures;
@@ -19,39 +19,53 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
     /// <exception cref="KvException">The server refuses the watch: the user may not read the range, for instance.</exception>
     public async IAsyncEnumerable<KvEventBatch> RunAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var isToBeRead = options.IncludeExisting;
-        while (true)
+        for (var isToBeRead = options.IncludeExisting; ; isToBeRead = true)
         {
             if (isToBeRead)
             {
-                isToBeRead = false;
                 yield return await ReadAsync(cancellationToken).ConfigureAwait(false);
             }
 
-            using var stream = await OpenAsync(cancellationToken).ConfigureAwait(false);
-            while (!isToBeRead && await NextAsync(stream, cancellationToken).ConfigureAwait(false) is { } response)
+            await foreach (var batch in FollowAsync(cancellationToken).ConfigureAwait(false))
             {
+                if (batch.Count > 0)
+                {
+                    yield return batch;
+                }
+            }
+
+            Telemetry.WatchResets.Add(1);
+            connection.Log.WatchReset(range, _position.Next - 1);
+        }
+    }
+
+    /// <summary>Returns the events from the position on, and an empty batch when only the position has moved. It ends when that history is gone.</summary>
+    /// <inheritdoc cref="RunAsync" path="/exception"/>
+    public async IAsyncEnumerable<KvEventBatch> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            using var stream = await OpenAsync(cancellationToken).ConfigureAwait(false);
+            while (await NextAsync(stream, cancellationToken).ConfigureAwait(false) is { } response)
+            {
+                var before = _position.Next;
                 var step = _position.Take(response);
                 _isAuthenticated |= step != WatchStep.Refused;
-                if (step == WatchStep.Events)
-                {
-                    yield return CreateBatch(response);
-                }
-                else if (step == WatchStep.Refused)
+                if (step == WatchStep.Refused)
                 {
                     Refuse(response.CancelReason, stream.Token);
                     break;
                 }
-                else
-                {
-                    isToBeRead = step == WatchStep.Compacted || (step == WatchStep.Ahead && await WentBackAsync(cancellationToken).ConfigureAwait(false));
-                }
-            }
 
-            if (isToBeRead)
-            {
-                Telemetry.WatchResets.Add(1);
-                connection.Log.WatchReset(range, _position.Next - 1);
+                if (step == WatchStep.Compacted || (step == WatchStep.Ahead && await WentBackAsync(cancellationToken).ConfigureAwait(false)))
+                {
+                    yield break;
+                }
+
+                if (step == WatchStep.Events || _position.Next != before)
+                {
+                    yield return CreateBatch(response);
+                }
             }
         }
     }
@@ -182,16 +196,19 @@ internal sealed class Watcher(KvConnection connection, KvRange range, KvWatchOpt
             return true;
         }
 
-        try
+        for (var failures = 1; ; failures++)
         {
-            var answer = await connection.CallAsync(
-                Rpcs.Range, new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto(), CountOnly = true },
-                cancellationToken).ConfigureAwait(false);
-            return answer.Header.Revision < _position.Next - 1 && options.FromRevision <= answer.Header.Revision;
-        }
-        catch (KvUnavailableException)
-        {
-            return false;                                        // the stream ends when it loses its leader, and the check is repeated on the next stream
+            try
+            {
+                var answer = await connection.CallAsync(
+                    Rpcs.Range, new RangeRequest { Key = range.Start.ToProto(), RangeEnd = range.End.ToProto(), CountOnly = true },
+                    cancellationToken).ConfigureAwait(false);
+                return answer.Header.Revision < _position.Next - 1 && options.FromRevision <= answer.Header.Revision;
+            }
+            catch (KvUnavailableException)
+            {
+                await connection.PauseAsync(failures, cancellationToken).ConfigureAwait(false);
+            }
         }
     }
 

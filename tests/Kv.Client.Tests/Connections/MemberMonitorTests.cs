@@ -1,3 +1,4 @@
+using Grpc.Core;
 using Kv.Client.Connections;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -88,6 +89,20 @@ public sealed class MemberMonitorTests : IProbedMembers, IDisposable
         Assert.False(call.Released.IsCompleted);
         Assert.Equal([0], _probed.Distinct());
         Assert.Empty(_log.Lines);
+    }
+
+    [Fact]
+    public async Task A_pause_of_the_client_does_not_count_against_the_timeout_of_a_call()
+    {
+        using var call = new CallAttempt(_monitor, 0, _clock, CancellationToken.None);
+        var answer = new TaskCompletionSource<int>().Task.WaitAsync(call.Token);
+        var waiting = call.WaitAsync(answer, TimeSpan.FromSeconds(5), mayBeReleased: true).AsTask();
+        _clock.Lateness = TimeSpan.FromMinutes(10);
+        Pass(5.25);
+        Assert.False(call.Token.IsCancellationRequested);
+        Pass(0.25);
+        Assert.True(call.Token.IsCancellationRequested);
+        Assert.Equal(StatusCode.DeadlineExceeded, (await Assert.ThrowsAsync<RpcException>(() => waiting)).StatusCode);
     }
 
     [Fact]
