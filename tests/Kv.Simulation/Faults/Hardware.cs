@@ -43,9 +43,9 @@ internal sealed class Hardware(SimWorld world, Prng random)
     /// <summary>Changes the speed of a disk every few seconds until told to stop. Half of the changes slow the leader's disk down.</summary>
     public void Vary(Func<bool> stopped) => world.Timeline.After(TimeSpan.FromMilliseconds(random.NextInt(500, 12_000)), () =>
     {
-        if (stopped())
+        if (stopped() || world.Machines[0].Drive.SyncTime is null)
         {
-            return;
+            return;                                            // a planted fault that needs exact timing has replaced the disks
         }
 
         var used = world.Used;
