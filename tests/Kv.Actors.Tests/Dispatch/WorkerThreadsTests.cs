@@ -1,5 +1,9 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Configuration;
 using Akka.Dispatch;
 using Kv.Actors.Dispatch;
+using Kv.Actors.Node;
 using Kv.Testing;
 using Xunit;
 
@@ -23,6 +27,18 @@ public sealed class WorkerThreadsTests
         await done.Task.WaitAsync(PatientTestKit.Patience);
         unblock.Set();
         threads.Shutdown();
+    }
+
+    [Fact]
+    public async Task The_threads_have_a_low_priority_with_the_server_s_setting()
+    {
+        var config = ConfigurationFactory.ParseString($"akka.actor.default-dispatcher.executor = \"{typeof(WorkerThreadsConfigurator).FullName}, Kv.Actors\"");
+        using var system = ActorSystem.Create("low", config.WithFallback(WorkerThreadsConfigurator.LowPriority));
+        var nice = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        system.Dispatchers.DefaultGlobalDispatcher.Schedule(() => nice.SetResult(OperatingSystem.IsLinux()
+            ? int.Parse(File.ReadAllText("/proc/thread-self/stat").Split(") ")[^1].Split(' ')[16], CultureInfo.InvariantCulture)
+            : 10));
+        Assert.InRange(await nice.Task.WaitAsync(PatientTestKit.Patience), 10, 19);
     }
 
     [Fact]
