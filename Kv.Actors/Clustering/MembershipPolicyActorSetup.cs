@@ -17,7 +17,7 @@ internal sealed class MembershipPolicyActorSetup(NodeTimeouts timeouts, TimeProv
     public bool IsApplication { get; init; }
 
     /// <summary>Finds out whether another node's port refuses connections, which shows that its process is gone. It must complete within seconds.</summary>
-    public Func<ClusterNode, Task<bool>> IsRefusing { get; init; } = node => PortProbe.IsRefusingAsync(node.Host, node.Port, clock);
+    public Func<ClusterNode, Task<bool>> IsRefusing { get; set; } = node => PortProbe.IsRefusingAsync(node.Host, node.Port, clock);
 
     /// <summary>Blocks the node's actors while its lease may have expired.</summary>
     public ClusterFence Fence { get; } = new();

@@ -52,8 +52,10 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
     /// <summary>The application's actor system in the cluster.</summary>
     public EmbeddedCluster Cluster { get; }
 
+    private string Timeouts => TimeoutsOf(_options);
+
     /// <summary>The times of the options that are set, as HOCON.</summary>
-    private string Timeouts => Setting("kv.akka.lease", _options.Lease) + Setting("kv.akka.down-after", _options.DownAfter);
+    public static string TimeoutsOf(KvClusterOptions options) => Setting("kv.akka.lease", options.Lease) + Setting("kv.akka.down-after", options.DownAfter);
 
     /// <summary>Connects to the store. The node joins the cluster once the store responds.</summary>
     /// <param name="config">The actor system's configuration, for the times that the options do not set.</param>

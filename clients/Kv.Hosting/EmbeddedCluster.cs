@@ -24,7 +24,7 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
     public MembershipPolicyActorSetup Policy { get; init; } = new(timeouts, TimeProvider.System) { IsApplication = true };
 
     /// <summary>Sets the exit code of the process.</summary>
-    public Action<int> SetExitCode { get; init; } = static code => Environment.ExitCode = code;
+    public Action<int> SetExitCode { get; set; } = static code => Environment.ExitCode = code;
 
     /// <summary>Adds the configuration and the components that Akka creates by name.</summary>
     public void AddTo(AkkaConfigurationBuilder akka)

@@ -41,6 +41,11 @@ public static class KvClusterHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(akka);
         ArgumentNullException.ThrowIfNull(options);
+        if (TestClusterMarker.IsIn(akka))
+        {
+            return TestClusterMarker.StandIn(akka, ClusterProcess.TimeoutsOf(options));
+        }
+
         var process = new ClusterProcess(options);
         process.Cluster.AddTo(akka);
         // The application may name other plug-ins.

@@ -27,6 +27,11 @@ public static class KvNodeHostingExtensions
         ArgumentNullException.ThrowIfNull(akka);
         ArgumentNullException.ThrowIfNull(hocon);
         var member = EmbeddedMember.Create(hocon);
+        if (TestClusterMarker.IsIn(akka))
+        {
+            return TestClusterMarker.StandIn(akka, hocon);
+        }
+
         member.AddTo(akka);
         return akka.AddHocon(member.Config, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.EventPlugins, HoconAddMode.Append)              // the application may name other plug-ins

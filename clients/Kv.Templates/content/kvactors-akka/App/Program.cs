@@ -1,0 +1,41 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Kv.Hosting;
+using KvActors.Starter;
+
+var builder = WebApplication.CreateBuilder(args);
+builder.Services.AddHealthChecks();
+builder.Services.AddAkka("shop", akka =>
+{
+    if (builder.Configuration["Store"] is { Length: > 0 } endpoints)
+    {
+        // Joins a running store. Other nodes reach this one at NodeAddress.
+        akka.WithKvCluster(new KvClusterOptions { Endpoints = endpoints.Split(','), Address = builder.Configuration["NodeAddress"] ?? "http://127.0.0.1:0" });
+    }
+    else
+    {
+        // Runs the store in this process, for development. The file has the settings of its only member.
+        akka.WithKvNode(File.ReadAllText(Path.Combine(builder.Environment.ContentRootPath, "member.conf")));
+    }
+
+    akka.WithCarts();
+});
+
+var app = builder.Build();
+app.MapHealthChecks("/health");
+app.MapGet("/carts/{id}", (string id, IRequiredActor<Cart> carts) => AskAsync(carts, new GetCart(id)));
+app.MapPut("/carts/{id}/{item}", (string id, string item, IRequiredActor<Cart> carts) => AskAsync(carts, new AddItem(id, item)));
+app.Run();
+
+// A message can be lost while its shard moves to another node. Both requests are safe to repeat.
+static async Task<IResult> AskAsync(IRequiredActor<Cart> carts, ICartCommand command)
+{
+    try
+    {
+        return Results.Ok(await carts.ActorRef.Ask<CartContents>(command, TimeSpan.FromSeconds(10)));
+    }
+    catch (AskTimeoutException)
+    {
+        return Results.Problem("The cart did not answer in time. Repeat the request.", statusCode: StatusCodes.Status503ServiceUnavailable);
+    }
+}

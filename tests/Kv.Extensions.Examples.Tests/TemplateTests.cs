@@ -1,0 +1,92 @@
+using System.IO.Compression;
+using System.Text.Json;
+using System.Xml.Linq;
+using Kv.Testing;
+using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Extensions.Examples.Tests;
+
+/// <summary>Tests <c>dotnet new kvactors-akka</c>. This project also compiles the template's actors and runs its test.</summary>
+[Heavy]
+public sealed class TemplateTests : IDisposable
+{
+    private const string PrivateTemplates = "--debug:custom-hive \"$PWD/templates\"";
+
+    private readonly ReleaseFolder _folder = new();
+
+    /// <summary>Building and running the new application takes about a minute, so it is a slow test.</summary>
+    public static TheoryData<bool> Builds => [TestLength.IncludesSlow];
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Builds))]
+    public async Task The_packed_template_creates_an_application_with_the_packages_of_its_release(bool builds)
+    {
+        await (builds ? _folder.PackAsync() : _folder.PackAsync("clients/Kv.Templates"));
+        await RunAsync($"dotnet new install release/nuget/Kv.Templates.{_folder.Version}.nupkg {PrivateTemplates}");
+        await RunAsync($"dotnet new kvactors-akka -n my-shop {PrivateTemplates}");
+
+        var shop = Path.Combine(_folder.FullName, "my-shop");
+        var versions = XDocument.Load(Path.Combine(shop, "Directory.Packages.props")).Descendants("PackageVersion")
+            .ToDictionary(static package => package.Attribute("Include")!.Value, static package => package.Attribute("Version")!.Value);
+        var used = Directory.GetFiles(shop, "*.csproj", SearchOption.AllDirectories)
+            .SelectMany(static project => XDocument.Load(project).Descendants("PackageReference"), static (_, package) => package.Attribute("Include")!.Value);
+        Assert.Equal(versions.Keys.Order(), used.Order());
+        Assert.Equal(_folder.Version, versions["Kv.Hosting"]);
+        Assert.Contains("namespace my_shop;", await File.ReadAllTextAsync(Path.Combine(shop, "App", "Cart.cs")), StringComparison.Ordinal);
+        Assert.True(File.Exists(Path.Combine(shop, ".gitignore")) && File.Exists(Path.Combine(shop, "my-shop.slnx")));
+        if (builds)
+        {
+            AssertPackagesAreDescribed();
+            await RunAsync("""echo '<configuration><packageSources><add key="kv" value="release/nuget" /></packageSources></configuration>' > nuget.config""");
+            Assert.Contains("Passed!", await RunAsync("cd my-shop && dotnet test"), StringComparison.Ordinal);
+            await AssertCartsSurviveARestartAsync(Path.Combine(shop, "App"));
+        }
+    }
+
+    [Fact]
+    public void Every_project_of_the_release_has_a_description()
+    {
+        using var packages = JsonDocument.Parse(File.ReadAllText(Path.Combine(ReleaseFolder.Root, "build", "Packages.slnf")));
+        Assert.All(packages.RootElement.GetProperty("solution").GetProperty("projects").EnumerateArray(), static project => Assert.Contains(
+            XDocument.Load(Path.Combine(ReleaseFolder.Root, project.GetString()!)).Descendants("Description"),
+            static description => description.Parent!.Attribute("Condition") is null));
+    }
+
+    private void AssertPackagesAreDescribed() => Assert.All(Directory.GetFiles(Path.Combine(_folder.FullName, "release", "nuget"), "*.nupkg"), static path =>
+    {
+        using var package = ZipFile.OpenRead(path);
+        using var manifest = new StreamReader(package.Entries.Single(static entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open());
+        Assert.DoesNotContain("Package Description", manifest.ReadToEnd(), StringComparison.Ordinal);
+    });
+
+    /// <summary>Runs the application twice with its own store, and once joined to a server.</summary>
+    private async Task AssertCartsSurviveARestartAsync(string app)
+    {
+        var (client, peer) = ($"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
+        await File.AppendAllTextAsync(Path.Combine(app, "member.conf"), $$"""
+            kv.client { listen-urls = ["{{client}}"], advertise-urls = ["{{client}}"] }
+            kv.peer { listen-urls = ["{{peer}}"], advertise-urls = ["{{peer}}"] }
+            """);
+        Assert.EndsWith("""{"items":["tea"]}""", await AddAsync("tea", ""), StringComparison.Ordinal);
+        Assert.EndsWith("""{"items":["tea","milk"]}""", await AddAsync("milk", ""), StringComparison.Ordinal);
+        await using var server = await KvServer.StartAsync();
+        Assert.EndsWith("""{"items":["jam"]}""", await AddAsync("jam", $"--Store {server.Url}"), StringComparison.Ordinal);
+
+        Task<string> AddAsync(string item, string arguments)
+        {
+            var url = $"http://127.0.0.1:{FreePorts.Next()}";
+            return RunAsync($"""
+                cd '{app}'
+                dotnet bin/Debug/net10.0/*.App.dll --Urls {url} {arguments} >&2 &
+                trap 'kill $!; wait' EXIT
+                curl -sf --retry 60 --retry-delay 1 --retry-connrefused -X PUT {url}/carts/anna/{item}
+                """);
+        }
+    }
+
+    private async Task<string> RunAsync(string command) => (await _folder.RunAsync(command)).Succeeded();
+}
