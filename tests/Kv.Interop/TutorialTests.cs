@@ -16,7 +16,7 @@ namespace Kv.Interop;
 /// </code></remarks>
 public sealed partial class TutorialTests : IAsyncDisposable
 {
-    private const string RunFromSources = "dotnet run -c Release --project Kv.Gateway --";
+    private const string StartCommand = "kvactors --try-cluster 3";
     private const int PortOnPage = 2379;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-tutorial-").FullName;
@@ -74,9 +74,9 @@ public sealed partial class TutorialTests : IAsyncDisposable
     private async Task<string> ReadPageAsync()
     {
         var page = await File.ReadAllTextAsync(Path.Combine(KvServer.Repository(), "docs", "start.md"));
-        Assert.Contains(RunFromSources, page, StringComparison.Ordinal);
+        Assert.Contains(StartCommand, page, StringComparison.Ordinal);
         return Port.Replace(page, port => $"{int.Parse(port.Value, CultureInfo.InvariantCulture) - PortOnPage + _port}")
-            .Replace(RunFromSources, $"{KvServer.Host} '{KvServer.Assembly()}' --try-cluster-port {_port}", StringComparison.Ordinal);
+            .Replace(StartCommand, $"{KvServer.Host} '{KvServer.Assembly()}' --try-cluster 3 --try-cluster-port {_port}", StringComparison.Ordinal);
     }
 
     private Terminal Open(string number)
