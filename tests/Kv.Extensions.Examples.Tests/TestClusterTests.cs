@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
-using Akka.Hosting;
 using Akka.Persistence;
 using Kv.Client;
 using Kv.Client.Akka;

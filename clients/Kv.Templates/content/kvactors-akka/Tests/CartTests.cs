@@ -6,7 +6,7 @@ namespace KvActors.Starter.Tests;
 public sealed class CartTests
 {
     [Fact]
-    public async Task Carts_keep_their_items_when_a_node_is_killed()
+    public async Task CartsKeepTheirItemsWhenANodeIsKilled()
     {
         // A store and three nodes, all in this process.
         await using var cluster = await KvTestCluster.StartAsync(akka => akka.WithCarts());
