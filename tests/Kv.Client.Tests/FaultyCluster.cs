@@ -11,6 +11,7 @@ internal sealed class FaultyCluster : IAsyncDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-client-cluster-").FullName;
     private readonly LinkTable _links = new(_names);
     private readonly BackgroundProcess?[] _processes = new BackgroundProcess?[_names.Length];
+    private readonly int[] _ids = [.. _names.Select(static _ => -1)];
     private readonly int[] _peerPorts = [.. _names.Select(static _ => FreePorts.Next())];
     private readonly PeerProxy[] _proxies;
     private readonly ServerKind _kind;
@@ -71,10 +72,19 @@ internal sealed class FaultyCluster : IAsyncDisposable
     }
 
     /// <summary>Pauses a member with SIGSTOP. Returns the action that resumes it.</summary>
+    /// <remarks>An etcd is restarted instead: a resumed leader of etcd sometimes revokes all leases that have expired by its own outdated deadlines.</remarks>
     public Action Pause(int member)
     {
-        _processes[member]!.Signal(Signals.Stop);
-        return () => _processes[member]!.Signal(Signals.Continue);
+        var process = _processes[member]!;
+        process.Signal(Signals.Stop);
+        return _kind == ServerKind.Etcd ? Restart : () => process.Signal(Signals.Continue);
+
+        void Restart()
+        {
+            _processes[member] = null;
+            process.Dispose();
+            Launch();
+        }
     }
 
     /// <summary>Drops the data between a member and its peers; clients still reach it. Returns the action that reconnects it.</summary>
@@ -92,14 +102,14 @@ internal sealed class FaultyCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts all members, without waiting for them.</summary>
+    /// <summary>Starts the members that are not running, without waiting for them.</summary>
     public void Launch()
     {
         var peerUrls = _proxies.Select(static proxy => $"http://127.0.0.1:{proxy.Port}").ToArray();
         string[] program = _kind == ServerKind.Etcd ? ["etcd", "--pre-vote"] : [KvServer.Host, KvServer.Assembly()];
         for (var i = 0; i < _names.Length; i++)
         {
-            _processes[i] = BackgroundProcess.Start(
+            _processes[i] ??= BackgroundProcess.Start(
                 program[0],
                 [
                     program[1], $"--name={_names[i]}", "--data-dir", Path.Combine(_folder, _names[i]),
@@ -108,6 +118,7 @@ internal sealed class FaultyCluster : IAsyncDisposable
                     $"--initial-cluster={string.Join(',', _names.Zip(peerUrls, static (name, url) => $"{name}={url}"))}",
                 ],
                 static _ => { });
+            _ids[i] = _processes[i]!.Id;
         }
     }
 
@@ -123,9 +134,6 @@ internal sealed class FaultyCluster : IAsyncDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private string? WhoDialled(int fromPort, int toPort)
-    {
-        int[] ids = [.. _processes.Select(static process => process?.Id ?? -1)];
-        return Array.IndexOf(ids, SocketOwner.Find(fromPort, toPort, ids.Where(static id => id > 0))) is >= 0 and var i ? _names[i] : null;
-    }
+    private string? WhoDialled(int fromPort, int toPort) =>
+        Array.IndexOf(_ids, SocketOwner.Find(fromPort, toPort, _ids.Where(static id => id > 0))) is >= 0 and var i ? _names[i] : null;
 }

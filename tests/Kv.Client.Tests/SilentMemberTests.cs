@@ -98,14 +98,15 @@ public sealed class SilentMemberTests
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var stalled = stall.Elapsed;
             await kv.WatchAsync("abandoned", new KvWatchOptions { FromRevision = abandoned + 1 }).FirstAsync().AsTask().WaitAsync(_patience);
+            var elected = await election;
             mend();
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
-            var report = $"round {round}: leader {leader}, elected after {await election}, stalled for {stalled}";
+            var report = $"round {round}: leader {leader}, elected after {elected}, stalled for {stalled}";
             TestContext.Current.TestOutputHelper?.WriteLine(report);
             Assert.True(stalled <= _longestStall, report);
 
             // After a split vote there is no leader for longer than a 3-second lease lasts. Only the lock has to survive that.
-            var isRepeated = await election > _oneElection;
+            var isRepeated = elected > _oneElection;
             repeatedElections += isRepeated ? 1 : 0;
             Assert.True(isRepeated || (a.Lease.IsHeld && b.Lease.IsHeld && c.Lease.IsHeld), $"{report}\n{string.Join('\n', a.Log, b.Log, c.Log)}");
             longest = stalled > longest ? stalled : longest;

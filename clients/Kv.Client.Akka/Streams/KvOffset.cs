@@ -82,7 +82,7 @@ public sealed record KvOffset
         $"{Version}.{Cluster:x}.{Revision}{(IsComplete ? "" : $".{(Phase == OffsetPhase.Changes ? 'c' : 'l')}.{Base64Url.EncodeToString(Key.Span)}")}");
 }
 
-/// <summary>How far the elements of an offset's revision have been emitted.</summary>
+/// <summary>The part of an offset's revision that has been emitted.</summary>
 internal enum OffsetPhase
 {
     /// <summary>All of them.</summary>

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Client.Administration;
 
 namespace Kv.Client.Connections;
 
@@ -16,7 +15,7 @@ internal sealed class MemberProbes(Endpoint[] endpoints, TokenSource? tokens) : 
         try
         {
             var answer = await endpoints[endpoint].CallAsync(
-                AdministrationRpcs.MemberList, new MemberListRequest(), [new("hasleader", "true"), .. token ?? []], cancellationToken).ConfigureAwait(false);
+                Rpcs.Probe, new MemberListRequest(), [new("hasleader", "true"), .. token ?? []], cancellationToken).ConfigureAwait(false);
             return new ProbeResult(Trouble: null, answer.Header?.RaftTerm ?? 0);
         }
         catch (RpcException failure)

@@ -39,6 +39,7 @@ internal static class Rpcs
         "Lease", "LeaseTimeToLive", LeaseTimeToLiveResponse.Parser, IsRepeatable: true);
     public static readonly Rpc<AuthenticateRequest, AuthenticateResponse> Authenticate = new(
         "Auth", "Authenticate", AuthenticateResponse.Parser, IsRepeatable: true, IsAnonymous: true);
+    public static readonly Rpc<MemberListRequest, MemberListResponse> Probe = new("Cluster", "MemberList", MemberListResponse.Parser, IsRepeatable: true);
 
     // Streams: each gets one request.
     public static readonly Rpc<LeaseKeepAliveRequest, LeaseKeepAliveResponse> KeepAlive = new(
