@@ -28,7 +28,7 @@ public sealed class TestClusterTests
     [MemberData(nameof(Faults))]
     public async Task The_singleton_moves_with_its_events_and_the_old_node_never_runs_it_again(string fault)
     {
-        await using var cluster = await StartAsync(nodes: 3, downAfter: TimeSpan.FromSeconds(1));
+        await using var cluster = await StartAsync(nodes: 3, downAfter: null);
         var (old, next, last) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
         Assert.Equal("a on 0", await last.AskUntilAnsweredAsync<Notes, string>("a"));
 
@@ -72,6 +72,8 @@ public sealed class TestClusterTests
         await using var kv = new KvClient(cluster.StoreUrl);
         var (paused, other) = (cluster.Nodes[0], cluster.Nodes[1]);
         Assert.Equal("a on 0", await other.AskUntilAnsweredAsync<Notes, string>("a"));
+        await other.Services.GetRequiredService<KvClient>().PutAsync("color", "red");
+        Assert.Equal("red", (await kv.GetAsync("color"))?.Value.ToString());
         var leases = await LeasedKeysAsync();
 
         await paused.PauseAsync();
@@ -99,7 +101,7 @@ public sealed class TestClusterTests
     [Fact]
     public async Task A_disconnection_holds_back_only_the_messages_between_its_two_nodes()
     {
-        await using var cluster = await StartAsync(nodes: 3, downAfter: TimeSpan.FromSeconds(1));
+        await using var cluster = await StartAsync(nodes: 3, downAfter: TimeSpan.FromMinutes(5));
         var (first, second, third) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
         Assert.Equal("a on 0", await third.AskUntilAnsweredAsync<Notes, string>("a"));
 
@@ -142,18 +144,21 @@ public sealed class TestClusterTests
         return connecting.IsCompletedSuccessfully;
     }
 
-    /// <summary>Starts an application whose own configuration names a store that does not exist.</summary>
-    private Task<KvTestCluster> StartAsync(int nodes, TimeSpan downAfter) => KvTestCluster.StartAsync(new KvTestClusterOptions
+    /// <summary>Starts an application whose own configuration names other stores. It lets only its first node be evicted quickly.</summary>
+    private Task<KvTestCluster> StartAsync(int nodes, TimeSpan? downAfter) => KvTestCluster.StartAsync(new KvTestClusterOptions
     {
         Nodes = nodes,
         DownAfter = downAfter,
-        ConfigureHost = (host, _) => host.Services.AddSingleton(_handledOn),
+        ConfigureHost = (host, _) => host.Services.AddSingleton(_handledOn).AddKvClient(),
         ConfigureAkka = (akka, node) =>
         {
             var (index, handledOn) = (node.Index, node.Services.GetRequiredService<ConcurrentQueue<int>>());
-            akka.WithClustering()
-                .WithKvCluster($"http://127.0.0.1:{FreePorts.Next()}")
-                .WithKvPersistence($"http://127.0.0.1:{FreePorts.Next()}")
+            var missing = $"http://127.0.0.1:{FreePorts.Next()}";
+            var joined = index == 0
+                ? akka.WithKvCluster(new KvClusterOptions { Endpoints = [missing], DownAfter = TimeSpan.FromSeconds(1) })
+                : new TestMember().AddTo(akka, "kv.akka.cluster = on");
+            joined.WithClustering()
+                .WithKvPersistence(missing)
                 .WithSingleton<Notes>("notes", Props.Create(() => new Notes(index, handledOn)));
         },
     });
