@@ -106,8 +106,8 @@ internal sealed class EventBatcher(IEventStore store)
     }
 
     /// <summary>
-    /// Merges several writes into one. Returns null if the result would have too many operations, or if a write deletes keys, because deletions must stay in
-    /// order.
+    /// Merges several writes into one. Returns null if the result would have too many operations, if a write has a condition on a range, or if it deletes
+    /// keys, because deletions must stay in order.
     /// </summary>
     private EventStoreWrite? TryJoin(EventStoreWrite[] writes)
     {
@@ -115,7 +115,7 @@ internal sealed class EventBatcher(IEventStore store)
         foreach (var write in writes)
         {
             (conditions, puts) = (conditions + write.Conditions.Count, puts + write.Puts.Count);
-            if (Math.Max(conditions, puts) > store.Limits.Operations || write.Deletes.Count > 0)
+            if (Math.Max(conditions, puts) > store.Limits.Operations || write.Deletes.Count > 0 || write.MustBeEmpty is not null)
             {
                 return null;
             }
@@ -167,9 +167,9 @@ internal sealed class EventBatcher(IEventStore store)
 
         public TaskCompletionSource<(long Revision, bool IsApplied)> Done => done;
 
-        public int Operations { get; } = Math.Max(write.Conditions.Count, write.Puts.Count + write.Deletes.Count);
+        public int Operations { get; } = Math.Max(write.Conditions.Count + 1, write.Puts.Count + write.Deletes.Count);
 
         public int Bytes { get; } = OverheadBytes + write.Puts.Sum(static put => OverheadBytes + put.Key.Length + put.Value.Length)
-            + write.Conditions.Sum(static one => one.Key.Length);
+            + write.Conditions.Sum(static one => one.Key.Length) + (2 * write.MustBeEmpty?.From.Length ?? 0);
     }
 }

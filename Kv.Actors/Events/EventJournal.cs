@@ -1,6 +1,4 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -13,8 +11,9 @@ namespace Kv.Actors.Events;
 /// </summary>
 internal abstract class EventJournal : PromptJournal
 {
-    private readonly ConcurrentDictionary<string, (IActorRef Actor, EventOwner Owner, bool HasRecovered)> _writers = new(StringComparer.Ordinal);
-    private readonly Dictionary<IActorRef, string> _watched = [];
+    /// <summary>The actor whose request is being handled. Akka's base class passes on only the persistence id.</summary>
+    private readonly AsyncLocal<EventOwner?> _asking = new();
+    private readonly EventOwnersExtension.Owners _owners;
     private readonly IEventStore _store;
     private readonly EventKeys _keys;
     private readonly EventWriter _writer;
@@ -28,34 +27,52 @@ internal abstract class EventJournal : PromptJournal
     {
         var system = (ExtendedActorSystem)Context.System;
         (_store, _keys, _payloads, _address) =
-            (store, new EventKeys(config.GetString("application", "")), new PayloadSerializer(system), system.Provider.DefaultAddress);
-        _writer = new EventWriter(store, _keys, config.GetTimeSpan("patience", TimeSpan.FromSeconds(30)));
-        _reader = new EventReader(store, _keys);
+            (store, new EventKeys(config.GetString("application", "")), PayloadSerializer.Of(system, Self.Path.Name), system.Provider.DefaultAddress);
+        var patience = config.GetTimeSpan("patience", PatientEventStore.DefaultPatience);
+        (_writer, _reader) = (new EventWriter(store, _keys, patience), new EventReader(new PatientEventStore(store, patience), _keys));
+        _owners = EventOwnersExtension.For(system).Of(Self.Path.Name);
+    }
+
+    /// <inheritdoc/>
+    public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default)
+    {
+        var own = await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false);
+        return await EventStoreHealth.CheckAsync(_store, _keys, cancellationToken).ConfigureAwait(false) is { } failure
+            ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, failure.Message, failure, own.Data)
+            : own;
     }
 
     /// <inheritdoc/>
     protected override bool AroundReceive(Receive receive, object message)
     {
-        switch (message)
+        try
         {
-            case ReplayMessages replay:
-                Own(replay.PersistenceId, replay.PersistentActor, hasRecovered: true);
-                break;
-            case Terminated ended when _watched.Remove(ended.ActorRef, out var id):
-                if (_writers.TryGetValue(id, out var writer) && writer.Actor.Equals(ended.ActorRef))
-                {
-                    _writers.TryRemove(id, out _);
-                }
-
-                return true;
+            _asking.Value = message switch
+            {
+                ReplayMessages replay => Own(replay.PersistenceId, replay.PersistentActor),
+                DeleteMessagesTo delete => _owners.Find(delete.PersistentActor, delete.PersistenceId)?.Owner,
+                _ => null,
+            };
+        }
+        catch (ArgumentException invalid) when (message is ReplayMessages replay)
+        {
+            replay.PersistentActor.Tell(new ReplayMessagesFailure(invalid), Self);
+            return true;
         }
 
-        return base.AroundReceive(receive, message);
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _asking.Value = null;
+        }
     }
 
     /// <inheritdoc/>
     protected override Task<IImmutableList<Exception>?> StoreAsync(WriteMessages write) =>
-        StoreAsync(write.PersistentActor, [.. PreparePersistentBatch(write.Messages)]);
+        StoreAsync(write.PersistentActor, [.. PreparePersistentBatch(write.Messages).Zip(write.Messages.OfType<AtomicWrite>(), KeepTimestamps)]);
 
     /// <inheritdoc/>
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
@@ -63,15 +80,11 @@ internal abstract class EventJournal : PromptJournal
 
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _writer.DeleteAsync(persistenceId, toSequenceNr, cancellationToken);
+        _writer.DeleteAsync(persistenceId, toSequenceNr, _asking.Value is { Known: not null } owner ? owner : null, cancellationToken);
 
     /// <inheritdoc/>
-    public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
-    {
-        var (actor, owner, _) = _writers.TryGetValue(persistenceId, out var writer) ? writer : (ActorRefs.Nobody, new EventOwner(persistenceId, _keys), true);
-        return await _writer.RecoverAsync(
-            owner, $"{actor.Path.ToSerializationFormatWithAddress(_address)} {Guid.NewGuid():N}", cancellationToken).ConfigureAwait(false);
-    }
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+        _writer.RecoverAsync(_asking.Value ?? new EventOwner(persistenceId, _keys, ""), cancellationToken);
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(
@@ -82,7 +95,7 @@ internal abstract class EventJournal : PromptJournal
             return;
         }
 
-        var atLeast = _writers.TryGetValue(persistenceId, out var writer) ? writer.Owner.Revision : 0;
+        var atLeast = _asking.Value?.Known?.Revision ?? 0;
         await foreach (var (_, number, _, record) in _reader.ByIdAsync(
             persistenceId, fromSequenceNr, toSequenceNr, isLive: false, atLeast, CancellationToken.None).ConfigureAwait(false))
         {
@@ -96,18 +109,17 @@ internal abstract class EventJournal : PromptJournal
         }
     }
 
-    /// <summary>Makes an actor the only one of this system that may write a persistence id.</summary>
-    private EventOwner Own(string id, IActorRef actor, bool hasRecovered)
-    {
-        var owner = new EventOwner(id, _keys);
-        _writers[id] = (actor, owner, hasRecovered);
-        if (_watched.TryAdd(actor, id))
-        {
-            Context.Watch(actor);
-        }
+    /// <summary>Restores the timestamps that a tool has set, which Akka drops when it applies the event adapters. An actor's events have none.</summary>
+    private static AtomicWrite KeepTimestamps(AtomicWrite adapted, AtomicWrite original) =>
+        original.Payload is IImmutableList<IPersistentRepresentation> events && events.Any(static one => one.Timestamp != 0)
+            ? new AtomicWrite(
+                ((IImmutableList<IPersistentRepresentation>)adapted.Payload)
+                    .Zip(events, static (one, given) => one.WithTimestamp(given.Timestamp)).ToImmutableList())
+            : adapted;
 
-        return owner;
-    }
+    /// <summary>Begins an incarnation of an actor.</summary>
+    private EventOwner Own(string id, IActorRef actor) =>
+        _owners.Add(actor, new FencedActor(new EventOwner(id, _keys, actor.Path.ToSerializationFormatWithAddress(_address)), _writer.Fence)).Owner;
 
     /// <summary>Stores the writes of one actor, in as few transactions as possible. Each write is atomic.</summary>
     /// <returns>For each write, the reason for its rejection or null; null instead of a list if all were stored.</returns>
@@ -119,19 +131,12 @@ internal abstract class EventJournal : PromptJournal
         }
 
         var id = writes[0].PersistenceId;
-        if (!_writers.TryGetValue(id, out var writer) || (!writer.HasRecovered && !writer.Actor.Equals(actor)))
+        if (writes.Exists(write => write.PersistenceId != id))
         {
-            writer = (actor, Own(id, actor, hasRecovered: false), false);      // the store decides whether an actor that has not recovered may write
+            return StoreMixedAsync(actor, writes);
         }
 
-        if (!writer.Actor.Equals(actor))
-        {
-            return Task.FromException<IImmutableList<Exception>?>(new EventStoreException(EventStoreFailure.Refused, string.Create(
-                CultureInfo.InvariantCulture,
-                $"Event {writes[0].LowestSequenceNr} of {id} was not stored: another actor with the same persistence id has recovered in the meantime. "
-                    + $"The current writer is {writer.Actor}.")));
-        }
-
+        var owner = _owners.Find(actor, id)?.Owner ?? Own(id, actor);
         var (timestamp, rejected, events) = (_store.Clock.GetUtcNow().Ticks, new Exception?[writes.Count], new List<NewEvent>[writes.Count]);
         for (var i = 0; i < writes.Count; i++)
         {
@@ -147,7 +152,16 @@ internal abstract class EventJournal : PromptJournal
             }
         }
 
-        return StoreAsync(writer.Owner, events, rejected);
+        return StoreAsync(owner, events, rejected);
+    }
+
+    /// <summary>Stores the writes of a tool that sends the events of several persistence ids at once.</summary>
+    private async Task<IImmutableList<Exception>?> StoreMixedAsync(IActorRef actor, List<AtomicWrite> writes)
+    {
+        var ids = Enumerable.Range(0, writes.Count).GroupBy(i => writes[i].PersistenceId, StringComparer.Ordinal).ToList();
+        var results = await Task.WhenAll(ids.Select(id => StoreAsync(actor, [.. id.Select(i => writes[i])]))).ConfigureAwait(false);
+        return [.. ids.SelectMany((id, k) => id.Select((at, i) => (At: at, Rejection: results[k]?[i]))).OrderBy(static one => one.At)
+            .Select(static one => one.Rejection!)];
     }
 
     private List<NewEvent> Serialize(AtomicWrite write, long timestamp)
@@ -161,7 +175,8 @@ internal abstract class EventJournal : PromptJournal
         }
 
         List<NewEvent> events = [.. payload.Select(one =>
-            new NewEvent(one.SequenceNr, _payloads.Write(one.Payload, one.Manifest ?? "", one.WriterGuid ?? "", timestamp)))];
+            new NewEvent(
+                one.SequenceNr, _payloads.Write(one.Payload, one.Manifest ?? "", one.WriterGuid ?? "", one.Timestamp != 0 ? one.Timestamp : timestamp)))];
         return events.Sum(static one => one.Keys) is var keys && keys <= EventWriter.MaxAtomicKeys ? events : throw new ArgumentException(
             $"An atomic write of {write.PersistenceId} has {payload.Count} events and {keys - payload.Count} tags, "
                 + $"but the limit is {EventWriter.MaxAtomicKeys} for both together: persist them with several calls.");

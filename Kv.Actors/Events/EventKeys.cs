@@ -16,6 +16,9 @@ internal sealed class EventKeys
     /// <summary>Largest sequence number, and largest revision, that fits into a key.</summary>
     public const long MaxNumber = 9_999_999_999_999_999;
 
+    /// <summary>Largest size of a persistence id in a key.</summary>
+    public const int MaxEscapedBytes = 3 * MaxNameBytes;
+
     private const int Digits = 16;
     private const int MaxNameBytes = 4096;
 
@@ -29,6 +32,7 @@ internal sealed class EventKeys
         (EventRoot, TagRoot, IdRoot, Section) =
             (Bytes(PersistenceKeys.Events + _application), Bytes(PersistenceKeys.Tags + _application),
                 Bytes(PersistenceKeys.Ids + _application), Bytes($"{PersistenceKeys.Section}{_application}now"));
+        (OrderRoot, OrderHead) = (Bytes(PersistenceKeys.Order + _application), [.. EventRoot, .. "%order"u8]);
     }
 
     /// <summary>The prefix of all event keys.</summary>
@@ -43,6 +47,18 @@ internal sealed class EventKeys
     /// <summary>The key whose revision is the number of the current section of the tag index.</summary>
     public byte[] Section { get; }
 
+    /// <summary>The prefix of the chunks of the index of all events.</summary>
+    public byte[] OrderRoot { get; }
+
+    /// <summary>The first key after those chunks.</summary>
+    public byte[] OrderEnd => [.. OrderRoot, (byte)'9' + 1];
+
+    /// <summary>The head of that index. It has the prefix of the events, but no escaped persistence id starts like it.</summary>
+    public byte[] OrderHead { get; }
+
+    /// <summary>The ranges of all event keys. They leave out the named applications, whose keys lie within the unnamed application's range.</summary>
+    public (byte[] From, byte[] End)[] EventRanges => [(EventRoot, [.. EventRoot, (byte)'@']), ([.. EventRoot, (byte)'@' + 1], After(EventRoot))];
+
     /// <summary>The prefix of the events of a persistence id.</summary>
     public byte[] EventsOf(string id) => Bytes($"{PersistenceKeys.Events}{_application}{Escape(id)}/");
 
@@ -52,8 +68,11 @@ internal sealed class EventKeys
     /// <summary>The key of a persistence id that has had events.</summary>
     public byte[] Id(string id) => Bytes($"{PersistenceKeys.Ids}{_application}{Escape(id)}");
 
-    /// <summary>The key that each recovery of a persistence id changes.</summary>
+    /// <summary>The key that each new writer of a persistence id changes.</summary>
     public byte[] Writer(string id) => Bytes($"{PersistenceKeys.Writers}{_application}{Escape(id)}");
+
+    /// <summary>The key that records how far a persistence id was imported from another journal.</summary>
+    public byte[] Import(string id) => Bytes($"{PersistenceKeys.Imports}{_application}{Escape(id)}");
 
     /// <summary>The prefix of the snapshots of a persistence id.</summary>
     public byte[] SnapshotsOf(string id) => Bytes($"{PersistenceKeys.Snapshots}{_application}{Escape(id)}/");
@@ -67,6 +86,19 @@ internal sealed class EventKeys
 
     /// <summary>The key of the event that a tag index key refers to.</summary>
     public byte[] EventOf(byte[] tag, ReadOnlySpan<byte> tagged) => [.. EventRoot, .. tagged[(tag.Length + Digits + 1)..]];
+
+    /// <summary>The key of the event that an entry of the index of all events refers to.</summary>
+    public byte[] EventOf(OrderEntry entry) => Numbered([.. EventRoot, .. entry.Name, (byte)'/'], entry.SequenceNr);
+
+    /// <summary>Splits a key under <see cref="EventRoot"/> into the escaped id and the sequence number; null if it is no event of this application.</summary>
+    public (byte[] Name, long SequenceNr)? SplitEvent(ReadOnlySpan<byte> key)
+    {
+        var length = key.Length - EventRoot.Length - Digits - 1;
+        return length is > 0 and <= MaxEscapedBytes && key[EventRoot.Length] != '@' && key[EventRoot.Length..].IndexOf((byte)'/') == length
+            && !key[^Digits..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
+            ? (key.Slice(EventRoot.Length, length).ToArray(), NumberOf(key))
+            : null;
+    }
 
     /// <summary>The section that a tag index key belongs to.</summary>
     public static long SectionOf(byte[] tag, ReadOnlySpan<byte> tagged) => ParseNumber(tagged[tag.Length..]);

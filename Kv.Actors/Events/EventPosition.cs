@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Kv.Actors.Events;
 
 /// <summary>
-/// The position of an event among all events with a tag: the revision of its transaction and its index within the transaction. A projection stores it as its
-/// offset.
+/// The position of an event among all events, or all with a tag: the revision of its transaction and its index within the transaction. A projection stores
+/// it as its offset.
 /// </summary>
 internal static class EventPosition
 {
@@ -24,6 +24,9 @@ internal static class EventPosition
 
     /// <summary>The revision of a position.</summary>
     public static long RevisionOf(long position) => position >> PlaceBits;
+
+    /// <summary>The first position of a revision.</summary>
+    public static long StartOf(long revision) => revision << PlaceBits;
 
     /// <summary>The last position of a revision.</summary>
     public static long EndOf(long revision) => (revision << PlaceBits) | MaxPlace;

@@ -11,12 +11,14 @@ namespace Kv.Actors.Events;
 /// <summary>Akka.Persistence.Query over the replicated store.</summary>
 internal sealed class EventReadJournal
     : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
-        IEventsByTagQuery, ICurrentEventsByTagQuery
+        IEventsByTagQuery, ICurrentEventsByTagQuery, IAllEventsQuery, ICurrentAllEventsQuery
 {
     /// <summary>Number of events read ahead of the consumer. With at least one, a stream completes as soon as its last event is consumed.</summary>
     private const int Ahead = 16;
 
-    private readonly EventReader _reader;
+    private readonly EventKeys _keys;
+    private readonly PatientEventStore _current;
+    private readonly PatientEventStore _live;                  // a live query waits for the store as long as it takes
     private readonly PayloadSerializer _payloads;
     private readonly Lazy<EventAdapters> _adapters;
 
@@ -25,15 +27,16 @@ internal sealed class EventReadJournal
     /// <param name="config">The plug-in's configuration section.</param>
     public EventReadJournal(ExtendedActorSystem system, Config config, IEventStore store)
     {
-        (_reader, _payloads) = (new EventReader(store, new EventKeys(config.GetString("application", ""))), new PayloadSerializer(system));
+        (_keys, _payloads) = (new EventKeys(config.GetString("application", "")), new PayloadSerializer(system));
+        (_current, _live) = (new(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), new(store, TimeSpan.MaxValue));
         _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(config.GetString("write-plugin", "akka.persistence.journal.kv")));
     }
 
     /// <inheritdoc/>
-    public Source<string, NotUsed> PersistenceIds() => Read(() => _reader.IdsAsync(isLive: true, CancellationToken.None));
+    public Source<string, NotUsed> PersistenceIds() => Read(() => Reader(isLive: true).IdsAsync(isLive: true, CancellationToken.None));
 
     /// <inheritdoc/>
-    public Source<string, NotUsed> CurrentPersistenceIds() => Read(() => _reader.IdsAsync(isLive: false, CancellationToken.None));
+    public Source<string, NotUsed> CurrentPersistenceIds() => Read(() => Reader(isLive: false).IdsAsync(isLive: false, CancellationToken.None));
 
     /// <inheritdoc/>
     public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
@@ -49,19 +52,44 @@ internal sealed class EventReadJournal
     /// <inheritdoc/>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset offset) => ByTag(tag, offset, isLive: false);
 
+    /// <inheritdoc/>
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset offset) => All(offset, isLive: true);
+
+    /// <inheritdoc/>
+    public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset offset) => All(offset, isLive: false);
+
+    private EventReader Reader(bool isLive) => new(isLive ? _live : _current, _keys);
+
     private Source<EventEnvelope, NotUsed> ById(string id, long from, long to, bool isLive) =>
-        Read(() => _reader.ByIdAsync(id, from, to, isLive, 0, CancellationToken.None), Adapt);
+        Read(() => Reader(isLive).ByIdAsync(id, from, to, isLive, 0, CancellationToken.None), Adapt);
 
     private Source<EventEnvelope, NotUsed> ByTag(string tag, Offset offset, bool isLive)
     {
-        var after = offset switch
-        {
-            null or NoOffset => 0,
-            Sequence sequence => sequence.Value,
-            _ => throw new ArgumentException($"The offset {offset} is not supported: this journal uses offsets of type {nameof(Sequence)}.", nameof(offset)),
-        };
-        return Read(() => _reader.ByTagAsync(tag, after, isLive, CancellationToken.None), Adapt);
+        var (reader, after) = (Reader(isLive), After(offset));
+        return Read(
+            () => offset is FromEnd last
+                ? reader.LastByTagAsync(tag, last.Count, isLive, CancellationToken.None)
+                : reader.ByTagAsync(tag, after, isLive, CancellationToken.None),
+            Adapt);
     }
+
+    private Source<EventEnvelope, NotUsed> All(Offset offset, bool isLive)
+    {
+        var (reader, after) = (new AllEventsReader(isLive ? _live : _current, _keys, new OrderSizes()), After(offset));
+        return Read(
+            () => offset is FromEnd last
+                ? reader.ReadLastAsync(last.Count, isLive, CancellationToken.None)
+                : reader.ReadAsync(after, isLive, CancellationToken.None),
+            Adapt);
+    }
+
+    private static long After(Offset offset) => offset switch
+    {
+        null or NoOffset or FromEnd => 0,
+        Sequence sequence => sequence.Value,
+        _ => throw new ArgumentException(
+            $"The offset {offset} is not supported: this journal uses offsets of type {nameof(Sequence)} and {nameof(FromEnd)}.", nameof(offset)),
+    };
 
     /// <summary>Turns an async sequence into a stream. The sequence is cancelled when the stream ends.</summary>
     private static Source<T, NotUsed> Read<T>(Func<IAsyncEnumerable<T>> read) => Source.From(read).Buffer(Ahead, OverflowStrategy.Backpressure);

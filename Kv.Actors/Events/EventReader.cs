@@ -5,17 +5,14 @@ namespace Kv.Actors.Events;
 /// <summary>An event as it is read.</summary>
 /// <param name="Id">The persistence id.</param>
 /// <param name="SequenceNr">The sequence number.</param>
-/// <param name="Offset">Its position in the query's result: the position among the events with a tag, or the sequence number.</param>
+/// <param name="Offset">Its position in the query's result: the position among all events or those with a tag, or the sequence number.</param>
 /// <param name="Record">The event.</param>
 internal readonly record struct StoredEvent(string Id, long SequenceNr, long Offset, EventRecord Record);
 
 /// <summary>Reads events and persistence ids, either the current ones only or also future ones. Thread-safe.</summary>
 /// <remarks>Current data is read in pages, up to the revision of the first page. Later data comes from the store's change feed.</remarks>
-internal sealed class EventReader(IEventStore store, EventKeys keys)
+internal sealed class EventReader(PatientEventStore store, EventKeys keys)
 {
-    private const int FirstPage = 64;
-    private const int LargestPage = 2000;
-    private const int PageBytes = 1 << 20;
     private const int EventsAtOnce = 64;
 
     /// <summary>Reads the events of a persistence id in order of their sequence numbers.</summary>
@@ -125,6 +122,35 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
         }
     }
 
+    /// <summary>Reads the last events with a tag, oldest first.</summary>
+    /// <param name="tag">The tag.</param>
+    /// <param name="count">The number of events, of those stored so far.</param>
+    /// <param name="isLive">Whether future events are also read.</param>
+    /// <param name="cancel">Ends the read.</param>
+    public async IAsyncEnumerable<StoredEvent> LastByTagAsync(string tag, int count, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var (index, after, revision) = (keys.TagOf(tag), 0L, 0L);
+        for (var end = EventKeys.After(index); count > 0;)
+        {
+            var last = await store.ReadAsync(new EventStoreQuery(index, end) { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
+            revision = revision == 0 ? last.Revision : revision;
+            if (last.Entries is not [var entry])
+            {
+                break;
+            }
+
+            var section = EventKeys.SectionOf(index, entry.Key.Span);
+            var found = await ReadSectionAsync(index, section, 0, revision, cancel).ConfigureAwait(false);
+            (after, count, end) = (found.Count >= count ? found[^count].Position - 1 : 0, count - found.Count, EventKeys.Numbered(index, section));
+        }
+
+        await foreach (var one in ByTagAsync(tag, after, isLive, cancel)
+            .TakeWhile(one => isLive || one.Offset <= EventPosition.EndOf(revision)).ConfigureAwait(false))
+        {
+            yield return one;
+        }
+    }
+
     /// <summary>Reads all persistence ids that have ever had an event, each once.</summary>
     /// <param name="isLive">Whether future ids are also read.</param>
     /// <param name="cancel">Ends the read.</param>
@@ -139,7 +165,7 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
                 revision = upTo;
                 foreach (var entry in page)
                 {
-                    if ((after == 0 || (entry.IsNew && entry.ModRevision > after)) && keys.IdOf(entry.Key.Span) is { } id)
+                    if (entry.CreateRevision > after && keys.IdOf(entry.Key.Span) is { } id)
                     {
                         yield return id;
                     }
@@ -183,26 +209,8 @@ internal sealed class EventReader(IEventStore store, EventKeys keys)
     private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) =>
         (EventPosition.Of(entry.ModRevision, entry.Value.Span), entry.Key);
 
-    /// <summary>Reads a range page by page, ignoring keys added after the first page.</summary>
-    private async IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(
-        byte[] from, byte[] end, long atLeast, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        var (limit, revision) = (FirstPage, 0L);
-        while (true)
-        {
-            var page = await store.ReadAsync(
-                new EventStoreQuery(from, end) { Limit = limit, AtLeast = Math.Max(atLeast, revision) }, cancel).ConfigureAwait(false);
-            revision = revision == 0 ? page.Revision : revision;
-            yield return (page.Entries.Where(entry => entry.ModRevision <= revision || !entry.IsNew), revision);
-            if (!page.HasMore)
-            {
-                yield break;
-            }
-
-            var average = 1 + (page.Entries.Sum(static entry => (long)entry.Key.Length + entry.Value.Length) / page.Entries.Count);
-            (from, limit) = (EventKeys.Next(page.Entries[^1].Key.Span), (int)Math.Clamp(PageBytes / average, 1, LargestPage));
-        }
-    }
+    private IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(byte[] from, byte[] end, long atLeast, CancellationToken cancel) =>
+        store.PagesAsync(new EventStoreQuery(from, end) { AtLeast = atLeast }, cancel);
 
     /// <summary>
     /// Finds the section with the first events after a position: the last section that started before the position's revision if it has any, otherwise the next

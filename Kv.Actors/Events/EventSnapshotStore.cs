@@ -10,14 +10,53 @@ namespace Kv.Actors.Events;
 /// </summary>
 internal abstract class EventSnapshotStore : SnapshotStore
 {
+    /// <summary>The actor whose request is being handled. Akka's base class passes on only the persistence id.</summary>
+    private readonly AsyncLocal<FencedActor?> _asking = new();
+    private readonly EventOwnersExtension _owners = EventOwnersExtension.For(Context.System);
+    private readonly IEventStore _store;
+    private readonly EventKeys _keys;
     private readonly SnapshotRecords _records;
     private readonly PayloadSerializer _payloads;
 
     /// <summary>Creates the snapshot store.</summary>
     /// <param name="config">The plug-in's configuration section.</param>
-    protected EventSnapshotStore(Config config, IEventStore store) =>
-        (_records, _payloads) =
-            (new SnapshotRecords(store, new EventKeys(config.GetString("application", ""))), new PayloadSerializer((ExtendedActorSystem)Context.System));
+    protected EventSnapshotStore(Config config, IEventStore store)
+    {
+        (_store, _keys) = (store, new EventKeys(config.GetString("application", "")));
+        _records = new SnapshotRecords(new PatientEventStore(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), _keys);
+        _payloads = PayloadSerializer.Of((ExtendedActorSystem)Context.System, Self.Path.Name);
+    }
+
+    /// <inheritdoc/>
+    public override async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default)
+    {
+        var own = await base.CheckHealthAsync(cancellationToken).ConfigureAwait(false);
+        return await EventStoreHealth.CheckAsync(_store, _keys, cancellationToken).ConfigureAwait(false) is { } failure
+            ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, failure.Message, failure, own.Data)
+            : own;
+    }
+
+    /// <inheritdoc/>
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        var id = message switch
+        {
+            SaveSnapshot save => save.Metadata.PersistenceId,
+            SaveSnapshotFailure failure => failure.Metadata.PersistenceId,         // the base class then deletes the snapshot with that number
+            DeleteSnapshot delete => delete.Metadata.PersistenceId,
+            DeleteSnapshots delete => delete.PersistenceId,
+            _ => null,
+        };
+        _asking.Value = id is null ? null : _owners.Find(Sender, id);
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _asking.Value = null;
+        }
+    }
 
     /// <inheritdoc/>
     protected override async Task<SelectedSnapshot> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
@@ -29,16 +68,17 @@ internal abstract class EventSnapshotStore : SnapshotStore
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken) =>
         _records.SaveAsync(
-            metadata.PersistenceId, metadata.SequenceNr, _payloads.Write(snapshot, "", "", metadata.Timestamp.Ticks), Guid.NewGuid().ToString("N"));
+            metadata.PersistenceId, metadata.SequenceNr, _payloads.Write(snapshot, "", "", metadata.Timestamp.Ticks), Guid.NewGuid().ToString("N"),
+            _asking.Value);
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) => _records.DeleteAsync(
         metadata.PersistenceId, metadata.SequenceNr, metadata.SequenceNr,
-        record => metadata.Timestamp == DateTime.MinValue || record.Timestamp <= metadata.Timestamp.Ticks, cancellationToken);
+        record => metadata.Timestamp == DateTime.MinValue || record.Timestamp <= metadata.Timestamp.Ticks, _asking.Value, cancellationToken);
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _records.DeleteAsync(persistenceId, criteria.MinSequenceNr, criteria.MaxSequenceNr, Within(criteria), cancellationToken);
+        _records.DeleteAsync(persistenceId, criteria.MinSequenceNr, criteria.MaxSequenceNr, Within(criteria), _asking.Value, cancellationToken);
 
     private static Predicate<EventRecord> Within(SnapshotSelectionCriteria criteria) =>
         record => record.Timestamp <= criteria.MaxTimeStamp.Ticks && (criteria.MinTimestamp is not { } least || record.Timestamp >= least.Ticks);

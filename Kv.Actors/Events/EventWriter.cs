@@ -12,19 +12,12 @@ internal readonly record struct NewEvent(long SequenceNr, EventRecord Record)
 
 /// <summary>Writes and deletes the events of persistent actors. Thread-safe.</summary>
 /// <remarks>
-/// Each recovery updates the writer key of the persistence id. Every later write is conditional on that key being unchanged since the actor's own recovery:
-/// <code>
-///  A recovers          writers/cart = A at revision 10
-///  A writes event 1    if writers/cart is at 10, put events/cart/1                              applied
-///  B recovers          writers/cart = B at revision 12, and reads event 1
-///  A writes event 2    if writers/cart is at 10 …                                               refused, whatever A believes
-/// </code>
+/// <see cref="EventFence"/> supplies the conditions that exclude other writers.
 /// A write whose response was lost is resent with the additional condition that its first event is missing. It is applied once: either its event is found, or
 /// its conditions still hold, or they never will again. If the first attempt arrives after that, it puts the same event a second time. Where that would be
-/// observable, the first attempt already has the additional condition: for tagged events, because tag readers follow revisions, and for an id's very first
-/// event, because it puts the id's key, which a deletion changes.
+/// observable, the first attempt already has the additional condition: for tagged events, because tag readers follow revisions.
 /// </remarks>
-internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan patience, int eventsPerSection = EventWriter.EventsPerSection)
+internal sealed class EventWriter
 {
     /// <summary>Maximum number of events in an atomic write, with at most one tag each. The server rejects transactions with more than 10,000 parts.</summary>
     public const int MaxAtomicEvents = 4000;
@@ -37,99 +30,77 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
 
     private const int DeletedAtOnce = 100;
 
-    private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
-
-    private readonly EventBatcher _batcher = new(store);
+    private readonly PatientEventStore _store;
+    private readonly PatientEventStore _once;                  // for the reads within a write, which has its own retries
+    private readonly EventFence _onceFence;
+    private readonly EventKeys _keys;
+    private readonly EventBatcher _batcher;
+    private readonly TimeSpan _patience;
+    private readonly int _eventsPerSection;
     private long _section;
     private int _inSection;
 
-    /// <summary>Takes over the right to write from the previous owner, and finds the highest sequence number.</summary>
-    /// <param name="owner">The new owner.</param>
-    /// <param name="token">A string that is unique to this owner. It is human-readable, so that an operator can identify the owner.</param>
+    /// <summary>Creates the writer of a process.</summary>
+    /// <param name="store">The store.</param>
+    /// <param name="keys">The application's keys.</param>
+    /// <param name="patience">How long a call is retried while the store does not answer.</param>
+    /// <param name="eventsPerSection">Number of tagged events in a section of the tag index.</param>
+    public EventWriter(IEventStore store, EventKeys keys, TimeSpan patience, int eventsPerSection = EventsPerSection)
+    {
+        (_store, _once, _batcher) = (new PatientEventStore(store, patience), new PatientEventStore(store, TimeSpan.MinValue), new EventBatcher(store));
+        (_keys, _patience, _eventsPerSection) = (keys, patience, eventsPerSection);
+        (Fence, _onceFence) = (new EventFence(_store, keys), new EventFence(_once, keys));
+    }
+
+    /// <summary>Guards the other changes of this writer's actors.</summary>
+    public EventFence Fence { get; }
+
+    /// <summary>Finds the highest sequence number, after the writes of the id that this process has in flight. It changes nothing in the store.</summary>
+    /// <param name="owner">The actor that recovers.</param>
     /// <param name="cancel">Cancels the wait for a store that does not answer.</param>
-    public async Task<long> RecoverAsync(EventOwner owner, string token, CancellationToken cancel)
+    public async Task<long> RecoverAsync(EventOwner owner, CancellationToken cancel)
     {
-        var claim = new EventStoreWrite { Puts = { (owner.Writer, Encoding.UTF8.GetBytes(token)) } };
-        // If this write is applied twice, the next write detects the later revision.
-        var revision = await RepeatAsync(async () => (await _batcher.CommitAsync(claim).ConfigureAwait(false)).Revision, cancel).ConfigureAwait(false);
-        var last = await store.ReadAsync(
-            new EventStoreQuery(owner.Events, EventKeys.After(owner.Events)) { Limit = 1, Descending = true, AtLeast = revision },
-            cancel).ConfigureAwait(false);
-        (owner.Revision, owner.Token) = (revision, token);
-        if (last.Entries is [var newest])
-        {
-            owner.HasEvents = true;
-            return EventKeys.NumberOf(newest.Key.Span);
-        }
-
-        var (found, _) = await store.GetAsync([keys.Id(owner.Id)], cancel).ConfigureAwait(false);
-        owner.HasEvents = found[0] is not null;
-        return found[0] is { } id ? DeletedOf(id) : 0;
+        await Fence.Writes.WaitAsync(owner.Id).ConfigureAwait(false);
+        var (history, _) = await Fence.ReadAsync(owner, cancel).ConfigureAwait(false);
+        owner.Known = history;
+        return history.Highest;
     }
 
-    /// <summary>Writes events of an actor, all of them or none.</summary>
+    /// <summary>Writes events of an actor, all of them or none. An actor that has not recovered may append to any history.</summary>
+    /// <param name="owner">The actor.</param>
+    /// <param name="events">The events, in order.</param>
+    /// <param name="note">Another key to put in the same transaction.</param>
     /// <exception cref="EventStoreException">The events were not stored, or the outcome is unknown; the message says which and why.</exception>
-    public async Task WriteAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
-    {
-        var (began, hasTags) = (store.Clock.GetTimestamp(), events.Any(static one => one.Record.Tags.Count > 0));
-        var mayExist = hasTags || owner is not { Revision: > 0, HasEvents: true };
-        for (var pause = _firstPause; ; pause = pause < _longestPause ? 2 * pause : pause)
-        {
-            try
-            {
-                var (revision, isMade) = await SendAsync(owner, events, mayExist).ConfigureAwait(false);
-                mayExist = true;
-                if (isMade || await IsStoredAsync(owner, events).ConfigureAwait(false))
-                {
-                    owner.HasEvents = true;
-                    if (isMade && hasTags)
-                    {
-                        BeginSection(revision, events.Count);
-                    }
-
-                    return;
-                }
-            }
-            catch (EventStoreException failure) when (failure.IsTemporary)
-            {
-                if (store.Clock.GetElapsedTime(began) > patience)
-                {
-                    throw new EventStoreException(
-                        failure.Failure,
-                        string.Create(
-                            CultureInfo.InvariantCulture,
-                            $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {patience.TotalSeconds} s, "
-                                + $"but may still appear at the next recovery: {failure.Message}"), failure);
-                }
-
-                mayExist = true;
-                await store.PauseAsync(pause, CancellationToken.None).ConfigureAwait(false);
-            }
-        }
-    }
+    public Task WriteAsync(EventOwner owner, IReadOnlyList<NewEvent> events, (byte[] Key, ReadOnlyMemory<byte> Value)? note = null) =>
+        Fence.Writes.RunAsync(owner.Id, () => WriteInOrderAsync(owner, events, note));
 
     /// <summary>Deletes the events of a persistence id up to a sequence number. The highest number is remembered.</summary>
-    public async Task DeleteAsync(string id, long toSequenceNr, CancellationToken cancel)
+    /// <param name="id">The persistence id.</param>
+    /// <param name="toSequenceNr">The last event to delete.</param>
+    /// <param name="owner">The actor that asks, if it has recovered; null for a tool, which may always delete.</param>
+    /// <param name="cancel">Cancels the wait for a store that does not answer.</param>
+    /// <exception cref="EventStoreException">The actor does not know the last event, or the store did not answer.</exception>
+    public async Task DeleteAsync(string id, long toSequenceNr, EventOwner? owner, CancellationToken cancel)
     {
-        var events = keys.EventsOf(id);
-        var last = await store.ReadAsync(new EventStoreQuery(events, EventKeys.After(events)) { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
-        if (last.Entries is not [var newest])
+        var events = _keys.EventsOf(id);
+        var last = await _store.ReadAsync(
+            new EventStoreQuery(events, EventKeys.After(events)) { Limit = 1, Descending = true, KeysOnly = true }, cancel).ConfigureAwait(false);
+        if (last.Entries is not [var newest] || toSequenceNr <= 0)
         {
             return;
         }
 
         var highest = EventKeys.NumberOf(newest.Key.Span);
         var to = Math.Min(toSequenceNr, highest);
-        if (to == highest)
+        while (to == highest && !await RememberAsync(id, to, CommitAsync, cancel).ConfigureAwait(false))
         {
-            await RepeatAsync(() => RememberAsync(id, to, cancel), cancel).ConfigureAwait(false);
+            cancel.ThrowIfCancellationRequested();             // another process has deleted events at the same time
         }
 
         var end = EventKeys.Next(EventKeys.Numbered(events, to));
         while (true)
         {
-            var page = await store.ReadAsync(new EventStoreQuery(events, end) { Limit = DeletedAtOnce }, cancel).ConfigureAwait(false);
+            var page = await _store.ReadAsync(new EventStoreQuery(events, end) { Limit = DeletedAtOnce }, cancel).ConfigureAwait(false);
             if (page.Entries.Count == 0)
             {
                 return;
@@ -139,19 +110,77 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             foreach (var entry in page.Entries)
             {
                 var (key, record) = (entry.Key.ToArray(), EventRecord.Decode(entry.Value, entry.Key.Span));
-                delete.Deletes.AddRange(record.Tags.Select(tag => (keys.Tagged(keys.TagOf(tag), record.Section, key), (byte[]?)null)));
+                delete.Deletes.AddRange(record.Tags.Select(tag => (_keys.Tagged(_keys.TagOf(tag), record.Section, key), (byte[]?)null)));
             }
 
-            await RepeatAsync(() => _batcher.CommitAsync(delete), cancel).ConfigureAwait(false);
+            _ = await CommitAsync(delete).ConfigureAwait(false);
+        }
+
+        Task<(long, bool)> CommitAsync(EventStoreWrite change) => owner is null
+            ? _store.CommitPatientlyAsync(change, cancel)
+            : Fence.CommitAsync(owner, change, _store, $"The events of {id} were not deleted", cancel);
+    }
+
+    private async Task WriteInOrderAsync(EventOwner owner, IReadOnlyList<NewEvent> events, (byte[] Key, ReadOnlyMemory<byte> Value)? note)
+    {
+        var (began, hasTags) = (_store.Clock.GetTimestamp(), events.Any(static one => one.Record.Tags.Count > 0));
+        var mayExist = hasTags;
+        for (var pause = PatientEventStore.FirstPause; ; pause = PatientEventStore.PauseAfter(pause))
+        {
+            try
+            {
+                var known = owner.Known ??= (await _onceFence.ReadAsync(owner, CancellationToken.None).ConfigureAwait(false)).History;
+                if (events[0].SequenceNr <= known.Highest)
+                {
+                    throw new EventStoreException(
+                        EventStoreFailure.Displaced,
+                        $"Event {events[0].SequenceNr} of {owner.Id} was not stored: the stored history already ends at {known.Highest}.");
+                }
+
+                var (revision, isMade) = await SendAsync(owner, known, events, note, mayExist).ConfigureAwait(false);
+                mayExist = true;
+                if (isMade)
+                {
+                    owner.Known = new KnownHistory(
+                        events[^1].SequenceNr, known.IdRevision > 0 ? known.IdRevision : revision, known.WriterRevision > 0 ? known.WriterRevision : revision);
+                    if (hasTags)
+                    {
+                        BeginSection(revision, events.Count);
+                    }
+
+                    return;
+                }
+
+                if (await IsStoredAsync(owner, known, events).ConfigureAwait(false))
+                {
+                    return;
+                }
+            }
+            catch (EventStoreException failure) when (failure.IsTemporary)
+            {
+                if (_store.Clock.GetElapsedTime(began) > _patience)
+                {
+                    throw new EventStoreException(
+                        failure.Failure,
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"Event {events[0].SequenceNr} of {owner.Id} could not be stored within {_patience.TotalSeconds} s, "
+                                + $"but may still appear at the next recovery: {failure.Message}"), failure);
+                }
+
+                mayExist = true;
+                await _store.PauseAsync(pause, CancellationToken.None).ConfigureAwait(false);
+            }
         }
     }
 
     /// <summary>Records the highest sequence number before the last event is deleted. A higher number from another deletion is kept.</summary>
-    private async Task<bool> RememberAsync(string id, long highest, CancellationToken cancel)
+    /// <returns>False if the key has changed in the meantime.</returns>
+    private async Task<bool> RememberAsync(string id, long highest, Func<EventStoreWrite, Task<(long, bool IsApplied)>> commit, CancellationToken cancel)
     {
-        var key = keys.Id(id);
-        var (found, _) = await store.GetAsync([key], cancel).ConfigureAwait(false);
-        if (found[0] is { } known && DeletedOf(known) >= highest)
+        var key = _keys.Id(id);
+        var (found, _) = await _store.GetAsync([key], cancel).ConfigureAwait(false);
+        if (found[0] is { } known && EventFence.DeletedOf(known) >= highest)
         {
             return true;
         }
@@ -161,23 +190,19 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             Conditions = { (key, found[0]?.ModRevision ?? 0) },
             Puts = { (key, Encoding.UTF8.GetBytes(highest.ToString(CultureInfo.InvariantCulture))) },
         };
-        return (await _batcher.CommitAsync(note).ConfigureAwait(false)).IsApplied
-            ? true
-            : throw new EventStoreException(EventStoreFailure.NotDone, $"Another process is deleting the events of {id} at the same time.");
+        return (await commit(note).ConfigureAwait(false)).IsApplied;
     }
 
-    private static long DeletedOf(EventStoreEntry id) => long.TryParse(id.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-        ? number
-        : throw new InvalidDataException(
-            $"The key {Encoding.UTF8.GetString(id.Key.Span)} must hold the highest deleted sequence number, "
-                + $"but holds {Encoding.UTF8.GetString(id.Value.Span)}.");
-
-    /// <param name="owner">The actor.</param>
-    /// <param name="mayExist">Whether the events may already exist, from an earlier attempt or from a writer without the right to write.</param>
-    private async Task<(long Revision, bool IsApplied)> SendAsync(EventOwner owner, IReadOnlyList<NewEvent> events, bool mayExist)
+    /// <summary>Sends one attempt. <paramref name="mayExist"/> adds the condition that the first event is missing.</summary>
+    private async Task<(long Revision, bool IsApplied)> SendAsync(
+        EventOwner owner, KnownHistory known, IReadOnlyList<NewEvent> events, (byte[] Key, ReadOnlyMemory<byte> Value)? note, bool mayExist)
     {
-        var write = new EventStoreWrite { Conditions = { (owner.Writer, owner.Revision) } };
-        if (mayExist)
+        var write = Fence.Guard(owner, known);
+        if (known.WriterRevision == 0)
+        {
+            write.Puts.Add((owner.Writer, Encoding.UTF8.GetBytes(owner.Name)));
+        }
+        else if (mayExist)
         {
             write.Conditions.Add((EventKeys.Numbered(owner.Events, events[0].SequenceNr), 0));
         }
@@ -196,18 +221,23 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             {
                 places = [];
                 section = await SectionAsync().ConfigureAwait(false);
-                write.Conditions.Add((keys.Section, section));
+                write.Conditions.Add((_keys.Section, section));
             }
 
             var place = new byte[sizeof(int)];
             places.Add(place);
             write.Puts.Add((key, (record with { Section = section }).Encode()));
-            write.Puts.AddRange(record.Tags.Select(tag => (keys.Tagged(keys.TagOf(tag), section, key), (ReadOnlyMemory<byte>)place)));
+            write.Puts.AddRange(record.Tags.Select(tag => (_keys.Tagged(_keys.TagOf(tag), section, key), (ReadOnlyMemory<byte>)place)));
         }
 
-        if (!owner.HasEvents)
+        if (known.IdRevision == 0)
         {
-            write.Puts.Add((keys.Id(owner.Id), "0"u8.ToArray()));
+            write.Puts.Add((_keys.Id(owner.Id), "0"u8.ToArray()));
+        }
+
+        if (note is { } other)
+        {
+            write.Puts.Add(other);
         }
 
         return await _batcher.CommitAsync(write, places).ConfigureAwait(false);
@@ -215,38 +245,25 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
 
     /// <summary>Finds out why the conditions of a write were not true.</summary>
     /// <returns>True if its events exist, from an attempt whose response was lost; false if it must be resent.</returns>
-    /// <exception cref="EventStoreException">Another actor has the right to write, so these events will never be stored.</exception>
-    private async Task<bool> IsStoredAsync(EventOwner owner, IReadOnlyList<NewEvent> events)
+    /// <exception cref="EventStoreException">Another actor has stored events, so these will never be stored.</exception>
+    private async Task<bool> IsStoredAsync(EventOwner owner, KnownHistory known, IReadOnlyList<NewEvent> events)
     {
-        var (number, record) = events[0];
+        var (number, record) = events[^1];
         var key = EventKeys.Numbered(owner.Events, number);
-        var (found, _) = await store.GetAsync([key, owner.Writer, keys.Section], CancellationToken.None).ConfigureAwait(false);
-        if (found[0] is { } there)
+
+        // The history is read first: an earlier attempt that arrives between the two reads must not look like another writer's.
+        var history = await _onceFence.ReadAsync(owner, CancellationToken.None).ConfigureAwait(false);
+        var (found, _) = await _once.GetAsync([key, _keys.Section], CancellationToken.None).ConfigureAwait(false);
+        if (found[0] is { } there && EventRecord.Decode(there.Value, key) is var other
+            && (other.WriterGuid, other.Timestamp) == (record.WriterGuid, record.Timestamp) && other.Payload.Span.SequenceEqual(record.Payload.Span))
         {
-            var other = EventRecord.Decode(there.Value, key);
-            return (other.WriterGuid, other.Timestamp) == (record.WriterGuid, record.Timestamp) ? true : throw new EventStoreException(
-                EventStoreFailure.Refused,
-                $"Event {number} of {owner.Id} was already stored by another actor with the same persistence id. This actor must stop, "
-                    + "because its state lacks that event.");
+            owner.Known = known with { Highest = number };     // if its revisions are outdated, the next write reads them
+            return true;
         }
 
-        Volatile.Write(ref _section, found[2]?.ModRevision ?? 0);
-        if ((found[1]?.ModRevision ?? 0) == owner.Revision)
-        {
-            return false;
-        }
-
-        var writer = found[1] is { } claimed ? Encoding.UTF8.GetString(claimed.Value.Span) : "unknown, because the writer's key was deleted";
-        if (writer == owner.Token && found[1] is { } own)
-        {
-            owner.Revision = own.ModRevision;                  // the recovery was applied twice because its first response was lost
-            return false;
-        }
-
-        throw new EventStoreException(
-            EventStoreFailure.Refused,
-            $"Event {number} of {owner.Id} was not stored: another actor with the same persistence id has recovered in the meantime. "
-                + $"The current writer is {writer}.");
+        Volatile.Write(ref _section, found[1]?.ModRevision ?? 0);
+        _ = EventFence.Check(owner, known, history, $"Event {events[0].SequenceNr} of {owner.Id} was not stored");
+        return false;
     }
 
     /// <summary>Returns the current section of the tag index, and starts the first section if there is none.</summary>
@@ -257,7 +274,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
             return known;
         }
 
-        var (found, _) = await store.GetAsync([keys.Section], CancellationToken.None).ConfigureAwait(false);
+        var (found, _) = await _once.GetAsync([_keys.Section], CancellationToken.None).ConfigureAwait(false);
         if (found[0] is not { } section)
         {
             _ = await _batcher.CommitAsync(SectionAfter(0)).ConfigureAwait(false);
@@ -271,7 +288,7 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     /// <summary>Starts a new section in the background after enough events. If that fails, the next write tries again.</summary>
     private void BeginSection(long revision, int events)
     {
-        if (Interlocked.Add(ref _inSection, events) >= eventsPerSection && Volatile.Read(ref _section) is > 0 and var section && section < revision)
+        if (Interlocked.Add(ref _inSection, events) >= _eventsPerSection && Volatile.Read(ref _section) is > 0 and var section && section < revision)
         {
             Interlocked.Exchange(ref _inSection, 0);
             _ = _batcher.CommitAsync(SectionAfter(section)).ContinueWith(
@@ -287,22 +304,5 @@ internal sealed class EventWriter(IEventStore store, EventKeys keys, TimeSpan pa
     }
 
     private EventStoreWrite SectionAfter(long section) =>
-        new() { Conditions = { (keys.Section, section) }, Puts = { (keys.Section, ReadOnlyMemory<byte>.Empty) } };
-
-    /// <summary>Retries an idempotent operation until it gets a response.</summary>
-    private async Task<T> RepeatAsync<T>(Func<Task<T>> call, CancellationToken cancel)
-    {
-        var began = store.Clock.GetTimestamp();
-        for (var pause = _firstPause; ; pause = pause < _longestPause ? 2 * pause : pause)
-        {
-            try
-            {
-                return await call().ConfigureAwait(false);
-            }
-            catch (EventStoreException failure) when (failure.IsTemporary && store.Clock.GetElapsedTime(began) <= patience)
-            {
-                await store.PauseAsync(pause, cancel).ConfigureAwait(false);
-            }
-        }
-    }
+        new() { Conditions = { (_keys.Section, section) }, Puts = { (_keys.Section, ReadOnlyMemory<byte>.Empty) } };
 }

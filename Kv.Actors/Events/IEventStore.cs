@@ -3,6 +3,9 @@ namespace Kv.Actors.Events;
 /// <summary>The replicated store as Akka.Persistence's plug-ins use it: from inside a member, or through a client.</summary>
 internal interface IEventStore
 {
+    /// <summary>The same object for all plug-ins that reach a cluster in the same way.</summary>
+    object Connection { get; }
+
     /// <summary>Measures time; virtual in a simulation.</summary>
     TimeProvider Clock { get; }
 
@@ -20,9 +23,9 @@ internal interface IEventStore
     /// <summary>Reads single keys, all at one revision, which includes every write acknowledged before the call.</summary>
     /// <returns>An entry or null for each of the keys, in their order.</returns>
     /// <exception cref="EventStoreException">There was no answer.</exception>
-    Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel);
+    Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false);
 
-    /// <summary>Streams the puts under a prefix, starting at a revision, until it is cancelled.</summary>
+    /// <summary>Streams the puts under a prefix, starting at a revision, until it is cancelled. A reader stops at the first reset.</summary>
     IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel);
 
     /// <summary>Creates a completion source whose continuations run asynchronously.</summary>
@@ -42,6 +45,9 @@ internal sealed class EventStoreWrite
 {
     /// <summary>Keys with the revision of their last change, 0 for a key that must not exist. All must be as stated.</summary>
     public List<(byte[] Key, long ModRevision)> Conditions { get; } = [];
+
+    /// <summary>A further condition: a range, with an exclusive end, that must have no keys.</summary>
+    public (byte[] From, byte[] End)? MustBeEmpty { get; init; }
 
     /// <summary>Keys to set.</summary>
     public List<(byte[] Key, ReadOnlyMemory<byte> Value)> Puts { get; } = [];
@@ -64,6 +70,9 @@ internal readonly record struct EventStoreQuery(byte[] From, byte[] End)
     /// <summary>Whether the last keys come first.</summary>
     public bool Descending { get; init; }
 
+    /// <summary>Whether values are left out.</summary>
+    public bool KeysOnly { get; init; }
+
     /// <summary>A revision that the state must include; 0 for every write acknowledged before the call.</summary>
     public long AtLeast { get; init; }
 }
@@ -72,7 +81,11 @@ internal readonly record struct EventStoreQuery(byte[] From, byte[] End)
 internal readonly record struct EventStorePage(IReadOnlyList<EventStoreEntry> Entries, bool HasMore, long Revision);
 
 /// <summary>A key with its value and revisions.</summary>
-internal readonly record struct EventStoreEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ModRevision, bool IsNew);
+internal readonly record struct EventStoreEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long ModRevision, long CreateRevision)
+{
+    /// <summary>Whether the last change created the key.</summary>
+    public bool IsNew => ModRevision == CreateRevision;
+}
 
 /// <summary>The puts of one or more transactions.</summary>
 /// <param name="Revision">The last revision that it covers.</param>
@@ -85,6 +98,9 @@ internal enum EventStoreFailure
 {
     /// <summary>Nothing was written, and a retry would fail in the same way.</summary>
     Refused,
+
+    /// <summary>Nothing was written: the actor does not know the last event of its persistence id.</summary>
+    Displaced,
 
     /// <summary>Nothing was written: the request is too large.</summary>
     TooLarge,

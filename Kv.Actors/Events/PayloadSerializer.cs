@@ -7,12 +7,19 @@ using AkkaSerialization = Akka.Serialization.Serialization;
 namespace Kv.Actors.Events;
 
 /// <summary>Turns events and snapshots into records and back, with the serializers that the actor system has for their types.</summary>
-internal sealed class PayloadSerializer(ExtendedActorSystem system)
+/// <param name="system">Provides the serializers.</param>
+/// <param name="defaultSerializer">The name of the serializer for types without a binding; null for the serializer of <see cref="object"/>.</param>
+internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defaultSerializer = null)
 {
     private readonly ConcurrentDictionary<Type, bool> _readable = new();
 
     /// <summary>Identifies, in JSON, the types that the C# compiler generates for <c>[…]</c>. Some of them cannot be deserialized.</summary>
     private static ReadOnlySpan<byte> CompilersList => "<>z__"u8;
+
+    /// <summary>Creates the serializer of a plug-in.</summary>
+    /// <remarks>Akka's fallback section is not consulted: its <c>serializer = json</c> would override a binding of <see cref="object"/>.</remarks>
+    public static PayloadSerializer Of(ExtendedActorSystem system, string plugin) =>
+        new(system, system.Settings.Config.GetString($"{plugin}.serializer", null) is { Length: > 0 } name ? name : null);
 
     /// <summary>Serializes an event, which may be <see cref="Tagged"/>, or a snapshot.</summary>
     /// <remarks>
@@ -24,7 +31,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system)
     {
         var tags = payload is Tagged tagged ? tagged.Tags : null;
         payload = payload is Tagged { Payload: var inner } ? inner : payload;
-        var serializer = system.Serialization.FindSerializerFor(payload);
+        var serializer = system.Serialization.FindSerializerFor(payload, defaultSerializer);
         var bytes = AkkaSerialization.WithTransport(system, (serializer, payload), static one => one.serializer.ToBinary(one.payload));
         var record = new EventRecord(
             writerGuid, timestamp, serializer.Identifier, AkkaSerialization.ManifestFor(serializer, payload) ?? "",

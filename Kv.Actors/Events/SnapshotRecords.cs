@@ -8,7 +8,7 @@ namespace Kv.Actors.Events;
 /// them. Thread-safe.
 /// </summary>
 /// <remarks>The saves and deletions of one persistence id are applied in the order of the calls.</remarks>
-internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
+internal sealed class SnapshotRecords(PatientEventStore store, EventKeys keys)
 {
     private const int PartBytes = 512 * 1024;
     private const int Page = 10;
@@ -16,14 +16,17 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     /// <summary>Separates the name of the parts in the manifest. The name is empty if the snapshot is not split.</summary>
     private const char PartsMark = ':';
 
-    private readonly Dictionary<string, Task> _lastChanges = new(StringComparer.Ordinal);       // by persistence id, while one is in flight
+    private readonly OrderedCalls _changes = new(store);
 
     /// <summary>Saves a snapshot, replacing any snapshot with the same sequence number.</summary>
     /// <param name="id">The persistence id.</param>
     /// <param name="sequenceNr">The last event that the snapshot includes.</param>
     /// <param name="name">A name for the parts that is unique to this save.</param>
+    /// <param name="actor">The actor that asks, which must know the last event; null if its journal is of another kind.</param>
     /// <exception cref="EventStoreException">The snapshot was not saved, or the outcome is unknown.</exception>
-    public Task SaveAsync(string id, long sequenceNr, EventRecord snapshot, string name) => InOrderAsync(id, () => WriteAsync(id, sequenceNr, snapshot, name));
+    public Task SaveAsync(string id, long sequenceNr, EventRecord snapshot, string name, FencedActor? actor = null) => _changes.RunAsync(
+        id, () => WriteAsync(
+            id, sequenceNr, snapshot, name, write => CommitAsync(write, actor, $"Snapshot {sequenceNr} of {id} was not saved", CancellationToken.None)));
 
     /// <summary>Loads the newest snapshot within bounds; null if there is none.</summary>
     /// <param name="id">The persistence id.</param>
@@ -54,58 +57,25 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
     }
 
     /// <summary>Deletes the snapshots within bounds.</summary>
-    /// <inheritdoc cref="LoadAsync" path="/param"/>
-    public Task DeleteAsync(string id, long from, long to, Predicate<EventRecord> isWanted, CancellationToken cancel) => InOrderAsync(id, async () =>
-    {
-        await foreach (var (number, record) in FindAsync(id, from, to, cancel).ConfigureAwait(false))
+    /// <exception cref="EventStoreException">The actor does not know the last event, or the store did not answer.</exception>
+    public Task DeleteAsync(string id, long from, long to, Predicate<EventRecord> isWanted, FencedActor? actor, CancellationToken cancel) =>
+        _changes.RunAsync(id, async () =>
         {
-            if (isWanted(record))
+            await foreach (var (number, _) in FindAsync(id, from, to, cancel).Where(found => isWanted(found.Record)).ConfigureAwait(false))
             {
                 var parts = keys.PartsOf(id, number);
-                await PutAsync(
-                    new EventStoreWrite
-                    {
-                        Deletes = { (EventKeys.Numbered(keys.SnapshotsOf(id), number), null), (parts, EventKeys.After(parts)) },
-                    }).ConfigureAwait(false);
+                var delete = new EventStoreWrite { Deletes = { (EventKeys.Numbered(keys.SnapshotsOf(id), number), null), (parts, EventKeys.After(parts)) } };
+                _ = await CommitAsync(delete, actor, $"The snapshots of {id} were not deleted", cancel).ConfigureAwait(false);
             }
-        }
-    });
+        });
 
-    private async Task InOrderAsync(string id, Func<Task> change)
-    {
-        var done = store.Promise<bool>();
-        Task? before;
-        lock (_lastChanges)
-        {
-            before = _lastChanges.GetValueOrDefault(id);
-            _lastChanges[id] = done.Task;
-        }
-
-        try
-        {
-            await (before ?? Task.CompletedTask).ConfigureAwait(false);
-            await change().ConfigureAwait(false);
-        }
-        finally
-        {
-            lock (_lastChanges)
-            {
-                if (_lastChanges[id] == done.Task)
-                {
-                    _lastChanges.Remove(id);
-                }
-            }
-
-            done.SetResult(true);
-        }
-    }
-
-    private async Task WriteAsync(string id, long sequenceNr, EventRecord snapshot, string name)
+    private async Task WriteAsync(
+        string id, long sequenceNr, EventRecord snapshot, string name, Func<EventStoreWrite, Task<(long Revision, bool IsApplied)>> put)
     {
         var (key, parts) = (EventKeys.Numbered(keys.SnapshotsOf(id), sequenceNr), keys.PartsOf(id, sequenceNr));
         if (snapshot.Payload.Length <= PartBytes)
         {
-            await PutAsync(new EventStoreWrite { Puts = { (key, snapshot.Encode()) }, Deletes = { (parts, EventKeys.After(parts)) } }).ConfigureAwait(false);
+            await put(new EventStoreWrite { Puts = { (key, snapshot.Encode()) }, Deletes = { (parts, EventKeys.After(parts)) } }).ConfigureAwait(false);
             return;
         }
 
@@ -113,7 +83,7 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
         byte[] own = [.. parts, .. Encoding.UTF8.GetBytes(name), (byte)'/'];
         for (var at = 0; at < snapshot.Payload.Length; at += PartBytes)
         {
-            var part = await PutAsync(
+            var part = await put(
                 new EventStoreWrite
                 {
                     Puts = { (EventKeys.Numbered(own, count++), snapshot.Payload.Slice(at, Math.Min(PartBytes, snapshot.Payload.Length - at))) },
@@ -128,17 +98,18 @@ internal sealed class SnapshotRecords(IEventStore store, EventKeys keys)
             Puts = { (key, head.Encode()) },
             Deletes = { (parts, own), (EventKeys.After(own), EventKeys.After(parts)) },
         };
-        if (!(await PutAsync(last).ConfigureAwait(false)).Made[0])
+        if (!(await put(last).ConfigureAwait(false)).IsApplied)
         {
             throw new EventStoreException(
                 EventStoreFailure.NotDone, $"snapshot {sequenceNr} of {id} was not saved: another process saved or deleted one with that number meanwhile");
         }
     }
 
-    private Task<EventStoreCommit> PutAsync(EventStoreWrite write) => store.CommitAsync([write]);
+    private Task<(long Revision, bool IsApplied)> CommitAsync(EventStoreWrite write, FencedActor? actor, string refusal, CancellationToken cancel) =>
+        actor is null ? store.CommitPatientlyAsync(write, cancel) : actor.Fence.CommitAsync(actor.Owner, write, store, refusal, cancel);
 
     /// <summary>Reads the snapshots within bounds, the newest first, without their parts.</summary>
-    private async IAsyncEnumerable<(long SequenceNr, EventRecord Record)> FindAsync(
+    public async IAsyncEnumerable<(long SequenceNr, EventRecord Record)> FindAsync(
         string id, long from, long to, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
         var snapshots = keys.SnapshotsOf(id);

@@ -5,9 +5,11 @@ namespace Kv.Actors.Model;
 /// <code>
 ///  akka/events/PID/0000000000000017                   an event                   event quota
 ///  akka/event-tags/TAG/SECTION/PID/0000000000000017   its entry in a tag index   event quota
+///  akka/event-order/REVISION, akka/events/%order      the index of all events    event quota
 ///  akka/snapshots/PID/0000000000000017                a snapshot                 event quota plus an eighth
 ///  akka/snapshot-parts/PID/0000000000000017/ID/N      part of a large snapshot   event quota plus an eighth
 ///  akka/persistence-ids/PID, akka/writers/PID         one per persistent actor   store quota
+///  akka/imports/PID                                   one per imported actor     store quota
 /// </code>
 /// This file is also compiled into the client's assembly.
 /// </remarks>
@@ -19,6 +21,12 @@ internal static class PersistenceKeys
     /// <summary>The tag index.</summary>
     public const string Tags = "akka/event-tags/";
 
+    /// <summary>The index of all events.</summary>
+    public const string Order = "akka/event-order/";
+
+    /// <summary>A key for each persistence id that was imported from another journal.</summary>
+    public const string Imports = "akka/imports/";
+
     /// <summary>Snapshots, or their descriptions.</summary>
     public const string Snapshots = "akka/snapshots/";
 
@@ -28,7 +36,7 @@ internal static class PersistenceKeys
     /// <summary>A key for each persistence id that has ever had an event.</summary>
     public const string Ids = "akka/persistence-ids/";
 
-    /// <summary>A key for each persistence id, which every recovery changes.</summary>
+    /// <summary>A key for each persistence id, which every new writer changes.</summary>
     public const string Writers = "akka/writers/";
 
     /// <summary>The key whose revision numbers the sections of the tag index.</summary>

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
 using Kv.Actors.Events;
+using Kv.Client.Watching;
 
 namespace Kv.Client.Akka;
 
@@ -26,6 +27,9 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
             KvClients.Get(system, config),
             new EventStoreLimits((int)(config.GetByteSize("max-batch-bytes", 512 * 1024) ?? 512 * 1024), config.GetInt("max-txn-ops", 128)));
     }
+
+    /// <inheritdoc/>
+    public object Connection => client;
 
     /// <inheritdoc/>
     public TimeProvider Clock => TimeProvider.System;
@@ -52,18 +56,19 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     {
         var found = await client.ListAsync(
             KvRange.Between(query.From.AsMemory(), query.End.AsMemory()),
-            new KvReadOptions { Limit = query.Limit, Descending = query.Descending }, cancel).ConfigureAwait(false);
+            new KvReadOptions { Limit = query.Limit, Descending = query.Descending, KeysOnly = query.KeysOnly }, cancel).ConfigureAwait(false);
         return new EventStorePage([.. found.Select(EntryOf)], found.HasMore, found.Revision);
     });
 
     /// <inheritdoc/>
-    public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel) => CallAsync(async () =>
+    public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(
+        IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) => CallAsync(async () =>
     {
-        var (entries, revision) = (new EventStoreEntry?[keys.Count], 0L);
+        var (entries, revision, options) = (new EventStoreEntry?[keys.Count], 0L, new KvReadOptions { KeysOnly = keysOnly });
         for (var (at, some) = (0, Math.Min(KeysAtOnce, limits.Operations)); at < keys.Count;)
         {
             var part = keys.Skip(at).Take(some).ToList();
-            var found = await client.Transaction().Then([.. part.Select(static key => KvOperation.Get(key.AsMemory()))])
+            var found = await client.Transaction().Then([.. part.Select(key => KvOperation.Get(key.AsMemory(), options))])
                 .CommitAsync(cancel).ConfigureAwait(false);
             var bytes = 0L;
             for (var i = 0; i < part.Count; i++)
@@ -82,14 +87,16 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     /// <inheritdoc/>
     public async IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await foreach (var batch in client.WatchBatchesAsync(
-            KvRange.Prefix(prefix.AsMemory()), new KvWatchOptions { FromRevision = from }, cancel).ConfigureAwait(false))
+        // WatchBatchesAsync would read the whole range into memory after a compaction.
+        var watcher = new Watcher(client.Connection, KvRange.Prefix(prefix.AsMemory()), new KvWatchOptions { FromRevision = from });
+        await foreach (var batch in watcher.FollowAsync(cancel).ConfigureAwait(false))
         {
             yield return new EventStoreChanges(
-                batch.Revision,
-                batch.IsReset ? [] : [.. batch.Where(static change => change.Kind == KvEventKind.Put).Select(static change => EntryOf(change.Entry))],
-                batch.IsReset);
+                batch.Revision, [.. batch.Where(static change => change.Kind == KvEventKind.Put).Select(static change => EntryOf(change.Entry))],
+                    IsReset: false);
         }
+
+        yield return new EventStoreChanges(0, [], IsReset: true);
     }
 
     /// <inheritdoc/>
@@ -99,7 +106,7 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, cancel);
 
     private static EventStoreEntry EntryOf(KvEntry entry) =>
-        new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.CreateRevision == entry.ModRevision);
+        new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.CreateRevision);
 
     /// <summary>
     /// Creates the transaction of one write. The server's limit applies to the sum of the operations on the path to the innermost transaction.
@@ -110,6 +117,11 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         foreach (var (key, revision) in write.Conditions)
         {
             transaction.If(KvCondition.ModRevision(key.AsMemory()).EqualTo(revision));
+        }
+
+        if (write.MustBeEmpty is var (first, after))
+        {
+            transaction.If(KvCondition.Missing(KvRange.Between(first.AsMemory(), after.AsMemory())));
         }
 
         var (all, at) = (new KvOperation[write.Deletes.Count + write.Puts.Count], 0);

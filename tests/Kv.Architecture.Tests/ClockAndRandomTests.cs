@@ -13,6 +13,7 @@ public partial class ClockAndRandomTests
     private static readonly Dictionary<string, (string[] Allowed, string Why)> _edges = new()
     {
         ["Kv.Persistence/Io/PhysicalDisk.cs"] = (["File", "FileStream"], "the one place where files are opened"),
+        ["Kv.Actors/Events/OrderSorter.cs"] = (["FileStream"], "a temporary file for a large sort; clients compile it too, and have no IDisk"),
         ["Kv.Actors/Backups/BackupPace.cs"] = (["Task.Delay"], "lets the backup's own thread rest, by the clock that it is given"),
         ["Kv.Persistence/Io/LockHolder.cs"] = (["File"], "reads the system's list of locks"),
         ["Kv.Persistence/Io/RemovedFiles.cs"] = (["File", "Thread"], "a part of the file system above: the blocks of removed files, freed at a disk's pace"),

@@ -21,6 +21,9 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     private readonly EventStoreExtension _extension = EventStoreExtension.For(system);
 
     /// <inheritdoc/>
+    public object Connection => _extension;
+
+    /// <inheritdoc/>
     public TimeProvider Clock => _extension.Member?.Services.Clock ?? TimeProvider.System;
 
     /// <inheritdoc/>
@@ -60,17 +63,17 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
         var entries = new EventStoreEntry[found.Value.Kvs.Length];
         for (var i = 0; i < entries.Length; i++)
         {
-            entries[i] = EntryOf(found.Value.Kvs[i]);
+            entries[i] = EntryOf(found.Value.Kvs[i], query.KeysOnly);
         }
 
         return new EventStorePage(entries, found.Value.More, root.CurrentRevision);
     }
 
     /// <inheritdoc/>
-    public async Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel)
+    public async Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false)
     {
         var root = await RootAsync(0, cancel).ConfigureAwait(false);
-        return ([.. keys.Select(key => root.Get(key) is { } found ? EntryOf(found) : (EventStoreEntry?)null)], root.CurrentRevision);
+        return ([.. keys.Select(key => root.Get(key) is { } found ? EntryOf(found, keysOnly) : (EventStoreEntry?)null)], root.CurrentRevision);
     }
 
     /// <inheritdoc/>
@@ -121,6 +124,12 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
             request.Compare.Add(new Compare { Key = Wrap(key), Target = CompareTarget.Mod, Result = CompareResult.Equal, ModRevision = revision });
         }
 
+        if (write.MustBeEmpty is var (first, after))
+        {
+            request.Compare.Add(
+                new Compare { Key = Wrap(first), RangeEnd = Wrap(after), Target = CompareTarget.Mod, Result = CompareResult.Equal, ModRevision = 0 });
+        }
+
         foreach (var (from, end) in write.Deletes)
         {
             request.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Wrap(from), RangeEnd = Wrap(end ?? []) } });
@@ -136,7 +145,8 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
 
     private static ByteString Wrap(byte[] bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
-    private static EventStoreEntry EntryOf(KeyVersion found) => new(found.Key, found.ReadValue(), found.ModRevision, found.IsCreate);
+    private static EventStoreEntry EntryOf(KeyVersion found, bool keysOnly = false) =>
+        new(found.Key, keysOnly ? default : found.ReadValue(), found.ModRevision, found.CreateRevision);
 
     private EventStoreException TooLarge(TxnRequest request) => new(EventStoreFailure.TooLarge, string.Create(
         CultureInfo.InvariantCulture,

@@ -6,6 +6,7 @@ using Xunit;
 namespace Kv.Actors.Tests.Events;
 
 /// <summary>Tests persistent actors in several processes that die, are cut off or are presumed dead, on a store that loses responses.</summary>
+/// <remarks>Some actors follow the rules of release 0.1.0. The history is compacted now and then.</remarks>
 public sealed class EventWriterTests
 {
     private const int Ids = 4;
@@ -46,17 +47,27 @@ public sealed class EventWriterTests
         private readonly CancellationTokenSource _stop = new();
         private readonly List<string> _seenLive = [];
         private readonly string[] _tags = seed % 2 == 0 ? [] : ["all"];       // those without are written with fewer conditions
+        private readonly PatientEventStore _patient = new(store, TimeSpan.MaxValue);
         private int _stopped;
 
         public void Check()
         {
             var writers = Enumerable.Range(0, Processes).Select(_ => new EventWriter(store, _keys, TimeSpan.FromSeconds(1), eventsPerSection: 7)).ToList();
             var live = QueryAsync(isLive: true, _stop.Token);
+            List<StoredEvent>[] followed = [[], []];
+            var followers = followed.Select(seen => FollowAllAsync(seen, isLive: true, _stop.Token)).ToList();
             for (var begun = 0; begun < Incarnations;)
             {
                 if (store.Random.NextInt(12) == 0)
                 {
-                    _actors.Add(LiveAsync($"cart/{store.Random.NextInt(Ids)}", $"{begun++}", writers[store.Random.NextInt(Processes)]));
+                    var (id, name) = ($"cart/{store.Random.NextInt(Ids)}", $"{begun++}");
+                    _actors.Add(
+                        _tags.Length == 0 && begun % 4 == 0 ? LiveAsReleasedAsync(id, name) : LiveAsync(id, name, writers[store.Random.NextInt(Processes)]));
+                }
+
+                if (store.Random.NextInt(60) == 0)
+                {
+                    store.Compact();
                 }
 
                 store.Step();
@@ -78,8 +89,16 @@ public sealed class EventWriterTests
             Must(_tags.Length == 0 || events == found.Count, $"{events} events have the tag, and the query has {found.Count}");
             Until(() => _seenLive.Count >= found.Count);
             Must(_seenLive.SequenceEqual(found), "the live query has other events than the one afterwards");
+            var all = Finish(FollowAllAsync([], isLive: false, CancellationToken.None));
+            Must(all.Count == events
+                && all.GroupBy(static one => one.Id).All(static id => id.Select(static (one, i) => one.SequenceNr - i).All(static n => n == 1)),
+                $"{events} events are stored, and the query of all events has {all.Count}, or has them out of order");
+            Until(() => Array.TrueForAll(followed, seen => seen.Count >= all.Count));
+            Must(
+                Array.TrueForAll(followed, seen => seen.Select(Place).SequenceEqual(all.Select(Place))),
+                    "a live query of all events has other events or offsets");
             _stop.Cancel();
-            Until(() => live.IsCompleted);
+            Until(() => live.IsCompleted && followers.TrueForAll(static follower => follower.IsCompleted));
             Must(_acknowledged.Count > 20, "hardly anything was written");
         }
 
@@ -113,10 +132,10 @@ public sealed class EventWriterTests
         {
             try
             {
-                var owner = new EventOwner(id, _keys);
-                var number = await writer.RecoverAsync(owner, name, CancellationToken.None);
+                var owner = new EventOwner(id, _keys, name);
+                var number = await writer.RecoverAsync(owner, CancellationToken.None);
                 var known = new List<StoredEvent>();
-                await foreach (var one in new EventReader(store, _keys).ByIdAsync(id, 1, number, isLive: false, owner.Revision, CancellationToken.None))
+                await foreach (var one in new EventReader(_patient, _keys).ByIdAsync(id, 1, number, isLive: false, 0, CancellationToken.None))
                 {
                     known.Add(one);
                 }
@@ -138,6 +157,54 @@ public sealed class EventWriterTests
             }
         }
 
+        /// <summary>Simulates an actor of release 0.1.0: it puts the writer key when it recovers, and writes while that key is unchanged.</summary>
+        private async Task LiveAsReleasedAsync(string id, string name)
+        {
+            try
+            {
+                var claim = await store.CommitAsync([new EventStoreWrite { Puts = { (_keys.Writer(id), Encoding.UTF8.GetBytes(name)) } }]);
+                var number = (await ReadAsync(id)).Count;
+                for (var more = store.Random.NextInt(6); more > 0; more--)
+                {
+                    var one = New(++number, name);
+                    var write = new EventStoreWrite
+                    {
+                        Conditions = { (_keys.Writer(id), claim.Revision) },
+                        Puts = { (EventKeys.Numbered(_keys.EventsOf(id), number), one.Record.Encode()) },
+                    };
+                    write.Puts.AddRange(number == 1 ? [(_keys.Id(id), "0"u8.ToArray())] : []);
+                    if (!(await store.CommitAsync([write])).Made[0])
+                    {
+                        return;
+                    }
+
+                    _acknowledged.Add((id, number), Text(one.Record));
+                }
+            }
+            catch (EventStoreException)
+            {
+                _stopped++;
+            }
+        }
+
+        /// <summary>Reads all events, and resumes from the last offset after every few.</summary>
+        private async Task<List<StoredEvent>> FollowAllAsync(List<StoredEvent> seen, bool isLive, CancellationToken cancel)
+        {
+            var reader = new AllEventsReader(_patient, _keys, new OrderSizes(ChunkEntries: 5));
+            for (var before = -1; seen.Count > before;)
+            {
+                before = seen.Count;
+                await foreach (var one in reader.ReadAsync(before > 0 ? seen[^1].Offset : 0, isLive, cancel).Take(23))
+                {
+                    seen.Add(one);
+                }
+            }
+
+            return seen;
+        }
+
+        private static (string, long, long) Place(StoredEvent one) => (one.Id, one.SequenceNr, one.Offset);
+
         private NewEvent New(long number, string name) =>
             new(number, new EventRecord(name, number, 1, "", "", _tags, Encoding.UTF8.GetBytes($"{name} wrote {number}")));
 
@@ -146,7 +213,7 @@ public sealed class EventWriterTests
         private async Task<List<StoredEvent>> ReadAsync(string id)
         {
             var all = new List<StoredEvent>();
-            await foreach (var one in new EventReader(store, _keys).ByIdAsync(id, 1, long.MaxValue, isLive: false, 0, CancellationToken.None))
+            await foreach (var one in new EventReader(_patient, _keys).ByIdAsync(id, 1, long.MaxValue, isLive: false, 0, CancellationToken.None))
             {
                 all.Add(one);
             }
@@ -164,7 +231,7 @@ public sealed class EventWriterTests
             while (!isDone)
             {
                 isDone = true;
-                var (left, reader) = (17, new EventReader(store, _keys));
+                var (left, reader) = (17, new EventReader(_patient, _keys));
                 await foreach (var one in _tags.Length > 0
                     ? reader.ByTagAsync("all", offset, isLive, cancel)
                     : reader.ByIdAsync(First, offset + 1, long.MaxValue, isLive, 0, cancel))

@@ -13,7 +13,7 @@ namespace Kv.Actors.Tests.Events;
 /// </summary>
 public abstract class PersistenceSpec
 {
-    protected static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     /// <summary>Returns two actor systems that share a store without events.</summary>
     protected abstract Task<(ActorSystem One, ActorSystem Other)> StartAsync();
@@ -32,7 +32,7 @@ public abstract class PersistenceSpec
 
     /// <summary>As after a network partition: the old actor is still alive and unaware of the new one.</summary>
     [Fact]
-    public async Task The_actor_that_recovered_last_is_the_only_one_that_writes()
+    public async Task A_displaced_writer_can_change_nothing()
     {
         var (one, other) = await StartAsync();
         foreach (var elsewhere in new[] { other, one })                            // even in the same process
@@ -40,16 +40,99 @@ public abstract class PersistenceSpec
             var id = $"cart-{elsewhere.GetHashCode()}";
             var (old, failures) = (Start(one, id), new TaskCompletionSource<string>());
             Assert.Equal("apple", await old.Ask<string>(new Add("apple"), Patience));
+            Assert.IsType<SaveSnapshotSuccess>(await old.Ask<object>(new Save("saved"), Patience));
             var replacement = Start(elsewhere, id);
-            Assert.Equal("1: apple", await ContentOf(replacement));
+            Assert.Equal("plum", await replacement.Ask<string>(new Add("plum"), Patience));
+            const string Reason = "another actor with the same persistence id has stored events in the meantime. The current writer is ";
+            foreach (var size in new[] { 10, 600_000 })
+            {
+                Assert.StartsWith(
+                    $"Snapshot 1 of {id} was not saved: {Reason}",
+                    Assert.IsType<SaveSnapshotFailure>(await old.Ask<object>(new Save(new string('x', size)), Patience)).Cause.Message,
+                        StringComparison.Ordinal);
+            }
+
+            Assert.Contains(
+                Reason, Assert.IsType<DeleteSnapshotsFailure>(await old.Ask<object>(new Forget(), Patience)).Cause.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                Reason, Assert.IsType<DeleteMessagesFailure>(await old.Ask<object>(new Delete(1), Patience)).Cause.Message, StringComparison.Ordinal);
             old.Tell(new Watch(failures));
             old.Tell(new Add("pear"));
-            Assert.StartsWith(
-                $"Event 2 of {id} was not stored: another actor with the same persistence id has recovered in the meantime. The current writer is ",
-                await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
-            Assert.Equal("plum", await replacement.Ask<string>(new Add("plum"), Patience));
-            Assert.Equal("2: apple plum", await ContentOf(Start(other, id)));
+            Assert.StartsWith($"Event 2 of {id} was not stored: {Reason}", await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
+            Assert.Equal("2: saved plum", await ContentOf(Start(other, id)));
+            Assert.Equal(2, (await All(Queries<ICurrentEventsByPersistenceIdQuery>(other).CurrentEventsByPersistenceId(id, 0, 9), other)).Count);
         }
+    }
+
+    [Fact]
+    public async Task Reading_a_history_does_not_displace_its_writer()
+    {
+        var (one, other) = await StartAsync();
+        var (cart, failures) = (Start(one, "cart"), new TaskCompletionSource<string>());
+        await cart.Ask<string>(new Add("a", "b"), Patience);
+        var reader = Start(other, "cart");
+        Assert.Equal("2: a b", await ContentOf(reader));
+        foreach (var elsewhere in new[] { other, one })
+        {
+            Assert.EndsWith(": a", await ContentOf(elsewhere.ActorOf(Props.Create(() => new Cart("cart", "", "", 1)))), StringComparison.Ordinal);
+            Assert.Contains(": a b", await ContentOf(Start(elsewhere, "cart")), StringComparison.Ordinal);
+            Assert.Equal("c", await cart.Ask<string>(new Add("c"), Patience));
+        }
+
+        reader.Tell(new Watch(failures));
+        reader.Tell(new Add("outdated"));
+        Assert.StartsWith("Event 3 of cart was not stored: another actor", await failures.Task.WaitAsync(Patience), StringComparison.Ordinal);
+        await cart.Ask<string>(new Add("d"), Patience);
+        Assert.Equal("5: a b c c d", await ContentOf(Start(other, "cart")));
+    }
+
+    [Fact]
+    public async Task Queries_find_all_events_and_the_last_events()
+    {
+        var (one, other) = await StartAsync();
+        var (a, b) = (Start(one, "a"), Start(one, "@b/1"));
+        await a.Ask<string>(new Add("#apple", "stone"), Patience);
+        await b.Ask<string>(new Add("#pear"), Patience);
+        await a.Ask<string>(new Add("#plum"), Patience);
+        string[] all = ["a 1 #apple", "a 2 stone", "@b/1 1 #pear", "a 3 #plum", "@b/1 2 #fig"];
+        var (current, tagged) = (Queries<ICurrentAllEventsQuery>(other), Queries<ICurrentEventsByTagQuery>(other));
+        var stored = await All(current.CurrentAllEvents(Offset.NoOffset()), other);
+        Assert.Equal(all[..4], stored.Select(Text));
+        Assert.Equal(all[2..4], (await All(current.CurrentAllEvents(Offset.FromEnd(2)), other)).Select(Text));
+        Assert.Equal(all[2..4], (await All(tagged.CurrentEventsByTag("fruit", Offset.FromEnd(2)), other)).Select(Text));
+        Assert.Equal(3, (await All(tagged.CurrentEventsByTag("fruit", Offset.FromEnd(9)), other)).Count);
+
+        var live = new[] { Queries<IAllEventsQuery>(one).AllEvents(Offset.FromEnd(1)), Queries<IEventsByTagQuery>(one).EventsByTag("fruit", Offset.FromEnd(1)) }
+            .Select(source => Follow(source, one.Materializer()).Reader).ToList();
+        Assert.All(await Task.WhenAll(live.Select(static seen => seen.ReadAsync().AsTask())).WaitAsync(Patience), last => Assert.Equal(all[3], Text(last)));
+        await b.Ask<string>(new Add("#fig"), Patience);
+        Assert.All(await Task.WhenAll(live.Select(static seen => seen.ReadAsync().AsTask())).WaitAsync(Patience), last => Assert.Equal(all[4], Text(last)));
+
+        await a.Ask<object>(new Delete(1), Patience);
+        Assert.Equal(all[1..], (await All(Queries<IAllEventsQuery>(other).AllEvents(stored[0].Offset).Take(4), other)).Select(Text));
+        Assert.Equal(all[1..], (await All(current.CurrentAllEvents(Offset.NoOffset()), other)).Select(Text));
+        Assert.Throws<ArgumentException>(() => current.CurrentAllEvents(Offset.TimeBasedUuid(Guid.Empty)));
+    }
+
+    [Fact]
+    public async Task A_tool_can_write_events_of_several_actors_with_their_timestamps()
+    {
+        var (one, other) = await StartAsync();
+        IPersistentEnvelope[] writes = [Write("a", 7), Write("b", 8), Write("a", 9)];
+        await Akka.Persistence.Persistence.Instance.Apply(one).JournalFor("")
+            .Ask<WriteMessagesSuccessful>(asker => new WriteMessages(writes, asker, 1), Patience, CancellationToken.None);
+        var found = await All(Queries<ICurrentAllEventsQuery>(other).CurrentAllEvents(Offset.NoOffset()), other);
+        Assert.Equal(["a 7 7000", "a 9 9000", "b 8 8000"], found.Select(static one => $"{one.PersistenceId} {one.SequenceNr} {one.Timestamp}").Order());
+
+        static AtomicWrite Write(string id, long number) => new(new Persistent("item", number, id, timestamp: 1000 * number));
+    }
+
+    [Fact]
+    public async Task The_plug_ins_are_healthy_while_the_store_answers()
+    {
+        var plugins = Akka.Persistence.Persistence.Instance.Apply((await StartAsync()).One);
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await plugins.CheckJournalHealthAsync("", TestContext.Current.CancellationToken)).Status);
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await plugins.CheckSnapshotStoreHealthAsync("", TestContext.Current.CancellationToken)).Status);
     }
 
     [Fact]
@@ -178,16 +261,22 @@ public abstract class PersistenceSpec
         Assert.Throws<ArgumentException>(() => ((IEventsByTagQuery)queries).EventsByTag("fruit", Offset.TimeBasedUuid(Guid.Empty)));
     }
 
-    protected static IActorRef Start(ActorSystem system, string id) => system.ActorOf(Props.Create(() => new Cart(id, "", "")));
+    internal static IActorRef Start(ActorSystem system, string id) => system.ActorOf(Props.Create(() => new Cart(id, "", "", long.MaxValue)));
 
-    protected static IActorRef Start(ActorSystem system, string id, string journal, string snapshots) =>
-        system.ActorOf(Props.Create(() => new Cart(id, journal, snapshots)));
+    internal static IActorRef Start(ActorSystem system, string id, string journal, string snapshots) =>
+        system.ActorOf(Props.Create(() => new Cart(id, journal, snapshots, long.MaxValue)));
 
-    protected static Task<string> ContentOf(IActorRef cart) => cart.Ask<string>(new Tell(), Patience);
+    internal static Task<string> ContentOf(IActorRef cart) => cart.Ask<string>(new Tell(), Patience);
+
+    private static T Queries<T>(ActorSystem system)
+        where T : IReadJournal => PersistenceQuery.Get(system).ReadJournalFor<T>("akka.persistence.query.journal.kv");
+
+    internal static Task<System.Collections.Immutable.IImmutableList<EventEnvelope>> All(Source<EventEnvelope, Akka.NotUsed> source, ActorSystem system) =>
+        source.RunWith(Sink.Seq<EventEnvelope>(), system.Materializer()).WaitAsync(Patience);
 
     private static string Text(EventEnvelope one) => $"{one.PersistenceId} {one.SequenceNr} {one.Event}";
 
-    private static System.Threading.Channels.Channel<T> Follow<T>(Source<T, Akka.NotUsed> source, ActorMaterializer materializer)
+    internal static System.Threading.Channels.Channel<T> Follow<T>(Source<T, Akka.NotUsed> source, ActorMaterializer materializer)
     {
         var seen = System.Threading.Channels.Channel.CreateUnbounded<T>();
         _ = source.RunForeach(one => seen.Writer.TryWrite(one), materializer)
@@ -196,16 +285,16 @@ public abstract class PersistenceSpec
     }
 
     /// <summary>Adds items, all or none; the answer comes when all are stored. Those that begin with # get the tag fruit.</summary>
-    protected sealed record Add(params string[] Items);
+    internal sealed record Add(params string[] Items);
 
     /// <summary>Asks for the sequence number and the items.</summary>
-    protected sealed record Tell;
+    internal sealed record Tell;
 
     private sealed record AddAny(object Item);
 
-    protected sealed record Delete(long To);
+    internal sealed record Delete(long To);
 
-    protected sealed record Save(string Snapshot);
+    internal sealed record Save(string Snapshot);
 
     private sealed record Forget;
 
@@ -222,9 +311,9 @@ public abstract class PersistenceSpec
         private IActorRef _asker = ActorRefs.Nobody;
         private TaskCompletionSource<string>? _failure;
 
-        public Cart(string id, string journal, string snapshots)
+        public Cart(string id, string journal, string snapshots, long upTo)
         {
-            (PersistenceId, JournalPluginId, SnapshotPluginId) = (id, journal, snapshots);
+            (PersistenceId, JournalPluginId, SnapshotPluginId, Recovery) = (id, journal, snapshots, new Recovery(SnapshotSelectionCriteria.Latest, upTo));
             Recover<string>(_items.Add);
             Recover<SnapshotOffer>(offer => _items.Add((string)offer.Snapshot));
             Command<Add>(add =>
@@ -265,6 +354,8 @@ public abstract class PersistenceSpec
         }
 
         public override string PersistenceId { get; }
+
+        public override Recovery Recovery { get; }
 
         protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) => _asker.Tell($"rejected {sequenceNr}: {cause.Message}");
 

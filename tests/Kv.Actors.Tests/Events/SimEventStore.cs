@@ -13,9 +13,11 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 {
     private readonly SortedDictionary<byte[], (ReadOnlyMemory<byte> Value, long Mod, long Create)> _keys = new(
         Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
-    private readonly List<Action> _waiting = [];
+    private readonly SortedSet<byte[]> _order = new(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
+    private readonly List<Action> _own = [];
     private readonly List<(long Revision, List<EventStoreEntry> Puts)> _history = [];
     private readonly FakeTimeProvider _clock = new();
+    private long _compacted;
 
     /// <summary>The newest revision.</summary>
     public long Revision { get; private set; } = 1;
@@ -29,21 +31,55 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     /// <summary>Whether faults go on.</summary>
     public bool HasFaults { get; set; } = true;
 
+    /// <summary>Number of keys that reads have returned or looked up.</summary>
+    public long KeysRead { get; private set; }
+
+    /// <summary>Another store whose steps also advance this store's calls.</summary>
+    public SimEventStore? Steps { get; init; }
+
+    public object Connection => this;
+
     public TimeProvider Clock => _clock;
 
     public EventStoreLimits Limits { get; } = new(1 << 20, 128);
 
+    private List<Action> Waiting => Steps?._own ?? _own;
+
+    /// <summary>Drops the history before the newest revision.</summary>
+    public void Compact() => _compacted = Revision;
+
+    /// <summary>Runs a call to its end without a synchronization context, so that every continuation stays on this thread.</summary>
+    public T Run<T>(Func<Task<T>> begin)
+    {
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            var task = begin();
+            for (var steps = 0; !task.IsCompleted; steps++)
+            {
+                Xunit.Assert.True(steps < 1_000_000 && Step(), "the call does not end");
+            }
+
+            return task.GetAwaiter().GetResult();
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+    }
+
     /// <summary>Advances one pending call; returns false if there is none.</summary>
     public bool Step()
     {
-        if (_waiting.Count == 0)
+        if (Waiting.Count == 0)
         {
             return false;
         }
 
-        var at = Random.NextInt(_waiting.Count);
-        var next = _waiting[at];
-        _waiting.RemoveAt(at);
+        var at = Random.NextInt(Waiting.Count);
+        var next = Waiting[at];
+        Waiting.RemoveAt(at);
         _clock.Advance(TimeSpan.FromMilliseconds(1));
         next();
         return true;
@@ -58,7 +94,7 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
         }
 
         var answer = new TaskCompletionSource<EventStoreCommit>();
-        _waiting.Add(() =>
+        Waiting.Add(() =>
         {
             switch (HasFaults && Random.NextInt(1000) < faults * 1000 ? Random.NextInt(4) : -1)
             {
@@ -73,7 +109,7 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
                     answer.SetException(new EventStoreException(EventStoreFailure.Unknown, "the answer was lost"));
                     break;
                 case 3:
-                    _waiting.Add(() => Apply(writes));         // some time after the caller has gone on
+                    Waiting.Add(() => Apply(writes));         // some time after the caller has gone on
                     answer.SetException(new EventStoreException(EventStoreFailure.Unknown, "it takes its time"));
                     break;
                 default:
@@ -86,30 +122,35 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
 
     public Task<EventStorePage> ReadAsync(EventStoreQuery query, CancellationToken cancel) => Later(() =>
     {
-        var range = new KeyRange(query.From, query.End);
-        var found = _keys.Where(one => range.Contains(one.Key)).Select(static one => EntryOf(one.Key, one.Value)).ToList();
-        if (query.Descending)
-        {
-            found.Reverse();
-        }
-
-        var limit = query.Limit == 0 ? int.MaxValue : query.Limit;
+        var (range, limit) = (Between(query.From, query.End, query.Descending), query.Limit == 0 ? int.MaxValue - 1 : query.Limit);
+        var found = range.Take(limit + 1).Select(key => EntryOf(key, _keys[key])).ToList();
+        KeysRead += Math.Min(found.Count, limit);
         return new EventStorePage([.. found.Take(limit)], found.Count > limit, Revision);
     });
 
-    public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel) =>
-        Later(() => (keys.Select(key => _keys.TryGetValue(key, out var found) ? EntryOf(key, found) : (EventStoreEntry?)null).ToArray(), Revision));
+    public Task<(EventStoreEntry?[] Entries, long Revision)> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancel, bool keysOnly = false) =>
+        Later(() =>
+        {
+            KeysRead += keys.Count;
+            return (keys.Select(key => _keys.TryGetValue(key, out var found) ? EntryOf(key, found) : (EventStoreEntry?)null).ToArray(), Revision);
+        });
 
     public async IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, [EnumeratorCancellation] CancellationToken cancel)
     {
-        for (var (at, range) = (0, KeyRange.Prefix(prefix)); !cancel.IsCancellationRequested;)
+        for (var range = KeyRange.Prefix(prefix); !cancel.IsCancellationRequested;)
         {
-            if (at < _history.Count)
+            from = Math.Max(from, 2);                          // the revision of the first change
+            if (from < _compacted)
             {
-                var (revision, puts) = _history[at++];
-                if (revision >= from)
+                from = Revision + 1;
+                yield return new EventStoreChanges(Revision, [], IsReset: true);
+            }
+            else if (from <= Revision)
+            {
+                var (revision, puts) = _history[(int)from++ - 2];
+                if (puts.FindAll(put => range.Contains(put.Key.Span)) is [_, ..] found)
                 {
-                    yield return new EventStoreChanges(revision, [.. puts.Where(put => range.Contains(put.Key.Span))], IsReset: false);
+                    yield return new EventStoreChanges(revision, found, IsReset: false);
                 }
             }
             else
@@ -125,37 +166,47 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Later(static () => true);
 
     private static EventStoreEntry EntryOf(byte[] key, (ReadOnlyMemory<byte> Value, long Mod, long Create) found) =>
-        new(key, found.Value, found.Mod, found.Mod == found.Create);
+        new(key, found.Value, found.Mod, found.Create);
+
+    private IEnumerable<byte[]> Between(byte[] from, byte[] end, bool isDescending = false) => from.AsSpan().SequenceCompareTo(end) >= 0
+        ? []
+        : (isDescending ? _order.GetViewBetween(from, end).Reverse() : _order.GetViewBetween(from, end)).Where(key => !key.AsSpan().SequenceEqual(end));
 
     private Task<T> Later<T>(Func<T> read)
     {
         var answer = new TaskCompletionSource<T>();
-        _waiting.Add(() => answer.SetResult(read()));
+        Waiting.Add(() => answer.SetResult(read()));
         return answer.Task;
     }
 
-    private EventStoreCommit Apply(IReadOnlyList<EventStoreWrite> writes)
+    /// <summary>Commits writes at once.</summary>
+    public EventStoreCommit Apply(IReadOnlyList<EventStoreWrite> writes)
     {
-        var made = writes.Select(write =>
-            !HonoursConditions || write.Conditions.TrueForAll(one => (_keys.TryGetValue(one.Key, out var found) ? found.Mod : 0) == one.ModRevision)).ToArray();
+        var made = writes.Select(write => !HonoursConditions
+            || (write.Conditions.TrueForAll(one => (_keys.TryGetValue(one.Key, out var found) ? found.Mod : 0) == one.ModRevision)
+                && (write.MustBeEmpty is not var (from, end) || !Between(from, end).Any()))).ToArray();
         var revision = Revision + 1;
         var puts = new List<EventStoreEntry>();
         foreach (var write in writes.Where((_, i) => made[i]))
         {
             foreach (var (first, end) in write.Deletes)
             {
-                var range = new KeyRange(first, end);
-                _keys.Keys.Where(key => range.Contains(key)).ToList().ForEach(key => _keys.Remove(key));
+                foreach (var key in Between(first, end ?? EventKeys.Next(first)).ToList())
+                {
+                    _keys.Remove(key);
+                    _order.Remove(key);
+                }
             }
 
             foreach (var (key, value) in write.Puts)
             {
                 var entry = (value, revision, _keys.TryGetValue(key, out var before) ? before.Create : revision);
                 _keys[key] = entry;
+                _order.Add(key);
                 puts.Add(EntryOf(key, entry));
             }
 
-            Revision = revision;
+            Revision = write.Puts.Count + write.Deletes.Count > 0 ? revision : Revision;
         }
 
         if (Revision == revision)

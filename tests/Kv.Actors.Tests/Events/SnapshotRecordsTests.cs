@@ -15,7 +15,7 @@ public sealed class SnapshotRecordsTests
     public void Within_one_process_the_last_save_wins(int seed)
     {
         var store = new SimEventStore(seed, faults: 0);
-        var records = new SnapshotRecords(store, _keys);
+        var records = Records(store);
         Assert.True(Run(store, () => Task.WhenAll(Save(records, 1), Save(records, 2), Save(records, 3))).IsCompletedSuccessfully);
         Assert.Equal(3, Load(store));
     }
@@ -26,7 +26,7 @@ public sealed class SnapshotRecordsTests
     public void With_two_processes_one_save_stays_complete(int seed)
     {
         var store = new SimEventStore(seed, faults: 0);
-        Run(store, () => Task.WhenAll(Save(new SnapshotRecords(store, _keys), 1), Save(new SnapshotRecords(store, _keys), 2)));
+        Run(store, () => Task.WhenAll(Save(Records(store), 1), Save(Records(store), 2)));
         Assert.InRange(Load(store), 1, 2);
     }
 
@@ -34,18 +34,20 @@ public sealed class SnapshotRecordsTests
     public void A_snapshot_whose_parts_are_gone_is_an_error()
     {
         var store = new SimEventStore(1, faults: 0);
-        var (records, parts) = (new SnapshotRecords(store, _keys), _keys.PartsOf("cart", 7));
+        var (records, parts) = (Records(store), _keys.PartsOf("cart", 7));
         Run(store, () => Save(records, 1));
         Run(store, () => store.CommitAsync([new EventStoreWrite { Deletes = { (parts, EventKeys.After(parts)) } }]));
         Assert.Contains("parts of snapshot 7 of cart are missing", Assert.Throws<InvalidDataException>(() => Load(store)).Message, StringComparison.Ordinal);
     }
+
+    private static SnapshotRecords Records(SimEventStore store) => new(new PatientEventStore(store, TimeSpan.Zero), _keys);
 
     private static Task Save(SnapshotRecords records, byte content) =>
         records.SaveAsync("cart", 7, new EventRecord("", 0, 0, "", "", [], Enumerable.Repeat(content, 600_000).ToArray()), $"save-{content}");
 
     private static int Load(SimEventStore store)
     {
-        var (_, record) = Run(store, () => new SnapshotRecords(store, _keys).LoadAsync("cart", 0, long.MaxValue, static _ => true, CancellationToken.None))
+        var (_, record) = Run(store, () => Records(store).LoadAsync("cart", 0, long.MaxValue, static _ => true, CancellationToken.None))
             .GetAwaiter().GetResult()!.Value;
         return Assert.Single(record.Payload.ToArray().Distinct());
     }

@@ -1,0 +1,28 @@
+namespace Kv.Actors.Events;
+
+/// <summary>The health check of the journal and the snapshot store: a linearizable read, which needs a leader and the permission to read.</summary>
+internal static class EventStoreHealth
+{
+    /// <summary>Below the 5 s that Akka.Persistence waits for the answer of a check.</summary>
+    private const int TimeoutSeconds = 3;
+
+    /// <summary>Returns the reason why the store cannot be used; null if it can.</summary>
+    public static async Task<EventStoreException?> CheckAsync(IEventStore store, EventKeys keys, CancellationToken cancel)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(TimeoutSeconds), store.Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
+        try
+        {
+            _ = await store.GetAsync([keys.Section], either.Token).WaitAsync(either.Token).ConfigureAwait(false);
+            return null;
+        }
+        catch (EventStoreException failure)
+        {
+            return failure;
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            return new EventStoreException(EventStoreFailure.NotDone, $"The store did not answer within {TimeoutSeconds} s.");
+        }
+    }
+}
