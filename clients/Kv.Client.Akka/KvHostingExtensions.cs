@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Akka.Hosting;
+using Akka.Persistence.Hosting;
 
 namespace Kv.Client.Akka;
 
@@ -20,7 +21,8 @@ public static class KvHostingExtensions
 
     /// <summary>Keeps the events and snapshots of persistent actors in the cluster. Actors that name no journal of their own use it.</summary>
     /// <remarks>
-    /// A persistence id has one writer at a time: when an actor recovers, the store refuses all later writes of another one with the same id.
+    /// When two actors have the same persistence id, the store refuses the changes of an actor that does not know the last event. The health checks
+    /// <see cref="JournalPath"/> and <see cref="SnapshotStorePath"/> are degraded while the cluster does not answer.
     /// docs/guides/persistence.md has the limits and settings.
     /// </remarks>
     /// <example><code>
@@ -39,7 +41,48 @@ public static class KvHostingExtensions
     /// Client URLs of members. Without any, it uses the client that <c>AddKvClient()</c> has registered, or else <c>http://localhost:2379</c>.
     /// </param>
     public static AkkaConfigurationBuilder WithKvPersistence(this AkkaConfigurationBuilder builder, params string[] endpoints) =>
-        Add(builder, Plugins(endpoints));
+        Add(builder, Plugins(endpoints))
+            .WithJournal(new KvJournalOptions(), static journal => journal.WithHealthCheck())
+            .WithSnapshot(new KvSnapshotOptions(), static snapshots => snapshots.WithHealthCheck());
+
+    /// <summary>Adds the journal with its queries, the snapshot store, or both, each with a health check that is named after its path.</summary>
+    /// <example><code>
+    /// builder.Services.AddAkka("shop", akka => akka.WithKvPersistence(
+    ///     new KvJournalOptions { Endpoints = ["http://localhost:2379"], Application = "shop" },
+    ///     new KvSnapshotOptions { Endpoints = ["http://localhost:2379"], Application = "shop" },
+    ///     journalBuilder: journal => journal.WithHealthCheck(tags: ["ready"])));
+    /// </code></example>
+    /// <param name="builder">The actor system's builder.</param>
+    /// <param name="journalOptions">The journal; null for none.</param>
+    /// <param name="snapshotOptions">The snapshot store; null for none.</param>
+    /// <param name="journalBuilder">Adds event adapters and health checks. A check without a name of its own replaces the default check.</param>
+    /// <param name="snapshotBuilder">Adds health checks in the same way.</param>
+    /// <exception cref="ArgumentException">Both options are null, a builder has no options, or an option is invalid.</exception>
+    public static AkkaConfigurationBuilder WithKvPersistence(
+        this AkkaConfigurationBuilder builder, KvJournalOptions? journalOptions, KvSnapshotOptions? snapshotOptions,
+        Action<AkkaPersistenceJournalBuilder>? journalBuilder = null, Action<AkkaPersistenceSnapshotBuilder>? snapshotBuilder = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (journalOptions is null && (snapshotOptions is null || journalBuilder is not null))
+        {
+            throw new ArgumentException("The journal's options are needed if there is a journalBuilder, or no snapshot store.", nameof(journalOptions));
+        }
+
+        if (snapshotOptions is null && snapshotBuilder is not null)
+        {
+            throw new ArgumentException("The snapshot store's options are needed if there is a snapshotBuilder.", nameof(snapshotOptions));
+        }
+
+        // A health check replaces an earlier one with the same name.
+        if (journalOptions is not null)
+        {
+            builder.WithJournal(journalOptions, static journal => journal.WithHealthCheck()).WithJournal(journalOptions, journalBuilder);
+        }
+
+        return snapshotOptions is null
+            ? builder
+            : builder.WithSnapshot(snapshotOptions, static snapshots => snapshots.WithHealthCheck()).WithSnapshot(snapshotOptions, snapshotBuilder);
+    }
 
     /// <summary>The configuration of the journal, the snapshot store and the queries.</summary>
     internal static string Plugins(IEnumerable<string> endpoints) => $$"""

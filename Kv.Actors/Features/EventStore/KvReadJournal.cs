@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Persistence.Query;
 using Kv.Actors.Events;
 using Kv.Actors.EventStore;
+using Kv.Actors.Extensions;
 
 namespace Kv.Actors.Node;
 
@@ -10,5 +11,5 @@ namespace Kv.Actors.Node;
 internal sealed class KvReadJournal(ExtendedActorSystem system, Config config) : IReadJournalProvider
 {
     /// <inheritdoc/>
-    public IReadJournal GetReadJournal() => new EventReadJournal(system, config, new MemberEventStore(system));
+    public IReadJournal GetReadJournal() => new KvNodeReadJournal(new EventReadJournal(system, config, new MemberEventStore(system)));
 }

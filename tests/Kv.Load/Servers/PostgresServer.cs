@@ -38,8 +38,7 @@ internal sealed class PostgresServer : IDisposable
         (await Command.RunAsync(
             "setpriv", [.. user, $"{programs}/bin/initdb", "-D", $"{folder}/data", "-U", "postgres", "-A", "trust", "-E", "UTF8"])).Succeeded();
         var port = FreePorts.Next();
-        var process = Command.Start(
-            "setpriv",
+        var process = await StartOnOwnThreadAsync(
             [.. user, "--pdeathsig=KILL", $"{programs}/bin/postgres", "-D", $"{folder}/data", "-p", $"{port}", "-h", $"{IPAddress.Loopback}", "-k", folder]);
         _ = process.StandardError.ReadToEndAsync();
         _ = process.StandardOutput.ReadToEndAsync();
@@ -55,6 +54,21 @@ internal sealed class PostgresServer : IDisposable
         }
 
         return server;
+    }
+
+    /// <summary>The death signal is sent when the thread that started the process ends, and an idle pool thread ends after 20 s.</summary>
+    private static Task<Process> StartOnOwnThreadAsync(string[] arguments)
+    {
+        var started = new TaskCompletionSource<Process>(TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(() =>
+        {
+            var process = Command.Start("setpriv", arguments);
+            var exit = process.WaitForExitAsync();
+            started.SetResult(process);
+            Task.WaitAny(exit);
+        })
+        { IsBackground = true }.Start();
+        return started.Task;
     }
 
     /// <inheritdoc/>

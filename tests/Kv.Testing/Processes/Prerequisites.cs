@@ -88,6 +88,10 @@ public static class Prerequisites
                       "$(command -v chromium)"
                     """);
                 break;
+            case ["postgres"]:
+                yield return OnPath("setpriv");
+                yield return PostgresPrograms is null ? "the PostgreSQL server is not installed" : null;
+                break;
             case ["patroni"]:
                 yield return OnPath("patroni");
                 yield return Obstacle("psql", "curl", "unshare", "setpriv");

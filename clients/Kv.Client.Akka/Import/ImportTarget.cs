@@ -1,0 +1,51 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Kv.Actors.Events;
+
+namespace Kv.Client.Akka;
+
+/// <summary>The journal and the snapshot store that an import writes. It bypasses their actors, and so their event adapters.</summary>
+internal sealed class ImportTarget
+{
+    /// <summary>Connects as the plug-ins do.</summary>
+    /// <exception cref="ArgumentException">A target is not a plug-in of this package.</exception>
+    public ImportTarget(ExtendedActorSystem system, KvImportOptions options)
+    {
+        var journal = SectionOf(system, options.TargetJournal, typeof(KvJournal), nameof(options.TargetJournal));
+        var patience = journal.GetTimeSpan("patience", PatientEventStore.DefaultPatience);
+        var store = ClientEventStore.Create(system, journal);
+        (Store, Keys) = (new PatientEventStore(store, patience), new EventKeys(journal.GetString("application", "")));
+        (Writer, Events) = (new EventWriter(store, Keys, patience), PayloadSerializer.Of(system, options.TargetJournal));
+        SnapshotPayloads = PayloadSerializer.Of(system, options.TargetSnapshotStore);
+        if (options.SourceSnapshotStore is not null)
+        {
+            var snapshots = SectionOf(system, options.TargetSnapshotStore, typeof(KvSnapshotStore), nameof(options.TargetSnapshotStore));
+            Snapshots = new SnapshotRecords(
+                new PatientEventStore(ClientEventStore.Create(system, snapshots), patience), new EventKeys(snapshots.GetString("application", "")));
+        }
+    }
+
+    /// <summary>The journal's store.</summary>
+    public PatientEventStore Store { get; }
+
+    /// <summary>The journal's keys.</summary>
+    public EventKeys Keys { get; }
+
+    /// <summary>Writes the events.</summary>
+    public EventWriter Writer { get; }
+
+    /// <summary>Serializes the events.</summary>
+    public PayloadSerializer Events { get; }
+
+    /// <summary>Serializes the snapshots.</summary>
+    public PayloadSerializer SnapshotPayloads { get; }
+
+    /// <summary>The snapshots; null if none are imported.</summary>
+    public SnapshotRecords? Snapshots { get; }
+
+    private static Config SectionOf(ActorSystem system, string path, Type plugin, string option) =>
+        system.Settings.Config.GetString($"{path}.class", null) is { } name && Type.GetType(name) == plugin
+            ? system.Settings.Config.GetConfig(path)
+            : throw new ArgumentException(
+                $"{option} is {path}, which is not a plug-in of Kv.Client.Akka. Add it with WithKvPersistence and the client URLs of the members.");
+}

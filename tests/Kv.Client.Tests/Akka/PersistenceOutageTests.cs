@@ -1,0 +1,75 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Persistence.Query;
+using Kv.Client.Akka;
+using Kv.Testing;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Xunit;
+using static Kv.Actors.Tests.Events.PersistenceSpec;
+
+namespace Kv.Client.Tests.Akka;
+
+/// <summary>Tests that the plug-ins work again soon after the store returns.</summary>
+public sealed class PersistenceOutageTests(ITestOutputHelper output)
+{
+    /// <summary>The outage lasts until the health checks report it, and a minute when the slow tests run.</summary>
+    [Fact]
+    public async Task Writes_recoveries_and_live_queries_continue_when_the_store_returns()
+    {
+        await using var server = await Server.StartAsync(ServerKind.KvActors);
+        await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence(server.Url));
+        var live = new[] { shop.Queries.AllEvents(Offset.NoOffset()), shop.Queries.EventsByTag("fruit", Offset.NoOffset()) }
+            .Select(source => Follow(source, global::Akka.Streams.ActorMaterializer.Create(shop.System)).Reader).ToList();
+        await shop.SendAsync("cart", new Add("#apple"));
+        await server.KillAsync();
+        live.Add(Follow(shop.Queries.EventsByPersistenceId("cart", 0, 9), global::Akka.Streams.ActorMaterializer.Create(shop.System)).Reader);
+        var down = Stopwatch.StartNew();
+        do
+        {
+            // Many failed recoveries must not open a circuit breaker.
+            for (var i = 0; i < 20; i++)
+            {
+                Start(shop.System, $"other-{i}");
+            }
+
+            Assert.All((await shop.CheckHealthAsync()).Entries.Values, static check => Assert.Equal(HealthStatus.Degraded, check.Status));
+        }
+        while (TestLength.IncludesSlow && down.Elapsed < TimeSpan.FromSeconds(60));
+
+        var written = shop.SendAsync("cart", new Add("#pear"), new Save("saved"));
+        await server.LaunchAsync();
+        var back = Stopwatch.StartNew();
+        await written;
+        foreach (var seen in live)
+        {
+            var numbers = await seen.ReadAllAsync(TestContext.Current.CancellationToken).Take(2).Select(static one => one.SequenceNr)
+                .ToArrayAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience, TestContext.Current.CancellationToken);
+            Assert.Equal([1, 2], numbers);
+        }
+
+        Assert.Equal(HealthStatus.Healthy, (await shop.CheckHealthAsync()).Status);
+        output.WriteLine($"down for {down.Elapsed - back.Elapsed}, working {back.Elapsed} after the return");
+        Assert.InRange(back.Elapsed, TimeSpan.Zero, TestLength.IncludesSlow ? TimeSpan.FromSeconds(5) : Patience);    // a default run has no idle machine
+    }
+
+    [Fact]
+    public async Task A_paused_leader_delays_writes_and_live_queries_only_briefly()
+    {
+        await using var cluster = await FaultyCluster.StartAsync(ServerKind.KvActors);
+        var leader = await cluster.LeaderAsync();
+        await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence([.. cluster.Urls[leader..], .. cluster.Urls[..leader]]));
+        var live = Follow(shop.Queries.AllEvents(Offset.NoOffset()), global::Akka.Streams.ActorMaterializer.Create(shop.System)).Reader;
+        var cart = Start(shop.System, "cart");
+        for (var number = 1; number <= (TestLength.IncludesSlow ? 6 : 2); number++)
+        {
+            var resume = number > 1 ? cluster.Pause(await cluster.LeaderAsync()) : null;
+            var paused = Stopwatch.StartNew();
+            await cart.Ask<string>(new Add($"{number}"), Patience);
+            Assert.Equal(number, (await live.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience)).SequenceNr);
+            Assert.Equal($"{number}: {string.Join(' ', Enumerable.Range(1, number))}", await shop.ContentOfAsync("cart"));
+            output.WriteLine($"event {number} took {paused.Elapsed}");
+            Assert.InRange(paused.Elapsed, TimeSpan.Zero, TestLength.IncludesSlow ? TimeSpan.FromSeconds(5) : Patience);
+            resume?.Invoke();
+        }
+    }
+}
