@@ -25,7 +25,7 @@ public sealed class KvJournalOptions(bool isDefaultPlugin = true, string identif
     /// <summary>Separates applications that use the same persistence ids; null for the unnamed application.</summary>
     public string? Application { get; set; }
 
-    /// <summary>How long a call is retried while the cluster does not answer; null for 30 s.</summary>
+    /// <summary>The time for which a call is retried while the cluster does not answer; null for 30 s.</summary>
     public TimeSpan? Patience { get; set; }
 
     /// <summary>Client URLs of members. Without any, it uses the client of <c>AddKvClient()</c>, or else <c>http://localhost:2379</c>.</summary>

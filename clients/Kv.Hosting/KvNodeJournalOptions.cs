@@ -24,7 +24,7 @@ public sealed class KvNodeJournalOptions(bool isDefaultPlugin = true, string ide
     /// <summary>Separates applications that use the same persistence ids; null for the unnamed application.</summary>
     public string? Application { get; set; }
 
-    /// <summary>How long a call is retried while the cluster does not answer; null for 30 s.</summary>
+    /// <summary>The time for which a call is retried while the cluster does not answer; null for 30 s.</summary>
     public TimeSpan? Patience { get; set; }
 
     /// <summary>The path of this journal's queries, for <c>ReadJournalFor</c>.</summary>

@@ -23,7 +23,7 @@ public sealed class KvNodeSnapshotOptions(bool isDefaultPlugin = true, string id
     /// <summary>Separates applications that use the same persistence ids; null for the unnamed application.</summary>
     public string? Application { get; set; }
 
-    /// <summary>How long a call is retried while the cluster does not answer; null for 30 s.</summary>
+    /// <summary>The time for which a call is retried while the cluster does not answer; null for 30 s.</summary>
     public TimeSpan? Patience { get; set; }
 
     /// <inheritdoc/>

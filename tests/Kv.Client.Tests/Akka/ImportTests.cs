@@ -79,8 +79,6 @@ public sealed class ImportTests(SharedServers servers)
         var older = await Task.WhenAll(new[] { _fromSql.SourceSnapshotStore, "" }.Select(store =>
             plugins.SnapshotStoreFor(store).Ask<LoadSnapshotResult>(new LoadSnapshot("trimmed", SnapshotSelectionCriteria.Latest, 2), Patience)));
         Assert.Equal((older[0].Snapshot.Metadata, "a+b"), (older[1].Snapshot.Metadata, older[1].Snapshot.Snapshot));
-        var replayed = await plugins.JournalFor("").Ask<ReplayedMessage>(asker => new ReplayMessages(1, 1, 1, "long", asker), Patience, Cancel);
-        Assert.Equal("v2", replayed.Persistent.Manifest);
         await shop.SendAsync("emptied", new Add("c"));
         Assert.Equal("3: a+b c", await shop.ContentOfAsync("emptied"));
 
@@ -90,6 +88,23 @@ public sealed class ImportTests(SharedServers servers)
             shop.System, _fromSql with { AdditionalPersistenceIds = [.. _fromSql.AdditionalPersistenceIds, "z/1"] }, Cancel));
         Assert.Equal("5: all", await shop.ContentOfAsync("z/1"));
         Assert.Empty(await All(shop.Queries.CurrentEventsByPersistenceId("z/1", 0, 9), shop.System));
+    }
+
+    /// <summary>Akka.Persistence.Sql does not store the manifests of event adapters, so another source is needed.</summary>
+    [Fact]
+    public async Task Manifests_are_kept()
+    {
+        await using var shop = await StartAsync($$"""
+            akka.persistence.journal.inmem {
+              event-adapters { version = "{{typeof(Versioning).AssemblyQualifiedName}}" }
+              event-adapter-bindings { "System.String" = version }
+            }
+            """);
+        await SendAsync(shop, _fromMemory, "a", new Add("old"));
+        Assert.Equal(new KvImportResult(1, 1, 0), await KvPersistenceImporter.RunAsync(shop.System, _fromMemory, Cancel));
+        var replayed = await global::Akka.Persistence.Persistence.Instance.Apply(shop.System).JournalFor("")
+            .Ask<ReplayedMessage>(asker => new ReplayMessages(1, 1, 1, "a", asker), Patience, Cancel);
+        Assert.Equal("v2", replayed.Persistent.Manifest);
     }
 
     [Fact]
@@ -172,11 +187,7 @@ public sealed class ImportTests(SharedServers servers)
     private static string Connection(PostgresServer server) => $"connection-string = \"{server.ConnectionString}\", provider-name = \"PostgreSQL.15\"";
 
     private static Config SqlOn(PostgresServer server) => ConfigurationFactory.ParseString($$"""
-        akka.persistence.journal.sql {
-          {{Connection(server)}}
-          event-adapters { version = "{{typeof(Versioning).AssemblyQualifiedName}}" }
-          event-adapter-bindings { "System.String" = version }
-        }
+        akka.persistence.journal.sql { {{Connection(server)}} }
         akka.persistence.snapshot-store.sql { {{Connection(server)}} }
         akka.persistence.query.journal.sql { {{Connection(server)}}, write-plugin = "akka.persistence.journal.sql", refresh-interval = 50ms }
         """).WithFallback(SqlPersistence.DefaultConfiguration);

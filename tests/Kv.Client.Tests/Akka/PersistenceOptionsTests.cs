@@ -65,7 +65,8 @@ public sealed class PersistenceOptionsTests(SharedServers servers)
             Assert.Equal("apple", Assert.Single(await All(queries.CurrentAllEvents(Offset.NoOffset()), shop.System)).Event);
             var health = await shop.CheckHealthAsync();
             Assert.All(
-                [KvHostingExtensions.JournalPath, KvHostingExtensions.SnapshotStorePath], name => Assert.Equal(HealthStatus.Healthy, health.Entries[name].Status));
+                [KvHostingExtensions.JournalPath, KvHostingExtensions.SnapshotStorePath],
+                name => Assert.Equal(HealthStatus.Healthy, health.Entries[name].Status));
 
             await using var client = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence(
                 new KvJournalOptions { Endpoints = [url], Application = "shop" }, new KvSnapshotOptions { Endpoints = [url], Application = "shop" }));

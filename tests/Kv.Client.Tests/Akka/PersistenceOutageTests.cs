@@ -52,15 +52,15 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
         Assert.InRange(back.Elapsed, TimeSpan.Zero, TestLength.IncludesSlow ? TimeSpan.FromSeconds(5) : Patience);    // a default run has no idle machine
     }
 
-    [Fact]
-    public async Task A_paused_leader_delays_writes_and_live_queries_only_briefly()
+    [Theory, EachServer(IsSlow = true)]
+    public async Task A_paused_leader_delays_writes_and_live_queries_only_briefly(ServerKind kind)
     {
-        await using var cluster = await FaultyCluster.StartAsync(ServerKind.KvActors);
+        await using var cluster = await FaultyCluster.StartAsync(kind);
         var leader = await cluster.LeaderAsync();
         await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence([.. cluster.Urls[leader..], .. cluster.Urls[..leader]]));
         var live = Follow(shop.Queries.AllEvents(Offset.NoOffset()), global::Akka.Streams.ActorMaterializer.Create(shop.System)).Reader;
         var cart = Start(shop.System, "cart");
-        for (var number = 1; number <= (TestLength.IncludesSlow ? 6 : 2); number++)
+        for (var number = 1; number <= 6; number++)
         {
             var resume = number > 1 ? cluster.Pause(await cluster.LeaderAsync()) : null;
             var paused = Stopwatch.StartNew();
@@ -68,7 +68,7 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
             Assert.Equal(number, (await live.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience)).SequenceNr);
             Assert.Equal($"{number}: {string.Join(' ', Enumerable.Range(1, number))}", await shop.ContentOfAsync("cart"));
             output.WriteLine($"event {number} took {paused.Elapsed}");
-            Assert.InRange(paused.Elapsed, TimeSpan.Zero, TestLength.IncludesSlow ? TimeSpan.FromSeconds(5) : Patience);
+            Assert.InRange(paused.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
             resume?.Invoke();
         }
     }
