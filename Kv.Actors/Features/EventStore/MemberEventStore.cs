@@ -18,6 +18,9 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     private const int BatchBytes = 512 * 1024;
     private const int BatchWrites = 1000;
 
+    /// <summary>The interval at which an unanswered write checks for a new leader, and the time that leader has to answer it.</summary>
+    private static readonly TimeSpan _leaderCheck = TimeSpan.FromMilliseconds(500);
+
     private readonly EventStoreExtension _extension = EventStoreExtension.For(system);
 
     /// <inheritdoc/>
@@ -39,7 +42,7 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
             request.Success.AddRange(writes.Select(static write => new RequestOp { RequestTxn = RequestOf(write) }));
         }
 
-        var done = await services.Commit(request).ConfigureAwait(false);
+        var done = await ProposeAsync(services, request).ConfigureAwait(false);
         if (!done.Ok)
         {
             throw done.Error == KvError.RequestTooLarge ? TooLarge(request) : Failure(done.Error);
@@ -115,6 +118,23 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
 
     /// <inheritdoc/>
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, Clock, cancel);
+
+    /// <summary>Proposes a write, and stops waiting soon after a change of leader. A write that the old leader has lost would take the whole timeout.</summary>
+    private static async Task<Outcome<TxnResponse>> ProposeAsync(ExtensionServices services, TxnRequest request)
+    {
+        var term = services.Status.Raft.Term;
+        var answer = services.Commit(request);
+        for (var hasNewLeader = false; !answer.IsCompleted; hasNewLeader = services.Status.Raft is { HasLeader: true } raft && raft.Term != term)
+        {
+            await ((Task)answer).WaitAsync(_leaderCheck, services.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (hasNewLeader && !answer.IsCompleted)
+            {
+                throw Failure(KvError.LeaderChanged);
+            }
+        }
+
+        return await answer.ConfigureAwait(false);
+    }
 
     private static TxnRequest RequestOf(EventStoreWrite write)
     {
