@@ -2,12 +2,15 @@ using Kv.Actors.Model;
 
 namespace Kv.Actors.Clustering;
 
-/// <summary>Handles nodes that reach the store but not each other. They record that in their keys; the node with the most broken connections is evicted.</summary>
+/// <summary>Handles nodes that reach the store but not each other. They record that, and the node with the most broken connections is evicted.</summary>
 /// <remarks>A connection counts as broken only while both nodes run. The time starts again when either of them has been paused or suspended.</remarks>
 internal sealed class BrokenConnections
 {
-    /// <summary>How much longer than its lease a node must be unreachable. The lease of a paused node has ended by then.</summary>
+    /// <summary>Time beyond its lease for which a node must be unreachable. The lease of a paused node has ended by then.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(7);
+
+    /// <summary>Further time after a suspension. A connection that a partition has stalled may recover only when Akka.Remote replaces it.</summary>
+    private static readonly TimeSpan _reconnect = TimeSpan.FromSeconds(25);
 
     private static readonly TimeSpan _oldNodesLease = TimeSpan.FromSeconds(3);
 
@@ -15,12 +18,14 @@ internal sealed class BrokenConnections
     private static readonly TimeSpan _pauseThreshold = TimeSpan.FromSeconds(2);
 
     private Dictionary<(string Address, long Lease), MonotonicTime> _missedSince = [];
+    private HashSet<string> _wereSilent = [];
     private MonotonicTime _decidedAt;
 
     /// <summary>Decides on the next step of a running member.</summary>
     public PolicyStep Decide(ClusterView view, ClusterNode own, IReadOnlyList<AkkaMember> members, MonotonicTime now)
     {
-        if (now.Since(_decidedAt) >= _pauseThreshold)
+        var hasResumed = now.Since(_decidedAt) >= _pauseThreshold;
+        if (hasResumed)
         {
             _missedSince.Clear();
         }
@@ -28,7 +33,9 @@ internal sealed class BrokenConnections
         // A node that is in, but unknown to the gossip here, is in another part of the cluster.
         var heard = members.Where(static member => member.IsReachable).Select(static member => (member.Address, member.Uid)).ToHashSet();
         var unheard = view.Nodes.Where(node => node is { IsIn: true, IsSilent: false } && !heard.Contains((node.Address, node.Uid))).ToList();
-        (_decidedAt, _missedSince) = (now, unheard.ToDictionary(RunOf, node => _missedSince.GetValueOrDefault(RunOf(node), now)));
+        _missedSince = unheard.ToDictionary(
+            RunOf, node => _missedSince.GetValueOrDefault(RunOf(node), hasResumed || _wereSilent.Contains(node.Address) ? now.Plus(_reconnect) : now));
+        (_decidedAt, _wereSilent) = (now, [.. view.Nodes.Where(static node => node.IsSilent).Select(static node => node.Address)]);
         List<string> missed =
         [
             .. unheard.Where(node => now.Since(_missedSince[RunOf(node)]) >= _patience + (node.Timeouts?.Lease ?? _oldNodesLease))

@@ -173,7 +173,8 @@ internal sealed class MembershipPolicy(ClusterNode self)
     {
         FirstAt = view.Revision,
         Note = !HasEntered && _newest.Nodes.Count > 0
-            ? $"this node starts a cluster named {self.System}, separate from {string.Join(" and ", _newest.Nodes.Select(static node => node.System).Distinct())}"
+            ? $"this node starts a cluster named {self.System}, separate from "
+                + string.Join(" and ", _newest.Nodes.Select(static node => node.System).Distinct())
             : null,
     };
 
@@ -203,13 +204,15 @@ internal sealed class MembershipPolicy(ClusterNode self)
         var unknown = members.Where(member => !view.Has(member.Address, member.Uid)).ToList();
         var gone = unknown.Where(member => isCertain || _wereIn.Contains((member.Address, member.Uid))).ToList();
         _goneSince = gone.Count > 0 ? _goneSince ?? now : null;
-        if (_goneSince is { } since && (IsResponsible(view) || now.Since(since) >= _substituteAfter))
+
+        // A node that the gossip here lacks may have joined through a node that is gone. Both could become the oldest, so one of them must go first.
+        var isSplit = view.Nodes.Any(node => node.IsIn && !members.Any(member => member.Uid == node.Uid && member.Address == node.Address));
+        if (!isSplit && _goneSince is { } since && (IsResponsible(view) || now.Since(since) >= _substituteAfter))
         {
             return new PolicyStep.Down(gone);
         }
 
-        return Silent.Decide(now)
-            ?? (gone.Count > 0 ? new PolicyStep.Wait() : unknown.Count > 0 ? new PolicyStep.Confirm() : _broken.Decide(view, own, members, now));
+        return Silent.Decide(now) ?? (unknown.Count > gone.Count && !isSplit ? new PolicyStep.Confirm() : _broken.Decide(view, own, members, now));
     }
 
     /// <summary>Whether this node is responsible for removing nodes. A single node does it, so that the gossip converges sooner.</summary>

@@ -25,7 +25,7 @@ internal sealed class NodeLeases(TimeProvider clock)
     /// <summary>Takes a long lease that was just granted.</summary>
     public void SetRegistration(IClusterLease lease) => Registration = lease;
 
-    /// <summary>Retires the leases that may have expired. The short lease ends unless this is called several times within its TTL.</summary>
+    /// <summary>Retires the leases that may have expired. Call it several times within the short TTL.</summary>
     public void Check()
     {
         if (Registration is { IsHeld: false } registration)
@@ -87,10 +87,10 @@ internal sealed class NodeLeases(TimeProvider clock)
         }
     }
 
-    /// <summary>A lease that also ends when the wall clock jumps ahead. The monotonic clock stands still while a machine sleeps.</summary>
+    /// <summary>A lease that also ends when the wall clock jumps ahead of the monotonic clock, which stands still while a machine sleeps.</summary>
     private sealed class WatchedLease(IClusterLease lease, TimeSpan usable, TimeProvider clock) : IClusterLease
     {
-        private long _untilTicks = (clock.GetUtcNow() + usable).UtcTicks;
+        private volatile Awake _awake = new(clock.GetUtcNow(), clock.GetTimestamp());
         private volatile bool _isOver;
 
         public long Id => lease.Id;
@@ -99,7 +99,7 @@ internal sealed class NodeLeases(TimeProvider clock)
         {
             get
             {
-                if (!_isOver && (!lease.IsHeld || clock.GetUtcNow().UtcTicks >= Volatile.Read(ref _untilTicks)))
+                if (!_isOver && (!lease.IsHeld || HasSlept(_awake)))
                 {
                     _isOver = true;
                 }
@@ -111,14 +111,19 @@ internal sealed class NodeLeases(TimeProvider clock)
         /// <summary>Returns <see cref="IsHeld"/>, and notes that the machine is awake.</summary>
         public bool Confirm()
         {
-            var until = (clock.GetUtcNow() + usable).UtcTicks;
+            var awake = new Awake(clock.GetUtcNow(), clock.GetTimestamp());
             var isHeld = IsHeld;
-            Volatile.Write(ref _untilTicks, until);
+            _awake = awake;
             return isHeld;
         }
 
         public void End() => _isOver = true;
 
         public ValueTask DisposeAsync() => lease.DisposeAsync();
+
+        private bool HasSlept(Awake since) =>
+            clock.GetUtcNow() - since.WallTime is var passed && passed >= usable && passed - clock.GetElapsedTime(since.Timestamp) >= usable / 2;
+
+        private sealed record Awake(DateTimeOffset WallTime, long Timestamp);
     }
 }

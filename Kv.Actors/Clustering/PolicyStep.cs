@@ -66,7 +66,7 @@ internal abstract record PolicyStep
 /// <param name="IsReachable">Whether this node can reach it.</param>
 internal readonly record struct AkkaMember(string Address, int Uid, bool IsReachable);
 
-/// <summary>What a node knows about its own lease.</summary>
+/// <summary>A node's knowledge of its own lease.</summary>
 /// <param name="Held">Id of the short lease that it holds for certain; 0 for none.</param>
 /// <param name="IsOpen">Whether its fence is open and depends on that lease.</param>
 internal readonly record struct OwnLease(long Held, bool IsOpen)

@@ -28,6 +28,10 @@ internal sealed class SilentNodes(ClusterNode self)
         }
     }
 
+    /// <summary>The nodes that are silent and have not been probed yet.</summary>
+    public IEnumerable<ClusterNode> New => _silent.Where(silence => silence.ProbedAt is null && silence.Node.Address != self.Address)
+        .Select(static silence => silence.Node);
+
     /// <summary>Returns the nodes whose ports are to be probed now. Probes become rarer, because each one waits in a paused process's accept queue.</summary>
     public List<ClusterNode> TakeProbes(MonotonicTime now)
     {

@@ -65,6 +65,13 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
         var isCertain = read is { } answer && members.All(member => answer.Members.Any(known => known.Uid == member.Uid));
         var step = _policy.Decide(read?.View ?? local, members, lease, Now, isCertain);
         WarnOfUnreadable(local);
+        foreach (var node in _policy.Silent.New)
+        {
+            log.Info(
+                "Akka cluster node {0} has lost its lease, and is evicted within {1:0} s unless it resumes",
+                node.Address, node.Timeouts?.DownAfter.TotalSeconds);
+        }
+
         foreach (var node in _policy.Silent.TakeProbes(Now))
         {
             _probes.Add((node, Waking(setup.IsRefusing(node))));

@@ -167,7 +167,7 @@ public static class ReferenceConfig
             singleton.hand-over-retry-interval = 300ms
             singleton-proxy.singleton-identification-interval = 300ms
             sharding {
-              retry-interval = 1s
+              retry-interval = 500ms
               # These actors fail when a write to the store times out. Restart them soon after the store is back.
               coordinator-failure-backoff = 500ms
               shard-failure-backoff = 1s
@@ -177,6 +177,8 @@ public static class ReferenceConfig
             }
           }
           remote.flush-wait-on-shutdown = 500ms
+          # Connections outlast a pause that ends before the eviction. A reconnect loses messages, and a shard whose handoff is lost stalls for a minute.
+          remote.transport-failure-detector.acceptable-heartbeat-pause = 30s
           # Akka.Remote would quarantine a node after a pause of three minutes. The store decides when a node is gone.
           remote.initial-system-message-delivery-timeout = 2h
           scheduler.implementation = "Kv.Actors.Node.SleepingScheduler, Kv.Actors"

@@ -77,7 +77,8 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
         await _following.ConfigureAwait(false);
     }
 
-    private static ClusterKey KeyOf(KvEntry entry) => ClusterKey.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.LeaseId);
+    private static ClusterKey KeyOf(KvEntry entry) =>
+        ClusterKey.Parse(entry.Key.Span, entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.LeaseId);
 
     private static async Task<T> AskAsync<T>(Func<Task<T>> question)
     {

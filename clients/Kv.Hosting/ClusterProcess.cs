@@ -141,7 +141,8 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         await _network.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static string Setting(string key, TimeSpan? time) => time is { } set ? FormattableString.Invariant($"{key} = {(long)set.TotalMilliseconds}ms\n") : "";
+    private static string Setting(string key, TimeSpan? time) =>
+        time is { } set ? FormattableString.Invariant($"{key} = {(long)set.TotalMilliseconds}ms\n") : "";
 
     /// <summary>The address to listen on. A host name becomes the wildcard address, because it may resolve to this machine only elsewhere.</summary>
     private string ListenUrl() => _address.HostNameType == UriHostNameType.Dns && _address.Host != "localhost"

@@ -20,6 +20,14 @@ namespace Kv.Hosting;
 /// <param name="timeouts">When this node is suspended and evicted.</param>
 internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes, NodeTimeouts timeouts)
 {
+    /// <summary>Akka's defaults, in seconds, for the settings that delay a failover. <see cref="ReferenceConfig.ClusterDefaults"/> has shorter times.</summary>
+    private static readonly (string Key, int Seconds)[] _slowDefaults =
+    [
+        ("akka.cluster.singleton-proxy.singleton-identification-interval", 1), ("akka.cluster.sharding.retry-interval", 2),
+        ("akka.cluster.sharding.coordinator-failure-backoff", 5), ("akka.cluster.sharding.shard-failure-backoff", 10),
+        ("akka.cluster.sharding.entity-restart-backoff", 10),
+    ];
+
     /// <summary>Receives the store, and reports why the node had to leave.</summary>
     public MembershipPolicyActorSetup Policy { get; init; } = new(timeouts, TimeProvider.System) { IsApplication = true };
 
@@ -29,6 +37,15 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
     /// <summary>Adds the configuration and the components that Akka creates by name.</summary>
     public void AddTo(AkkaConfigurationBuilder akka)
     {
+        // An earlier call of WithClustering has added Akka's defaults, which would hide the defaults that are appended here.
+        foreach (var (key, seconds) in _slowDefaults)
+        {
+            if (akka.Configuration.GetOrElse(Config.Empty) is var added && added.HasPath(key) && added.GetTimeSpan(key) == TimeSpan.FromSeconds(seconds))
+            {
+                akka.AddHocon(ConfigurationFactory.ParseString($"{key} = {ReferenceConfig.ClusterDefaults.GetString(key)}"), HoconAddMode.Prepend);
+            }
+        }
+
         akka.AddHocon(ReferenceConfig.ClusterRequirements, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.ClusterDefaults, HoconAddMode.Append)
             .AddHocon(ConfigurationFactory.ParseString("akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 60s"), HoconAddMode.Append)

@@ -162,6 +162,8 @@ internal sealed class EmbeddedMember
         akka {
           loggers = ["{{typeof(LoggerFactoryLogger).AssemblyQualifiedName}}"]
           stdout-loglevel = WARNING
+          # The coordinated shutdown of this system has no tasks, and would log an exit code that is not the process's.
+          coordinated-shutdown.run-by-actor-system-terminate = off
         }
         """;
 

@@ -39,7 +39,7 @@ public sealed record KvClusterOptions
     public TimeSpan? Lease { get; init; }
 
     /// <summary>
-    /// How long after the end of its lease this node is evicted if it stays silent, up to 30 minutes. Null uses <c>kv.akka.down-after</c> of the
+    /// Time after the end of its lease at which this node is evicted if it stays silent, up to 30 minutes. Null uses <c>kv.akka.down-after</c> of the
     /// actor system's configuration, by default 20 s.
     /// </summary>
     public TimeSpan? DownAfter { get; init; }

@@ -30,6 +30,8 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/Wal/WalLog.cs"] = (["File"], "a tuple element of that name"),
         ["Kv.Actors/Adapters/V2/V2Node.cs"] = (["DateTimeOffset"], "the expiry time in the stored format; it reads no clock"),
         ["Kv.Actors/Adapters/V2/V2Planner.cs"] = (["DateTimeOffset"], "computes an expiry time from the time that a caller gives; it reads no clock"),
+        ["Kv.Actors/Clustering/NodeLeases.cs"] = (["DateTimeOffset"], "wall time from the TimeProvider that it is given, to notice a machine's sleep"),
+        ["Kv.Actors/Clustering/StoreMembership.cs"] = (["DateTimeOffset"], "wall time from the TimeProvider that it is given, to measure a machine's sleep"),
         ["Kv.Actors/Backups/BackupFile.cs"] = (["DateTime"], "a date in a file's name; it reads no clock"),
         ["Kv.Actors/Backups/BackupSchedule.cs"] = (["DateTime"], "dates from the TimeProvider that it is given"),
         ["Kv.Actors/Backups/BackupRetention.cs"] = (["DateTime"], "compares dates that a caller gives; it reads no clock"),

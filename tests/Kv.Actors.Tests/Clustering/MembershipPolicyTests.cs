@@ -93,6 +93,15 @@ public sealed class MembershipPolicyTests
         Assert.Equal(2, Assert.Single(Assert.IsType<PolicyStep.Down>(Decide(View(3, self, Node("b:1", 22)), self, Node("b:1", 2))).Members).Uid);
     }
 
+    /// <summary>Found by the simulation: two nodes that knew only of a third both ran the singleton after its crash.</summary>
+    [Fact]
+    public void No_node_is_removed_while_the_gossip_lacks_a_node_that_has_joined()
+    {
+        var (self, gone, unheard) = (_self with { IsIn = true }, Node("b:1", 2), Node("c:1", 3) with { IsIn = true });
+        Assert.IsType<PolicyStep.Wait>(Decide(View(4, self, unheard), self, gone));
+        Assert.IsType<PolicyStep.Down>(Decide(View(4, self, unheard), self, gone, unheard));
+    }
+
     [Theory]
     [InlineData("shop", "1.5.75", "kv.akka.system")]
     [InlineData("kv", "1.6.1", "1.6.1")]
@@ -133,6 +142,17 @@ public sealed class MembershipPolicyTests
         ];
         AkkaMember[] members = [Member(nodes[0]) with { IsReachable = false }, Member(nodes[1]), Member(nodes[2])];
         Assert.Equal("b:1", Assert.IsType<PolicyStep.Evict>(DecideUntil(10, View(9, nodes), members)).Node.Address);
+    }
+
+    [Fact]
+    public void A_node_that_has_just_resumed_gets_time_to_reconnect()
+    {
+        var (broken, own, other) = (new BrokenConnections(), _self with { IsIn = true }, Node("b:1", 2) with { IsIn = true });
+        AkkaMember[] members = [Member(own), Member(other) with { IsReachable = false }];
+        var suspended = View(2, own, other) with { Nodes = [View(2, own).Nodes[0], other] };
+        var reported = Enumerable.Range(0, 100).First(second =>
+            broken.Decide(second < 15 ? suspended : View(3, own, other), own, members, _start.Plus(TimeSpan.FromSeconds(second))) is PolicyStep.Update);
+        Assert.Equal(15 + 35, reported);
     }
 
     [Fact]

@@ -125,7 +125,8 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index)
                 Known.Add(Self);
                 break;
             case PolicyStep.Join join:
-                Join(cluster.Nodes.FirstOrDefault(node => join.Through.Contains(node.Address) && node.IsMember && node.Runs && !cluster.IsCut(index, node.Index)));
+                Join(cluster.Nodes.FirstOrDefault(node =>
+                    join.Through.Contains(node.Address) && node.IsMember && node.Runs && !cluster.IsCut(index, node.Index)));
                 break;
             case PolicyStep.Down down:
                 foreach (var member in down.Members)

@@ -3,7 +3,7 @@ using Kv.Actors.Clustering;
 
 namespace Kv.Actors.Tests.Clustering;
 
-/// <summary>The store of a <see cref="SimulatedCluster"/>: keys, leases and conditional writes in virtual time. Leases expire only while it has a leader.</summary>
+/// <summary>The store of a <see cref="SimulatedCluster"/>: keys, leases and conditional writes. Leases expire only while it has a leader.</summary>
 internal sealed class SimulatedStore(SimulatedCluster cluster)
 {
     private readonly List<ClusterView> _history = [ClusterView.None];
