@@ -79,6 +79,9 @@ public sealed class KvServer : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether a process has been started.</summary>
+    public bool IsStarted => _started is not null;
+
     /// <summary>The process id.</summary>
     public int Id => Running.Id;
 

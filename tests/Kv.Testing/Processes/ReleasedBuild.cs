@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+
 namespace Kv.Testing.Processes;
 
 /// <summary>Provides released builds of the server. Every later build must read their data and work in a cluster with them.</summary>
@@ -14,7 +16,6 @@ public static class ReleasedBuild
     public const string Latest = "2abedf178c6ab20f431e2acac789263b93619986";
 
     private const string Variable = "KV_RELEASED_GATEWAY";
-    private const string Assembly = "Kv.Gateway/bin/Debug/net10.0/Kv.Gateway.dll";
 
     /// <summary>Returns the path of a release's Kv.Gateway.dll; takes about a minute if it was not built yet.</summary>
     /// <exception cref="InvalidOperationException">The history does not go back that far, or the build failed.</exception>
@@ -25,11 +26,26 @@ public static class ReleasedBuild
             return File.Exists(given) ? Path.GetFullPath(given) : throw new InvalidOperationException($"{Variable} names {given}, which does not exist");
         }
 
-        var repository = KvServer.Repository();
-        var built = Path.Combine(repository, "artifacts", $"released-{commit[..8]}");
-        if (File.Exists(Path.Combine(built, Assembly)))
+        return await BuildAsync(commit, "Kv.Gateway", $"released-{commit[..8]}");
+    }
+
+    /// <summary>Builds a project of this checkout against a release that does not contain it, and returns the path of its assembly.</summary>
+    /// <param name="commit">The release.</param>
+    /// <param name="project">The project's folder in the repository.</param>
+    /// <exception cref="InvalidOperationException">The history does not go back that far, or the build failed.</exception>
+    public static Task<string> ProjectAsync(string commit, string project)
+    {
+        var sources = Directory.GetFiles(Path.Combine(KvServer.Repository(), project)).Order(StringComparer.Ordinal).SelectMany(File.ReadAllBytes);
+        return BuildAsync(commit, project, $"released-{commit[..8]}-{Convert.ToHexStringLower(SHA256.HashData([.. sources]))[..8]}");
+    }
+
+    private static async Task<string> BuildAsync(string commit, string project, string name)
+    {
+        var (repository, assembly) = (KvServer.Repository(), $"{project}/bin/Debug/net10.0/{Path.GetFileName(project)}.dll");
+        var built = Path.Combine(repository, "artifacts", name);
+        if (File.Exists(Path.Combine(built, assembly)))
         {
-            return Path.Combine(built, Assembly);
+            return Path.Combine(built, assembly);
         }
 
         if ((await Command.RunAsync("git", ["-C", repository, "cat-file", "-e", $"{commit}^{{commit}}"])) is { ExitCode: not 0 } missing)
@@ -51,9 +67,10 @@ public static class ReleasedBuild
                     for v in ${!MSBuild*} ${!MSBUILD*}; do unset $v; done
                     git -C "$0" archive "$1" | tar x -C "$2" --exclude='*.md'
                     cd "$2"
-                    dotnet build Kv.Gateway -c Debug -m:1 -nodeReuse:false -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true \
+                    [ -d "$3" ] || { mkdir "$3"; cp "$0/$3"/*.cs* "$3"; }
+                    dotnet build "$3" -c Debug -m:1 -nodeReuse:false -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true \
                       -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:DebugType=none -p:NuGetAudit=false
-                    """, repository, commit, half],
+                    """, repository, commit, half, project],
                 limit: TimeSpan.FromMinutes(8))).Succeeded();
             Directory.Move(half, built);
         }
@@ -65,6 +82,6 @@ public static class ReleasedBuild
             }
         }
 
-        return Path.Combine(built, Assembly);
+        return Path.Combine(built, assembly);
     }
 }

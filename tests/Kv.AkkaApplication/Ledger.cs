@@ -1,0 +1,61 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Cluster.Sharding;
+using Akka.Persistence;
+
+namespace Kv.AkkaApplication;
+
+/// <summary>Appends a number to a ledger. The answer is the id of the process that runs the ledger.</summary>
+/// <param name="Sent">The machine's monotonic time. A ledger skips commands whose senders have given up, so that a backlog does not hide its return.</param>
+internal sealed record Add(string Id, long Number, long Sent);
+
+/// <summary>Asks for all numbers of a ledger, separated by spaces.</summary>
+internal sealed record Show(string Id);
+
+/// <summary>Finds the entity of a command.</summary>
+internal sealed class ByLedger() : HashCodeMessageExtractor(30)
+{
+    public override string? EntityId(object message) => (message as Add)?.Id ?? (message as Show)?.Id;
+}
+
+/// <summary>A persistent list of numbers. As the singleton, it also prints the machine's monotonic time ten times a second.</summary>
+internal sealed class Ledger : ReceivePersistentActor, IWithTimers
+{
+    public const string Singleton = "singleton";
+
+    /// <summary>How long a sender waits for an answer.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private readonly List<long> _numbers = [];
+
+    public Ledger(string id)
+    {
+        PersistenceId = id;
+        Recover<Add>(added => _numbers.Add(added.Number));
+        Command<Add>(add =>
+        {
+            if (Stopwatch.GetElapsedTime(add.Sent) < Patience)
+            {
+                Persist(add, added =>
+                {
+                    _numbers.Add(added.Number);
+                    Sender.Tell($"{Environment.ProcessId}");
+                });
+            }
+        });
+        Command<Show>(_ => Sender.Tell(string.Join(' ', _numbers)));
+        Command<string>(static _ => Console.WriteLine($"beat {Stopwatch.GetTimestamp()}"));
+    }
+
+    public override string PersistenceId { get; }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart()
+    {
+        if (PersistenceId == Singleton)
+        {
+            Timers.StartPeriodicTimer("beat", "beat", TimeSpan.FromMilliseconds(100));
+        }
+    }
+}
