@@ -70,6 +70,15 @@ public sealed class Progress
     /// <summary>The highest entry that the member waits for: one that it forwarded, or that one of its reads must see.</summary>
     public ulong AwaitedIndex { get; private set; }
 
+    /// <summary>The highest <see cref="RaftMessage.Append.LeaderDurable"/> sent to the member.</summary>
+    internal ulong SentDurable { get; set; }
+
+    /// <summary>The time of the member's recent log writes, in microseconds; 0 if unknown.</summary>
+    internal ulong WriteMicroseconds { get; set; }
+
+    /// <summary>Whether a heartbeat interval has ended since the last check for lost appends.</summary>
+    internal bool IsLossCheckDue { get; set; }
+
     /// <summary>Latest batch of reads that the member has confirmed.</summary>
     public ulong ReadPosition { get; internal set; }
 
@@ -84,7 +93,7 @@ public sealed class Progress
     {
         Enter(ProgressState.Probe);
         (Match, Next, SentCommit, ReadPosition, RecentActive) = (match, next, 0, 0, false);
-        (CommitCanWait, AwaitedIndex) = (false, 0);
+        (CommitCanWait, AwaitedIndex, SentDurable, WriteMicroseconds) = (false, 0, 0, 0);
     }
 
     /// <summary>Enters state Probe to find the last matching entry, after the snapshot if one was sent.</summary>

@@ -83,6 +83,10 @@ internal sealed class ProgressTracker(RaftConfig config)
         }
     }
 
+    /// <summary>Whether this node and one other member are a quorum, as any two of three voters are. Never during a joint change.</summary>
+    public bool IsQuorumWith(ulong other) =>
+        !Conf.IsJoint && Conf.Voters.Length <= 3 && other != config.Id && Conf.IsVoter(config.Id) && Conf.IsVoter(other);
+
     /// <summary>Clears the votes for a new election.</summary>
     public void ResetVotes() => _votes.Clear();
 

@@ -29,6 +29,9 @@ public sealed record RaftConfig
     /// <summary>Limit of the bytes of committed entries handed out and not yet reported applied; one entry is always handed out.</summary>
     public long MaxUnappliedBytes { get; init; } = 1 << 20;
 
+    /// <summary>Limit of the bytes of entries that wait for this node's disk. Beyond it, the node commits and applies only entries on its own disk.</summary>
+    internal long MaxUnsyncedBytes { get; init; } = 16 << 20;
+
     /// <summary>Limit of append messages to one follower without an answer.</summary>
     public int MaxInflightMessages { get; init; } = 512;
 
@@ -55,6 +58,7 @@ public sealed record RaftConfig
         Require(MaxMessageBytes > 0, nameof(MaxMessageBytes), MaxMessageBytes, "must be positive");
         Require(MaxEventBytes > 0, nameof(MaxEventBytes), MaxEventBytes, "must be positive");
         Require(MaxUnappliedBytes > 0, nameof(MaxUnappliedBytes), MaxUnappliedBytes, "must be positive");
+        Require(MaxUnsyncedBytes >= 0, nameof(MaxUnsyncedBytes), MaxUnsyncedBytes, "must not be negative");
         Require(MaxInflightMessages > 0, nameof(MaxInflightMessages), MaxInflightMessages, "must be positive");
         Require(MaxInflightBytes == 0 || MaxInflightBytes >= MaxMessageBytes, nameof(MaxInflightBytes), MaxInflightBytes,
             $"must be 0 or at least MaxMessageBytes ({MaxMessageBytes})");

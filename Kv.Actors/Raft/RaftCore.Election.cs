@@ -43,6 +43,7 @@ public sealed partial class RaftCore
         }
 
         Leader = RaftConfig.None;
+        ForgetLeaderLog();
         return true;
     }
 

@@ -7,6 +7,9 @@ public sealed partial class RaftCore
     /// <summary>Whether nothing on this node waits for commits. As a follower, it reports this to the leader with each acknowledgement.</summary>
     public bool CommitCanWait { get; set; }
 
+    /// <summary>The time of this node's recent log writes, in microseconds; 0 if unknown. A follower reports it to the leader.</summary>
+    internal ulong WriteMicroseconds { get; set; }
+
     /// <summary>
     /// Asks the leader to report commits immediately from now on, because this node has a subscriber to changes. Has no effect if the leader already does.
     /// </summary>
@@ -36,7 +39,13 @@ public sealed partial class RaftCore
             case RaftMessage.Heartbeat heartbeat:
                 HearFrom(heartbeat.From);
                 _log.CommitTo(heartbeat.Commit);
-                SendEarly(new RaftMessage.HeartbeatReply(heartbeat.ReadPosition) { From = _id, To = heartbeat.From, Term = Term });
+                SendEarly(new RaftMessage.HeartbeatReply(heartbeat.ReadPosition)
+                {
+                    From = _id,
+                    To = heartbeat.From,
+                    Term = Term,
+                    WriteMicroseconds = WriteMicroseconds,
+                });
                 break;
             case RaftMessage.InstallSnapshot install:
                 HearFrom(install.From);
@@ -50,7 +59,7 @@ public sealed partial class RaftCore
                 SendEarly(transfer with { From = _id, To = Leader, Term = Term });
                 break;
             case RaftMessage.ReadIndexReply reply:
-                _answeredReads.Add(new ReadState(reply.Index, reply.Context));
+                ConfirmRead(new ReadState(reply.Index, reply.Context), reply.IsUncommitted);
                 break;
             default:
                 break;                                 // answers for a role that this node no longer has; reads are retried with the new leader
@@ -59,6 +68,11 @@ public sealed partial class RaftCore
 
     private void HearFrom(ulong leader)
     {
+        if (leader != Leader)
+        {
+            ForgetLeaderLog();
+        }
+
         _electionElapsed = 0;
         Leader = leader;
     }
@@ -74,6 +88,7 @@ public sealed partial class RaftCore
         else if (_log.TryAppend(append.PrevIndex, append.PrevTerm, append.PrevElection, append.Entries, append.Commit, out var lastNew))
         {
             reply = Accept(append.From, lastNew);
+            LearnLeaderLog(lastNew, append.LeaderDurable);
         }
         else
         {
@@ -84,6 +99,13 @@ public sealed partial class RaftCore
                 : Math.Min(append.PrevIndex, _log.LastIndex);
             var (hint, hintTerm) = _log.FindConflictByTerm(last, append.PrevTerm);
             reply = new RaftMessage.AppendRejected(append.PrevIndex, hint, hintTerm) { From = _id, To = append.From, Term = Term };
+        }
+
+        // Many appends can arrive during one write. One acknowledgement covers them all.
+        if (reply is RaftMessage.AppendAccepted accepted && _late is [.., RaftMessage.AppendAccepted earlier]
+            && (earlier.To, earlier.Term) == (accepted.To, accepted.Term) && earlier.Index <= accepted.Index)
+        {
+            _late.RemoveAt(_late.Count - 1);
         }
 
         SendLate(reply);

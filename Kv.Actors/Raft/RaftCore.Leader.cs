@@ -76,10 +76,11 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Makes a leader step down because its own disk does not respond. Entries in flight stay in flight. Has no effect on other roles.
+    /// Makes a leader step down because its own disk does not respond. Entries in flight stay in flight. Other roles stay as they are.
     /// </summary>
     public void StepDown()
     {
+        ForgetLeaderLog();                             // a node in doubt calls this too, and must not count itself towards a commit
         if (Role == Role.Leader)
         {
             BecomeFollower(Term, RaftConfig.None);
@@ -123,6 +124,11 @@ public sealed partial class RaftCore
         }
 
         _heartbeatElapsed = 0;
+        foreach (var peer in _peers.All)
+        {
+            peer.IsLossCheckDue = true;
+        }
+
         BroadcastHeartbeat();
     }
 
@@ -203,7 +209,7 @@ public sealed partial class RaftCore
                 AppendForwarded(propose);
                 return;
             case RaftMessage.ReadIndex read:
-                AcceptRead(read.From, read.Context);
+                AcceptRead(read.From, read.Context, isSenderInTerm: read.SenderTerm == Term);
                 return;
             case RaftMessage.TransferLeader transfer:
                 BeginTransfer(transfer.Target);
@@ -234,21 +240,31 @@ public sealed partial class RaftCore
                 break;
             case RaftMessage.HeartbeatReply heard:
                 peer.RecentActive = true;
-                peer.Resume();
-                if (peer.Match < _log.LastIndex || peer.State == ProgressState.Probe)
-                {
-                    SendAppend(peer, evenIfEmpty: true);
-                }
-
-                if (heard.ReadPosition > peer.ReadPosition)
-                {
-                    peer.ReadPosition = heard.ReadPosition;
-                    AnswerConfirmedReads();
-                }
-
+                OnHeartbeatReply(peer, heard);
                 break;
             default:
                 break;                                 // votes for an election that is over
+        }
+    }
+
+    private void OnHeartbeatReply(Progress peer, RaftMessage.HeartbeatReply heard)
+    {
+        peer.WriteMicroseconds = heard.WriteMicroseconds;
+        // Read rounds can cause thousands of replies a second. One check for lost appends in each heartbeat interval is enough.
+        if (heard.ReadPosition == 0 || peer.IsLossCheckDue || peer.State != ProgressState.Replicate)
+        {
+            peer.IsLossCheckDue = false;
+            peer.Resume();
+            if (peer.Match < _log.LastIndex || peer.State == ProgressState.Probe)
+            {
+                SendAppend(peer, evenIfEmpty: true);
+            }
+        }
+
+        if (heard.ReadPosition > peer.ReadPosition)
+        {
+            peer.ReadPosition = heard.ReadPosition;
+            AnswerConfirmedReads();
         }
     }
 
@@ -344,7 +360,7 @@ public sealed partial class RaftCore
     /// <summary>Advances the commit index (Raft paper §5.4.2): only entries of this term commit by counting, and earlier ones with them.</summary>
     private bool CommitIfReached()
     {
-        var reached = _peers.CommittedIndex();
+        var reached = Math.Min(_peers.CommittedIndex(), IsDiskBehind ? _log.Stable : ulong.MaxValue);
         if (reached <= _log.Committed || !_log.Matches(reached, Term))
         {
             return false;
@@ -354,125 +370,5 @@ public sealed partial class RaftCore
         _broadcastAppend |= _peers.HasOthers;
         AcceptEarlyReads();
         return true;
-    }
-
-    /// <summary>
-    /// Whether to send a follower a message only to report a commit: the follower waits for it, or it may be a membership change. Otherwise such messages would
-    /// be half of all messages with a single writer.
-    /// </summary>
-    private bool NeedsCommit(Progress peer) =>
-        peer.MayMissCommit(CommitToTell) && (!peer.CanWaitForCommit || _log.FirstCommittedConfChange(peer.SentCommit) > 0);
-
-    private void SendAllAppends(Progress peer)
-    {
-        while (SendAppend(peer, evenIfEmpty: false))
-        {
-            // continues while there is something to send and room in the window
-        }
-    }
-
-    /// <summary>Sends the next entries, or a snapshot if they are gone.</summary>
-    /// <returns>Whether an append was sent.</returns>
-    private bool SendAppend(Progress peer, bool evenIfEmpty)
-    {
-        if (peer.IsPaused)
-        {
-            return false;
-        }
-
-        var prevIndex = peer.Next - 1;
-        if (!_log.TryTerm(prevIndex, out var prevTerm))
-        {
-            SendSnapshot(peer);
-            return false;
-        }
-
-        // When the window is full, only empty appends are sent. A follower that has lost the earlier ones then reports it.
-        LogSlice entries = default;
-        if (peer.State != ProgressState.Replicate || !peer.Inflights.IsFull)
-        {
-            entries = _log.Slice(peer.Next, _log.LastIndex, _config.MaxMessageBytes);
-        }
-
-        if (entries.Count == 0 && !evenIfEmpty)
-        {
-            return false;
-        }
-
-        var bytes = 0L;
-        foreach (var entry in entries)
-        {
-            bytes += entry.Size;
-        }
-
-        var commit = CommitToTell;
-        SendEarly(new RaftMessage.Append(prevIndex, prevTerm, entries, commit)
-        {
-            From = _id,
-            To = peer.Id,
-            Term = Term,
-            PrevElection = _log.Terms.ElectionAt(prevIndex),
-        });
-        peer.Sent(entries.Count, bytes, commit);
-        return true;
-    }
-
-    /// <summary>
-    /// Sends the commit index of a membership change together with the write that makes it durable. Once the change is applied,
-    /// members that it removes are no longer peers and would never learn of it.
-    /// </summary>
-    private void TellCommitLate()
-    {
-        foreach (var peer in _peers.All)
-        {
-            var prevIndex = peer.Next - 1;
-            if (peer.Id == _id || peer.State == ProgressState.Snapshot || !_log.TryTerm(prevIndex, out var prevTerm))
-            {
-                continue;
-            }
-
-            SendLate(new RaftMessage.Append(prevIndex, prevTerm, default, _log.Committed)
-            {
-                From = _id,
-                To = peer.Id,
-                Term = Term,
-                PrevElection = _log.Terms.ElectionAt(prevIndex),
-            });
-            peer.Sent(0, 0, _log.Committed);
-        }
-    }
-
-    private void SendSnapshot(Progress peer)
-    {
-        if (!peer.RecentActive)
-        {
-            return;                // it would not arrive; the answer to a later heartbeat causes another attempt
-        }
-
-        if (_log.Snapshot.Index == 0 || _log.Snapshot.Index < _log.BaseIndex || !_log.Snapshot.ConfState.IsMember(peer.Id))
-        {
-            // The snapshot is too old for the log to continue from it, or older than the peer's membership, and the peer would ignore it.
-            SnapshotWanted = true;
-            return;
-        }
-
-        SendEarly(new RaftMessage.InstallSnapshot(_log.Snapshot) { From = _id, To = peer.Id, Term = Term });
-        peer.BecomeSnapshot(_log.Snapshot.Index);
-    }
-
-    private void BroadcastHeartbeat()
-    {
-        var position = _reads.Seal();
-        foreach (var peer in _peers.All)
-        {
-            if (peer.Id == _id)
-            {
-                continue;
-            }
-
-            var commit = Math.Min(peer.Match, CommitToTell);
-            SendEarly(new RaftMessage.Heartbeat(commit, position) { From = _id, To = peer.Id, Term = Term });
-            peer.SentHeartbeat(commit);
-        }
     }
 }

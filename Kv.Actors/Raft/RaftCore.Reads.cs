@@ -4,6 +4,7 @@ public sealed partial class RaftCore
 {
     private readonly ReadIndexQueue _reads = new();
     private readonly List<(ulong From, ulong Context)> _earlyReads = [];
+    private readonly Queue<ReadState> _uncommittedReads = [];  // confirmed, at an index that is not known to be committed yet
 
     /// <summary>Requests the index that a linearizable read must wait for (thesis §6.4).</summary>
     /// <param name="context">The caller's number for the read, found again in <see cref="ReadState.Context"/>.</param>
@@ -17,7 +18,7 @@ public sealed partial class RaftCore
                 return new ReadIndexResult(ReadStatus.Answered, _log.Committed);
             }
 
-            AcceptRead(_id, context);
+            AcceptRead(_id, context, isSenderInTerm: false);
             return new ReadIndexResult(ReadStatus.Waiting);
         }
 
@@ -26,7 +27,7 @@ public sealed partial class RaftCore
             return new ReadIndexResult(ReadStatus.NoLeader);
         }
 
-        SendEarly(new RaftMessage.ReadIndex(context) { From = _id, To = Leader });
+        SendEarly(new RaftMessage.ReadIndex(context) { From = _id, To = Leader, SenderTerm = Term });
         return new ReadIndexResult(ReadStatus.Waiting);
     }
 
@@ -38,7 +39,13 @@ public sealed partial class RaftCore
 
     private bool MayAnswerAtOnce() => HasCommittedInTerm && _peers.IsSingleton;
 
-    private void AcceptRead(ulong from, ulong context)
+    private bool HasCommittedRead => _uncommittedReads.TryPeek(out var read) && read.Index <= _log.Committed;
+
+    /// <summary>Answers a read, or queues it for the next heartbeat round.</summary>
+    /// <param name="from">The node that asks.</param>
+    /// <param name="context">That node's number for the read.</param>
+    /// <param name="isSenderInTerm">Whether that node was in this leader's term after the read began.</param>
+    private void AcceptRead(ulong from, ulong context, bool isSenderInTerm)
     {
         if (!HasCommittedInTerm)
         {
@@ -48,10 +55,21 @@ public sealed partial class RaftCore
         {
             AnswerRead(from, context, _log.Committed);
         }
+        else if (isSenderInTerm && _peers.IsQuorumWith(from) && _peers.Find(from) is { } peer)
+        {
+            // The request says as much as the answer to a heartbeat, and completes a quorum. No heartbeat will carry the commit index, so an append does.
+            peer.Await(HighestPossibleCommit);
+            if (NeedsCommit(peer) || NeedsDurable(peer))
+            {
+                SendAppend(peer, evenIfEmpty: true);
+            }
+
+            AnswerRead(from, context, HighestPossibleCommit);
+        }
         else
         {
-            _reads.Add(from, context, _log.Committed);
-            _peers.Find(from)?.Await(_log.Committed);
+            _reads.Add(from, context, HighestPossibleCommit);
+            _peers.Find(from)?.Await(HighestPossibleCommit);
         }
     }
 
@@ -64,7 +82,7 @@ public sealed partial class RaftCore
 
         foreach (var (from, context) in _earlyReads)
         {
-            AcceptRead(from, context);
+            AcceptRead(from, context, isSenderInTerm: false);
         }
 
         _earlyReads.Clear();
@@ -83,11 +101,35 @@ public sealed partial class RaftCore
     {
         if (from == _id)
         {
-            _answeredReads.Add(new ReadState(index, context));
+            ConfirmRead(new ReadState(index, context), isUncommitted: index > _log.Committed);
         }
         else
         {
-            SendEarly(new RaftMessage.ReadIndexReply(index, context) { From = _id, To = from, Term = Term });
+            SendEarly(new RaftMessage.ReadIndexReply(index, context) { From = _id, To = from, Term = Term, IsUncommitted = index > _log.Committed });
+        }
+    }
+
+    /// <summary>
+    /// Hands out a confirmed read. One at an uncommitted index waits for the commit: if the leader changes first, the log may never reach that index, and the
+    /// caller must ask again.
+    /// </summary>
+    private void ConfirmRead(ReadState read, bool isUncommitted)
+    {
+        if (isUncommitted)
+        {
+            _uncommittedReads.Enqueue(read);
+        }
+        else
+        {
+            _answeredReads.Add(read);
+        }
+    }
+
+    private void ReleaseCommittedReads()
+    {
+        while (HasCommittedRead)
+        {
+            _answeredReads.Add(_uncommittedReads.Dequeue());
         }
     }
 }

@@ -75,6 +75,11 @@ public sealed partial class RaftCore
     public ulong PeerRestarted(ulong id, ulong lastIndex, TermHistory terms)
     {
         ArgumentNullException.ThrowIfNull(terms);
+        if (id == Leader)
+        {
+            ForgetLeaderLog();                         // its disk may have lost the entries that it reported
+        }
+
         if (id == _id || ProgressOf(id) is not { } peer)
         {
             return 0;

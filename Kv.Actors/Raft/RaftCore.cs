@@ -6,8 +6,9 @@ namespace Kv.Actors.Raft;
 /// <summary>Raft as a function of its inputs: no clock, no I/O, no threads.</summary>
 /// <remarks>
 /// Inputs are <see cref="Step"/>, <see cref="Tick"/>, <see cref="Propose(ReadOnlyMemory{byte})"/> and similar methods. The output is <see cref="Ready"/>, one
-/// batch at a time, acknowledged by <see cref="Advance"/>. Inputs may arrive while a batch is in flight; their output goes into the next batch. To use it:
-/// construct it, <see cref="Replay"/> the journal or <see cref="Bootstrap"/> a new cluster, and call <see cref="Start"/>. Not thread-safe.
+/// batch at a time, acknowledged by <see cref="Advance"/>. Inputs may arrive while a batch is in flight. Their output goes into the next batch, unless
+/// <see cref="TakeEarly"/>, <see cref="TakeReads"/> or <see cref="TakeCommitted"/> takes it first. To use it: construct it, <see cref="Replay"/> the journal or
+/// <see cref="Bootstrap"/> a new cluster, and call <see cref="Start"/>. Not thread-safe.
 /// </remarks>
 public sealed partial class RaftCore
 {
@@ -72,7 +73,7 @@ public sealed partial class RaftCore
     /// <summary>Whether <see cref="TakeReady"/> has anything to return; false while a batch is unacknowledged.</summary>
     public bool HasReady => _inFlight is null && _started
         && (_early.Count > 0 || _late.Count > 0 || _log.HasUnhanded || _log.PendingSnapshot is not null
-            || _answeredReads.Count > 0 || _broadcastAppend || _reads.HasUnsealed || MustWriteHardState || SoftChanged
+            || _answeredReads.Count > 0 || HasCommittedRead || _broadcastAppend || _reads.HasUnsealed || MustWriteHardState || SoftChanged
             || _log.CanApply(_config.MaxUnappliedBytes));
 
     /// <summary>
@@ -83,6 +84,9 @@ public sealed partial class RaftCore
 
     /// <summary>The commit index that may be sent to other nodes. It excludes a membership change until this node has made its commit durable.</summary>
     private ulong CommitToTell => _log.FirstCommittedConfChange(_durable.Commit) is > 0 and var change ? change - 1 : _log.Committed;
+
+    /// <summary>Whether so many entries wait for the disk that this node must not get further ahead of it. This bounds the log in memory.</summary>
+    private bool IsDiskBehind => _log.UnsyncedBytes > _config.MaxUnsyncedBytes;
 
     private bool SoftChanged => _toldSoft != new SoftState(Role, Leader);
 
@@ -176,9 +180,26 @@ public sealed partial class RaftCore
         return _early.Count == 0 ? [] : Swap(ref _early);
     }
 
+    /// <summary>Takes the committed entries that may be applied at once, even while a batch is unacknowledged and before they are on this disk.</summary>
+    /// <param name="onlyDurable">Whether to leave out the entries that are not on this disk, so that the log catches up for a checkpoint.</param>
+    /// <remarks>
+    /// A committed entry is on the disks of a quorum, so this node gets it again if it loses its own copy. A membership change waits until its commit is durable
+    /// here. The entries that are left out come with a later <see cref="Ready"/>.
+    /// </remarks>
+    internal LogSlice TakeCommitted(bool onlyDurable = false)
+    {
+        if (_inFlight is { Snapshot: not null } or { Committed.Count: > 0 })
+        {
+            return default;                            // the batch's own snapshot and entries are applied first
+        }
+
+        return _log.HandOutCommitted(_config.MaxUnappliedBytes, onlyDurable || IsDiskBehind ? Math.Min(CommitToTell, _log.Stable) : CommitToTell);
+    }
+
     /// <summary>Takes only the confirmed reads, even while a batch is unacknowledged.</summary>
     public IReadOnlyList<ReadState> TakeReads()
     {
+        ReleaseCommittedReads();
         if (_answeredReads.Count == 0)
         {
             return [];
@@ -213,6 +234,11 @@ public sealed partial class RaftCore
         else if (Role == Role.Leader)
         {
             AcknowledgeOwnLog();
+            _broadcastAppend |= done.MustSync && AnyNeedsDurable();
+        }
+        else
+        {
+            CommitWithLeader();
         }
     }
 
@@ -294,6 +320,9 @@ public sealed partial class RaftCore
         _pendingConfIndex = 0;
         _reads.Clear();
         _earlyReads.Clear();
+        _uncommittedReads.Clear();
+        _highestSentDurable = 0;
+        ForgetLeaderLog();
         _peers.ResetVotes();
         foreach (var peer in _peers.All)
         {
@@ -378,7 +407,7 @@ public sealed partial class RaftCore
                 continue;
             }
 
-            if (SendAppend(peer, evenIfEmpty: NeedsCommit(peer)) && peer.State == ProgressState.Replicate)
+            if (SendAppend(peer, evenIfEmpty: NeedsCommit(peer) || NeedsDurable(peer)) && peer.State == ProgressState.Replicate)
             {
                 SendAllAppends(peer);
             }

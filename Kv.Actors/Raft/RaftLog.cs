@@ -13,8 +13,8 @@ namespace Kv.Actors.Raft;
 ///                                   stable  handed
 /// </code>
 /// <c>applied ≤ applying ≤ committed ≤ last</c> and <c>stable ≤ handed ≤ last</c>. Handed entries are on their way to the
-/// journal, stable ones are in it. The base is the last entry a snapshot has replaced: only its term is kept. Entries sit in a
-/// ring, so appending and compacting cost nothing per entry kept.
+/// journal, stable ones are in it. Other members' disks can commit an entry, so even <c>applied</c> may be beyond <c>stable</c>. The base is the last entry a
+/// snapshot has replaced: only its term is kept. Entries sit in a ring, so appending and compacting cost nothing per entry kept.
 /// </remarks>
 public sealed class RaftLog
 {
@@ -22,6 +22,8 @@ public sealed class RaftLog
     private int _head;
     private int _count;
     private LogSlice _cached;
+    private long _unhandedBytes;
+    private long _handedBytes;
     private readonly List<ulong> _confChanges = [];        // indexes of the membership changes in the log, ascending
 
     /// <summary>The last compacted index; 0 if none.</summary>
@@ -62,6 +64,9 @@ public sealed class RaftLog
 
     /// <summary>Number of bytes handed out to be applied and not reported applied.</summary>
     public long UnappliedBytes { get; private set; }
+
+    /// <summary>Bytes of the entries that are not durable yet. Truncated entries count until the next write has ended.</summary>
+    internal long UnsyncedBytes => _unhandedBytes + _handedBytes;
 
     /// <summary>The newest snapshot this node can send.</summary>
     public SnapshotMeta Snapshot { get; private set; } = SnapshotMeta.Empty;
@@ -124,6 +129,7 @@ public sealed class RaftLog
 
         _ring[(_head + _count) & (_ring.Length - 1)] = entry;
         _count++;
+        _unhandedBytes += entry.Size;
         if (entry.IsConfChange)
         {
             _confChanges.Add(entry.Index);
@@ -297,25 +303,29 @@ public sealed class RaftLog
     {
         var slice = Slice(Handed + 1, LastIndex);
         Handed = LastIndex;
+        (_handedBytes, _unhandedBytes) = (_handedBytes + _unhandedBytes, 0);
         return slice;
     }
 
     /// <summary>Records that the entries handed out are durable, except those removed since.</summary>
-    public void HandedIsStable() => Stable = Handed;
+    public void HandedIsStable() => (Stable, _handedBytes) = (Handed, 0);
 
     /// <summary>Whether committed entries may be handed out to be applied, given the budget for unapplied bytes.</summary>
     public bool CanApply(long maxUnappliedBytes) =>
         PendingSnapshot is null && Applying < Committed && (UnappliedBytes < maxUnappliedBytes || Applying == Applied);
 
     /// <summary>Hands out committed entries within the budget, at least one.</summary>
-    public LogSlice HandOutCommitted(long maxUnappliedBytes)
+    public LogSlice HandOutCommitted(long maxUnappliedBytes) => HandOutCommitted(maxUnappliedBytes, Committed);
+
+    /// <summary>Hands out committed entries within the budget, up to <paramref name="last"/>.</summary>
+    internal LogSlice HandOutCommitted(long maxUnappliedBytes, ulong last)
     {
-        if (!CanApply(maxUnappliedBytes))
+        if (Applying >= last || !CanApply(maxUnappliedBytes))
         {
             return default;
         }
 
-        var slice = Slice(Applying + 1, Committed, maxUnappliedBytes - UnappliedBytes);
+        var slice = Slice(Applying + 1, Math.Min(last, Committed), maxUnappliedBytes - UnappliedBytes);
         foreach (var entry in slice)
         {
             UnappliedBytes += entry.Size;
@@ -437,6 +447,7 @@ public sealed class RaftLog
         }
 
         Stable = Handed = LastIndex;
+        _unhandedBytes = 0;
     }
 
     /// <summary>Records during recovery that the state machine already contains entries up to <paramref name="applied"/>.</summary>
@@ -450,6 +461,7 @@ public sealed class RaftLog
     {
         Array.Clear(_ring);
         _head = _count = 0;
+        _unhandedBytes = _handedBytes = 0;
         _confChanges.Clear();
         _cached = default;
         BaseIndex = Stable = Handed = meta.Index;

@@ -64,6 +64,12 @@ public abstract record RaftMessage
     {
         /// <summary>The election that the entry at <see cref="PrevIndex"/> comes from.</summary>
         public ulong PrevElection { get; init; }
+
+        /// <summary>
+        /// An entry of this term that is on the leader's disk; 0 for none. It is sent only if the leader and the receiver are a quorum, so the entry is
+        /// committed as soon as the receiver has it on disk too.
+        /// </summary>
+        internal ulong LeaderDurable { get; init; }
     }
 
     /// <summary>Accepts an append: the log matches the leader's up to <paramref name="Index"/>, durably.</summary>
@@ -112,7 +118,11 @@ public abstract record RaftMessage
     public sealed record Heartbeat(ulong Commit, ulong ReadPosition) : RaftMessage;
 
     /// <summary>Answers a heartbeat and returns its <paramref name="ReadPosition"/>.</summary>
-    public sealed record HeartbeatReply(ulong ReadPosition) : RaftMessage;
+    public sealed record HeartbeatReply(ulong ReadPosition) : RaftMessage
+    {
+        /// <summary>The time of the sender's recent log writes, in microseconds; 0 if unknown.</summary>
+        internal ulong WriteMicroseconds { get; init; }
+    }
 
     /// <summary>
     /// Sends a snapshot. The sending side adds the content (a later snapshot than <paramref name="Meta"/> will do, with its own
@@ -127,8 +137,16 @@ public abstract record RaftMessage
     public sealed record TimeoutNow : RaftMessage;
 
     /// <summary>A read request that a follower forwards to the leader.</summary>
-    public sealed record ReadIndex(ulong Context) : RaftMessage;
+    public sealed record ReadIndex(ulong Context) : RaftMessage
+    {
+        /// <summary>The sender's term after the read began; 0 if unknown. For the leader of that term, it counts as the answer to a heartbeat.</summary>
+        internal ulong SenderTerm { get; init; }
+    }
 
     /// <summary>Answers a read request: it may be served once <paramref name="Index"/> is applied.</summary>
-    public sealed record ReadIndexReply(ulong Index, ulong Context) : RaftMessage;
+    public sealed record ReadIndexReply(ulong Index, ulong Context) : RaftMessage
+    {
+        /// <summary>Whether the leader does not know yet that the entry at <see cref="Index"/> is committed.</summary>
+        internal bool IsUncommitted { get; init; }
+    }
 }

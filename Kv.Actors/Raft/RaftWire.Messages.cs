@@ -39,6 +39,7 @@ public static partial class RaftWire
                 writer.Number(3, m.Commit);
                 WriteEntries(ref writer, 4, m.Entries.AsSpan());
                 writer.Number(5, m.PrevElection);
+                writer.Number(6, m.LeaderDurable);
                 break;
             case RaftMessage.Handshake m:
                 writer.Number(1, m.AnswersIncarnation);
@@ -109,6 +110,7 @@ public static partial class RaftWire
                     To = to,
                     Term = term,
                     PrevElection = append.Five,
+                    LeaderDurable = append.Six,
                 };
             case 18: return new RaftMessage.InstallSnapshot(ReadInstall(body)) { From = from, To = to, Term = term };
             case 23: return ReadHandshake(body, from, to, term);
@@ -129,11 +131,11 @@ public static partial class RaftWire
             },
             15 => new RaftMessage.VoteReply(n.One != 0, n.Two != 0, n.Three, n.Four) { From = from, To = to, Term = term, CommitElection = n.Five },
             16 => new RaftMessage.Heartbeat(n.One, n.Two) { From = from, To = to, Term = term },
-            17 => new RaftMessage.HeartbeatReply(n.One) { From = from, To = to, Term = term },
+            17 => new RaftMessage.HeartbeatReply(n.One) { From = from, To = to, Term = term, WriteMicroseconds = n.Two },
             19 => new RaftMessage.TransferLeader(n.One) { From = from, To = to, Term = term },
             20 => new RaftMessage.TimeoutNow { From = from, To = to, Term = term },
-            21 => new RaftMessage.ReadIndex(n.One) { From = from, To = to, Term = term },
-            22 => new RaftMessage.ReadIndexReply(n.One, n.Two) { From = from, To = to, Term = term },
+            21 => new RaftMessage.ReadIndex(n.One) { From = from, To = to, Term = term, SenderTerm = n.Two },
+            22 => new RaftMessage.ReadIndexReply(n.One, n.Two) { From = from, To = to, Term = term, IsUncommitted = n.Three != 0 },
             _ => throw reader.Bad("unknown message kind"),
         };
     }
@@ -164,7 +166,7 @@ public static partial class RaftWire
             case RaftMessage.Propose m: return EntriesSize(1, Entries(m));
             case RaftMessage.Append m:
                 return ProtoWriter.Size(1, m.PrevIndex) + ProtoWriter.Size(2, m.PrevTerm) + ProtoWriter.Size(3, m.Commit)
-                    + EntriesSize(4, m.Entries.AsSpan()) + ProtoWriter.Size(5, m.PrevElection);
+                    + EntriesSize(4, m.Entries.AsSpan()) + ProtoWriter.Size(5, m.PrevElection) + ProtoWriter.Size(6, m.LeaderDurable);
             case RaftMessage.Handshake m:
                 return ProtoWriter.Size(1, m.AnswersIncarnation) + ProtoWriter.Size(2, m.LastIndex) + ProtoWriter.Size(3, m.LastTerm)
                     + ProtoWriter.Size(4, m.Commit) + ProtoWriter.Size(5, m.InDoubt ? 1UL : 0) + PackedSize(6, m.KnownIncarnations)
@@ -188,11 +190,11 @@ public static partial class RaftWire
             new(m.Pre ? 1UL : 0, m.LastIndex, m.LastTerm, m.Transfer ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection, m.LastElection),
         RaftMessage.VoteReply m => new(m.Pre ? 1UL : 0, m.Granted ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection),
         RaftMessage.Heartbeat m => new(m.Commit, m.ReadPosition),
-        RaftMessage.HeartbeatReply m => new(m.ReadPosition),
+        RaftMessage.HeartbeatReply m => new(m.ReadPosition, m.WriteMicroseconds),
         RaftMessage.TransferLeader m => new(m.Target),
         RaftMessage.TimeoutNow => default,
-        RaftMessage.ReadIndex m => new(m.Context),
-        RaftMessage.ReadIndexReply m => new(m.Index, m.Context),
+        RaftMessage.ReadIndex m => new(m.Context, m.SenderTerm),
+        RaftMessage.ReadIndexReply m => new(m.Index, m.Context, m.IsUncommitted ? 1UL : 0),
         _ => throw new RaftBugException($"{message.GetType().Name} holds more than numbers"),
     };
 

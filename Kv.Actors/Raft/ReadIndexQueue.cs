@@ -20,7 +20,7 @@ internal sealed class ReadIndexQueue
     /// <summary>A read request and the node to answer.</summary>
     /// <param name="From">The node that asked.</param>
     /// <param name="Context">The node's number for the read.</param>
-    /// <param name="Index">The commit index when it arrived.</param>
+    /// <param name="Index">The highest index that any member could know to be committed when it arrived.</param>
     /// <param name="Position">The read's batch.</param>
     public readonly record struct Waiting(ulong From, ulong Context, ulong Index, ulong Position);
 

@@ -445,7 +445,8 @@ internal sealed class RaftScript
         var body = message switch
         {
             RaftMessage.Propose m => string.Join(' ', m.Entries.Select(Text)),
-            RaftMessage.Append m => $"after {m.PrevTerm}/{m.PrevIndex} [{string.Join(' ', m.Entries.Select(Text))}] commit {m.Commit}",
+            RaftMessage.Append m => $"after {m.PrevTerm}/{m.PrevIndex} [{string.Join(' ', m.Entries.Select(Text))}] commit {m.Commit}"
+                + (m.LeaderDurable > 0 ? $" durable {m.LeaderDurable}" : ""),
             RaftMessage.AppendAccepted m => $"{m.Index}",
             RaftMessage.AppendRejected m => $"{m.Index} hint {m.HintTerm}/{m.HintIndex}",
             RaftMessage.VoteRequest m => $"{(m.Pre ? "pre " : "")}{(m.Transfer ? "transfer " : "")}last {m.LastTerm}/{m.LastIndex}",

@@ -154,6 +154,7 @@ public sealed class RaftWireTests
                 Incarnation = 1_797_000_000_000,
                 ToIncarnation = 1_797_000_000_001,
                 PrevElection = ulong.MaxValue,
+                LeaderDurable = 8,
             },
             new RaftMessage.Handshake(0, 0, 0, 0, InDoubt: false, [], 0, TermHistory.Empty) { From = 1, To = 2, Term = 3, Incarnation = 5 },
             new RaftMessage.Handshake(4, 12, 2, 11, InDoubt: true, [1, 2, 3], 10, new TermHistory([new(1, 1, 7), new(2, 8, ulong.MaxValue)]))
@@ -168,11 +169,14 @@ public sealed class RaftWireTests
             new RaftMessage.VoteReply(false, true, 0, 0) { From = 1, To = 2, Term = 3 },
             new RaftMessage.Heartbeat(9, 4) { From = 1, To = 2, Term = 3 },
             new RaftMessage.HeartbeatReply(4) { From = 1, To = 2, Term = 3 },
+            new RaftMessage.HeartbeatReply(0) { From = 1, To = 2, Term = 3, WriteMicroseconds = 2500 },
             new RaftMessage.InstallSnapshot(s_meta) { From = 1, To = 2, Term = 3 },
             new RaftMessage.TransferLeader(3) { From = 1, To = 2, Term = 3 },
             new RaftMessage.TimeoutNow { From = 1, To = 2, Term = 3 },
             new RaftMessage.ReadIndex(ulong.MaxValue) { From = 1, To = 2 },
+            new RaftMessage.ReadIndex(5) { From = 1, To = 2, SenderTerm = 3 },
             new RaftMessage.ReadIndexReply(6, 5) { From = 1, To = 2, Term = 3 },
+            new RaftMessage.ReadIndexReply(6, 5) { From = 1, To = 2, Term = 3, IsUncommitted = true },
         ];
     }
 

@@ -43,6 +43,8 @@ public sealed class SimulationTests
         Assert.True(simulation.AnsweredReads > 20, $"only {simulation.AnsweredReads} reads answered");
         Assert.True(simulation.Crashes > 5, $"only {simulation.Crashes} crashes");
         Assert.True(simulation.ConfChanges > 5, $"only {simulation.ConfChanges} membership changes");
+        Assert.True(simulation.FollowerCommits > 0, "no follower committed an entry itself");
+        Assert.True(simulation.AppliedAhead > 0, "no node applied an entry before it had it on disk");
         Assert.True(simulation.InstalledSnapshots > 0, "no snapshot was installed");
     }
 

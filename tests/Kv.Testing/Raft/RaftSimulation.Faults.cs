@@ -287,7 +287,7 @@ public sealed partial class RaftSimulation
         var meta = new SnapshotMeta(core.Log.Applied, term, core.ConfState) { Terms = core.Log.Terms.Before(core.Log.Applied + 1) };
         node.Snapshots[meta.Index] = (meta, node.State.Hash);
         core.SnapshotTaken(meta);
-        if (_faults.NextBool(0.7))
+        if (meta.Index <= core.Log.Stable && _faults.NextBool(0.7))
         {
             var checkpoint = core.Checkpoint(meta);
             node.Journal.Clear();

@@ -6,9 +6,10 @@ namespace Kv.Testing.Raft;
 
 /// <summary>A cluster of Raft cores under virtual time, with an unreliable network and disks. The seed determines the whole run.</summary>
 /// <remarks>
-/// Every node runs as in <c>RaftActor</c>: one write at a time, with early messages sent before it and late messages after it. After each event, <see
-/// cref="RaftInvariants"/> checks the affected node. The simulation also checks that committed entries are durable on a quorum, that a read never
-/// returns an index below the commit index at the time of the request, and that state machines are equal at equal indexes.
+/// Every node runs as in <c>RaftActor</c>: one write at a time, with early messages sent before it and late messages after it. Committed entries are
+/// applied during a write. After each event, <see cref="RaftInvariants"/> checks the affected node. The simulation also checks that committed entries are
+/// durable on a quorum, that a read never returns an index below any node's commit index at the time of the request, and that state machines are equal at
+/// equal indexes.
 /// </remarks>
 public sealed partial class RaftSimulation
 {
@@ -17,6 +18,7 @@ public sealed partial class RaftSimulation
     private readonly SortedDictionary<ulong, SimRaftNode> _nodes = [];
     private readonly Dictionary<ulong, ulong> _stateAt = [];
     private readonly Dictionary<ulong, (ulong Committed, ulong Node)> _reads = [];
+    private readonly Dictionary<ulong, ConfState> _leaderConfs = [];          // by term
     private readonly Queue<string>? _trace;
     private readonly IReadOnlyList<(ulong Id, ReadOnlyMemory<byte> Context)> _first;
     private readonly RaftSimulationOptions _options;
@@ -90,6 +92,12 @@ public sealed partial class RaftSimulation
 
     /// <summary>Number of snapshots that followers installed.</summary>
     public int InstalledSnapshots { get; private set; }
+
+    /// <summary>Batches of entries that a node applied before it had them on disk.</summary>
+    public int AppliedAhead { get; private set; }
+
+    /// <summary>Commits that a follower made before its leader.</summary>
+    public int FollowerCommits { get; private set; }
 
     /// <summary>Crashes so far.</summary>
     public int Crashes { get; private set; }
@@ -190,6 +198,7 @@ public sealed partial class RaftSimulation
             MaxEventBytes = messageBytes,
             MaxInflightBytes = _random.NextBool(0.3) ? messageBytes * 2 : 0,
             MaxUnappliedBytes = _random.NextBool(0.3) ? 1 : 1 << 20,
+            MaxUnsyncedBytes = _random.NextInt(4) switch { 0 => 0, 1 => 100, _ => 1 << 20 },
             StepDownOnRemoval = _random.NextBool(0.5),
         };
     }
@@ -222,6 +231,13 @@ public sealed partial class RaftSimulation
         var core = node.Core!;
         Invariants.Check(core);
         CheckDurableCommit(node);
+        if (_random.NextBool(0.8) && core.TakeCommitted(onlyDurable: _random.NextBool(0.2)) is { Count: > 0 } committed)
+        {
+            AppliedAhead += committed.LastIndex > core.Log.Stable ? 1 : 0;
+            node.ToApply.Enqueue(committed);
+            ApplyLater(node);
+        }
+
         if (node.Writing is not null)
         {
             // Half of the time heartbeats and reads do not wait for the disk.
@@ -442,10 +458,15 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Checks that a committed entry is durable on a quorum, using the membership of the first node that reports the commit.</summary>
+    /// <summary>Checks that a committed entry is durable on a quorum of the leader's membership, when the first node reports the commit.</summary>
     private void CheckDurableCommit(SimRaftNode node)
     {
-        if (node.Core!.Role != Role.Leader || node.Core.Log.Committed <= _checkedCommit)
+        if (node.Core!.Role == Role.Leader)
+        {
+            _leaderConfs[node.Core.Term] = node.Core.ConfState;
+        }
+
+        if (node.Core.Leader == RaftConfig.None || node.Core.Log.Committed <= _checkedCommit)
         {
             return;
         }
@@ -457,7 +478,8 @@ public sealed partial class RaftSimulation
             return;
         }
 
-        var conf = core.ConfState;
+        var conf = _leaderConfs[term];
+        FollowerCommits += core.Role == Role.Follower ? 1 : 0;
         foreach (var voters in new[] { conf.Voters, conf.VotersOutgoing })
         {
             var durable = voters.Count(id => _nodes[id].HasDurably(_checkedCommit, term));
