@@ -89,6 +89,9 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_replaced_members_total</c>: Members without usable data that this member replaced as leader.</summary>
     public Counter ReplacedMembers { get; }
 
+    /// <summary>Leadership transfers that this member began because its disk was slow.</summary>
+    internal Counter SlowDiskTransfers { get; }
+
     /// <summary><c>etcd_debugging_auth_revision</c>: The current revision of auth store.</summary>
     public Gauge AuthRevision { get; }
 
@@ -317,6 +320,8 @@ public sealed class NodeMetrics
             "Unix time at which this member, as leader, last compared all keys with the other members; 0 if it never has.");
         DifferingMembers = registry.Counter(
             "kvactors_differing_members_total", "CORRUPT alarms raised since this member started, each for a member whose data has diverged.");
+        SlowDiskTransfers = registry.Counter(
+            "kvactors_slow_disk_leader_transfers_total", "Leadership transfers that this member began because its disk was much slower than the others.");
         ReplacedMembers = registry.Counter("kvactors_replaced_members_total", "Members without usable data that this member replaced while it was the leader.");
         QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.");
 

@@ -129,6 +129,8 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             MaxWaitingForLeader = settings.MaxWaitingProposals,
             SnapshotLogRetentionBytes = settings.SnapshotLogRetentionBytes,
             MarkInterval = settings.RollbackMarkInterval,
+            MaxReadRounds = settings.MaxReadRounds,
+            SlowLeaderTimeout = settings.SlowLeaderTimeout,
             Checkpoints = settings.Checkpoints,
         };
         var raftSetup = new RaftActorSetup(setup.Member, setup.Shared, raftLimits)
@@ -140,6 +142,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
                 PreVote = settings.PreVote,
                 MaxMessageBytes = settings.MaxAppendBytes,
                 MaxInflightBytes = settings.MaxInflightBytes,
+                MaxUnsyncedBytes = settings.MaxUnsyncedBytes,
             },
             Random = new Prng((setup.Host.Seed ?? setup.Incarnations.Current.Value) ^ self),
             Store = store,

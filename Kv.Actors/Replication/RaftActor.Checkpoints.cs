@@ -14,8 +14,9 @@ internal sealed partial class RaftActor
     private void SaveDueCheckpoint()
     {
         // Save only between writes, so that the checkpoint's sequence number covers exactly what is durable. Do not save a state that
-        // a leader's snapshot is about to replace.
-        if (_writing || _schedule.Phase != CheckpointPhase.Due || _root is null || _root.AppliedIndex < _core.Log.BaseIndex)
+        // a leader's snapshot is about to replace, or one that is ahead of the log: the next write ends that.
+        if (_writing || _schedule.Phase != CheckpointPhase.Due || _root is null || _root.AppliedIndex < _core.Log.BaseIndex
+            || _root.AppliedIndex > _core.Log.Stable)
         {
             return;
         }

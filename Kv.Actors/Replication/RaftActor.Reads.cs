@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 
@@ -8,10 +9,35 @@ internal sealed partial class RaftActor
     private static readonly TimeSpan ReadRetry = TimeSpan.FromMilliseconds(500);
 
     private readonly ReadIndexBatcher _reads;
+    private bool _isReadRoundQueued;
 
     private void ReadIndex(RaftCommand.ReadIndex read)
     {
         _reads.Add(read.Waiter);
+        if (_reads.CurrentRound == 0)
+        {
+            AskForReads();
+            Drain(urgent: true);
+        }
+        else
+        {
+            QueueReadRound();
+        }
+    }
+
+    /// <summary>Begins another round after the messages in the mailbox, so that it covers the reads among them.</summary>
+    private void QueueReadRound()
+    {
+        if (!_isReadRoundQueued && _reads.MayBegin)
+        {
+            _isReadRoundQueued = true;
+            Self.Tell(RaftCommand.BeginReadRound.Instance);
+        }
+    }
+
+    private void BeginReadRound()
+    {
+        _isReadRoundQueued = false;
         AskForReads();
         Drain(urgent: true);
     }
@@ -43,7 +69,7 @@ internal sealed partial class RaftActor
 
         if (confirmed.Count > 0)
         {
-            AskForReads();
+            QueueReadRound();
         }
     }
 }

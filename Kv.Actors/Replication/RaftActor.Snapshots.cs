@@ -63,10 +63,10 @@ internal sealed partial class RaftActor
         }
     }
 
-    /// <summary>Drops entries that are applied and old enough; a follower that lags further gets a snapshot.</summary>
+    /// <summary>Drops entries that are applied, durable and old enough; a follower that lags further gets a snapshot.</summary>
     private void CompactLog(SnapshotMeta applied)
     {
-        var upTo = _retention.LastObsolete(_core.Log.FirstIndex, applied.Index, isAlone: _members.Count <= 1);
+        var upTo = _retention.LastObsolete(_core.Log.FirstIndex, Math.Min(applied.Index, _core.Log.Stable), isAlone: _members.Count <= 1);
         if (upTo > _core.Log.BaseIndex)
         {
             _core.SnapshotTaken(applied);

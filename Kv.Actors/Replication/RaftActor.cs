@@ -13,8 +13,8 @@ namespace Kv.Actors.Replication;
 /// committed entries.
 /// </summary>
 /// <remarks>
-/// One write is in flight at a time. Inputs that arrive meanwhile are stepped and go into the next write (group commit). A failed write is never retried: it
-/// stops this actor, and with it the node.
+/// One write is in flight at a time, and entries that arrive meanwhile go into the next write (group commit). Sending, committing, applying and reading
+/// continue during a write. A failed write is never retried: it stops this actor, and with it the node.
 /// </remarks>
 internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 {
@@ -27,8 +27,6 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private IReadOnlyDictionary<ulong, IActorRef> _peers = new Dictionary<ulong, IActorRef>();
     private SnapshotMeta _applied = SnapshotMeta.Empty;
-    private bool _writing;
-    private int _writeTicks;
     private MonotonicTime _nextLateHeartbeat;
 
     /// <summary>Starts recovery; commands wait until it is done.</summary>
@@ -41,12 +39,14 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         {
             NeedsAllInitialMembers = setup.NeedsAllInitialMembers,
         };
-        _reads = new ReadIndexBatcher(setup.Incarnations.Current, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
+        _reads = new ReadIndexBatcher(
+            setup.Incarnations.Current, setup.Limits.MaxReadRounds, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);
         _forwards = new ForwardWindow(setup.Config.MaxInflightBytes, setup.Member.Waiting.Contains);
         _retention = new LogRetention(setup.Limits.CatchUpEntries, setup.Limits.SnapshotLogRetentionBytes);
         _schedule = new CheckpointScheduler(setup.Limits.Checkpoints);
         _firstElection = new FirstElection(setup.InitialElectionTickAdvance, setup.Config.ElectionTicks, setup.Limits.TickInterval);
+        _slowLeader = new SlowLeaderDetector(setup.Limits.SlowLeaderTimeout);
 
         Recover<SnapshotOffer>(Restore);
         Recover<RaftEvent>(Replay);
@@ -56,6 +56,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Command<RaftCommand.Applied>(Applied);
         Command<RaftCommand.Tick>(_ => Tick());
         Command<RaftCommand.Receive>(Receive);
+        Command<RaftCommand.Flush>(_ => Flush());
         Command<RaftCommand.Forward>(_ => Forward());
         Command<RaftCommand.Followed>(_ =>
         {
@@ -63,6 +64,8 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             Drain(urgent: true);
         });
         Command<RaftCommand.ReadIndex>(ReadIndex);
+        Command<RaftCommand.BeginReadRound>(_ => BeginReadRound());
+        Command<RaftCommand.GroupTimeout>(_ => EndGroupWait());
         Command<RaftCommand.TransferLeader>(TransferLeader);
         Command<RaftCommand.AskProgress>(AskProgress);
         Command<RaftCommand.Replace>(Replace);
@@ -155,6 +158,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             _core.StepDown();
         }
 
+        CheckDiskSpeed(now);
         TickRollbackDetector();
         if (!_rollbackDetector.IsInDoubt)
         {
@@ -220,8 +224,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         _core.Step(message);
         LeaveOutContradictingMembers();
         TakeWantedSnapshot();
-        // Entries and their acknowledgements are sent in batches with the next write, unless the current write is slow.
-        Drain(urgent: _writeTicks > 0 || message is not (RaftMessage.Propose or RaftMessage.Append or RaftMessage.AppendAccepted));
+        Drain(urgent: message is not (RaftMessage.Propose or RaftMessage.Append or RaftMessage.AppendAccepted));
     }
 
     /// <summary>Resets the forward window if its proposals went to this member, because they may be lost, and sends the queued ones.</summary>
@@ -254,83 +257,6 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         ForwardMore();
         ProposeLaterChanges();
         CompactLog(_applied);
-        SaveDueCheckpoint();
-        Drain();
-    }
-
-    /// <param name="urgent">Whether messages that need no write are sent even while a write is in flight. Heartbeats must not wait for the disk.</param>
-    private void Drain(bool urgent = false)
-    {
-        if (_writing)
-        {
-            if (urgent)
-            {
-                Send(_core.TakeEarly());
-                AnswerReads(_core.TakeReads());
-                NoticeRole();
-            }
-
-            return;
-        }
-
-        if (!_core.HasReady)
-        {
-            return;
-        }
-
-        _writing = true;
-        _writeTicks = 0;
-        var ready = _core.TakeReady();
-        NoticeRole();
-        if (ready.Events.Count == 0)
-        {
-            ApplyCommitted(ready.Committed);                   // first, so that a client's answer does not wait for the messages to other members
-            Send(ready.Early);
-            Send(ready.Late);
-            Complete(ready);
-            return;
-        }
-
-        Send(ready.Early);                                     // a leader's appends may overtake its own disk (thesis §10.2.1)
-        Write(ready, 0);
-    }
-
-    /// <summary>Writes the events one after another. There are several only if they are too large for one write.</summary>
-    private void Write(Ready ready, int at)
-    {
-        if (at + 1 < ready.Events.Count)
-        {
-            PersistAsync(ready.Events[at], _ =>
-            {
-                _writeTicks = 0;                               // the disk is responding
-                Write(ready, at + 1);
-            });
-            return;
-        }
-
-        PersistAsync(ready.Events[at], static _ => { });
-        DeferAsync(ready, Finish);
-    }
-
-    private void Finish(Ready ready)
-    {
-        Send(ready.Late);                                      // votes and acknowledgements: durable first, then sent
-        if (ready.Snapshot is { } snapshot)
-        {
-            ApplySnapshot(snapshot);
-        }
-
-        ApplyCommitted(ready.Committed);
-        Complete(ready);
-    }
-
-    private void Complete(Ready ready)
-    {
-        _core.Advance(ready);
-        _writing = false;
-        _writeTicks = 0;
-        NoticeRole();
-        AnswerReads(ready.Reads);
         SaveDueCheckpoint();
         Drain();
     }

@@ -94,6 +94,12 @@ internal sealed record RaftLimits
     /// <summary>Interval between two rollback markers of an incarnation that keeps voting and acknowledging.</summary>
     public TimeSpan MarkInterval { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>Limit of this member's read-index rounds in flight.</summary>
+    public int MaxReadRounds { get; init; } = 32;
+
+    /// <summary>Time with writes after which a leader with a slow disk transfers leadership; zero for never.</summary>
+    public TimeSpan SlowLeaderTimeout { get; init; }
+
     /// <summary>The conditions for a checkpoint.</summary>
     public CheckpointPolicy Checkpoints { get; init; } = new();
 }

@@ -30,6 +30,27 @@ internal abstract record RaftCommand
         public static readonly Forward Instance = new();
     }
 
+    /// <summary>Handle the output that needs no write; sent by the actor to itself.</summary>
+    public sealed record Flush : RaftCommand
+    {
+        /// <summary>The only instance.</summary>
+        public static readonly Flush Instance = new();
+    }
+
+    /// <summary>The next write has waited long enough for more entries.</summary>
+    public sealed record GroupTimeout : RaftCommand
+    {
+        /// <summary>The only instance.</summary>
+        public static readonly GroupTimeout Instance = new();
+    }
+
+    /// <summary>Begin a read round for the collected reads; sent by the actor to itself.</summary>
+    public sealed record BeginReadRound : RaftCommand
+    {
+        /// <summary>The only instance.</summary>
+        public static readonly BeginReadRound Instance = new();
+    }
+
     /// <summary>Contact with a member was lost: messages without an answer are probably lost.</summary>
     public sealed record Unreachable(ulong Member) : RaftCommand;
 

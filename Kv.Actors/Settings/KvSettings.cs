@@ -85,6 +85,15 @@ public sealed record KvSettings
     /// <summary>Maximum bytes of unacknowledged entries sent to a follower.</summary>
     public required long MaxInflightBytes { get; init; }
 
+    /// <summary>Bytes of entries that may wait for this member's disk while it commits and applies them.</summary>
+    internal long MaxUnsyncedBytes { get; init; } = 16 << 20;
+
+    /// <summary>Limit of this member's read-index rounds in flight.</summary>
+    internal int MaxReadRounds { get; init; } = 32;
+
+    /// <summary>Time with writes after which a leader with a slow disk transfers leadership; zero for never.</summary>
+    internal TimeSpan SlowLeaderTimeout { get; init; }
+
     /// <summary>Bytes of log kept for a follower that is being sent a snapshot.</summary>
     public required long SnapshotLogRetentionBytes { get; init; }
 
@@ -261,6 +270,9 @@ public sealed record KvSettings
             MaxExtensionWrites = AtLeast(config, "kv.max-extension-writes", 1),
             MaxAppendBytes = Bytes(config, "kv.raft.max-append-bytes", 1),
             MaxInflightBytes = AtLeast(config, "kv.raft.max-inflight-bytes", "kv.raft.max-append-bytes"),
+            MaxUnsyncedBytes = Bytes(config, "kv.raft.max-unsynced-bytes", 0),
+            MaxReadRounds = AtLeast(config, "kv.raft.max-read-rounds", 1),
+            SlowLeaderTimeout = NotNegative(config, "kv.raft.slow-leader-timeout"),
             SnapshotLogRetentionBytes = Bytes(config, "kv.raft.snapshot-log-retention-bytes", 1),
             ClusterToken = config.GetString("kv.cluster.initial-token"),
             HeartbeatInterval = Positive(config, "kv.raft.heartbeat-interval"),

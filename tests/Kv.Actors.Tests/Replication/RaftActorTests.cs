@@ -19,7 +19,7 @@ using static Kv.Actors.Tests.Apply.TestRequests;
 namespace Kv.Actors.Tests.Replication;
 
 /// <summary>Tests the actor around the core: durability before messages, waiting callers, and their answers.</summary>
-public sealed class RaftActorTests : PatientTestKit
+public sealed partial class RaftActorTests : PatientTestKit
 {
     private const ulong Self = 1;
     private static readonly TimeSpan _tick = TimeSpan.FromMilliseconds(100);
@@ -172,9 +172,9 @@ public sealed class RaftActorTests : PatientTestKit
     }
 
     [Fact]
-    public async Task Reads_use_one_round_at_a_time_are_retried_and_fail_when_their_leader_is_lost()
+    public async Task Reads_beyond_the_limit_of_rounds_share_the_next_are_retried_and_fail_when_their_leader_is_lost()
     {
-        await StartAsync(voters: 3);
+        await StartAsync(voters: 3, maxReadRounds: 1);
         await FollowTwoAsync();
         var first = Read();
         var asked = await _two.NextAsync<RaftMessage.ReadIndex>();
@@ -427,7 +427,7 @@ public sealed class RaftActorTests : PatientTestKit
         Receive(new RaftMessage.Handshake(7, 3, 1, 3, InDoubt: false, [], 0, TermHistory.Empty) { From = from, To = Self, Term = term });
 
     /// <returns>Returns the first batch that the store was told to apply.</returns>
-    private async Task<StoreCommand.Apply> StartAsync(int voters, int maxWaiting = 100, string? doubt = null)
+    private async Task<StoreCommand.Apply> StartAsync(int voters, int maxWaiting = 100, string? doubt = null, int maxReadRounds = 32)
     {
         var members = Enumerable.Range(1, voters).Select(static id =>
             new ClusterMember(new NodeId((ulong)id), $"m{id}", [$"http://127.0.0.1:{id}"], [], IsLearner: false));
@@ -440,6 +440,7 @@ public sealed class RaftActorTests : PatientTestKit
             CatchUpEntries = 100,
             MaxWaitingForLeader = maxWaiting,
             SnapshotLogRetentionBytes = 1 << 20,
+            MaxReadRounds = maxReadRounds,
         };
         var setup = new RaftActorSetup(member, new SharedServices(_clock, BackgroundExecutor.Threads, new NodeMetrics(new MetricsRegistry())), limits)
         {
@@ -570,8 +571,11 @@ public sealed class RaftActorTests : PatientTestKit
     /// <summary>Waits until the actor has processed everything that was told before.</summary>
     private async Task SettledAsync()
     {
-        var answer = new TaskCompletionSource<MemberProgress?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _raft.Tell(new RaftCommand.AskProgress(99, answer));
-        await answer.Task.WaitAsync(Patience);
+        for (var round = 0; round < 2; round++)                // the second covers the messages that the actor has sent to itself
+        {
+            var answer = new TaskCompletionSource<MemberProgress?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _raft.Tell(new RaftCommand.AskProgress(99, answer));
+            await answer.Task.WaitAsync(Patience);
+        }
     }
 }

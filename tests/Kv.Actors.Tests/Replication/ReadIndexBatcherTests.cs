@@ -6,7 +6,7 @@ namespace Kv.Actors.Tests.Replication;
 
 public sealed class ReadIndexBatcherTests
 {
-    private readonly ReadIndexBatcher _reads = new(new Incarnation(8), Complete);
+    private readonly ReadIndexBatcher _reads = new(new Incarnation(8), maxRounds: 1, Complete);
 
     private static void Complete(List<TaskCompletionSource<ReadIndexAnswer>> waiters, ReadIndexAnswer answer) =>
         waiters.ForEach(waiter => waiter.TrySetResult(answer));
@@ -21,7 +21,7 @@ public sealed class ReadIndexBatcherTests
     }
 
     [Fact]
-    public async Task A_read_that_arrives_during_a_round_joins_the_next()
+    public async Task A_read_that_arrives_while_all_rounds_are_in_flight_joins_the_next()
     {
         var first = Read();
         Assert.True(_reads.TryBegin(At(0), out var one));
@@ -37,11 +37,37 @@ public sealed class ReadIndexBatcherTests
         Assert.Equal(0, _reads.Count);
     }
 
+    [Fact]
+    public async Task Rounds_overlap_up_to_the_limit_and_an_answer_covers_earlier_rounds_but_no_later_one()
+    {
+        var reads = new ReadIndexBatcher(new Incarnation(8), maxRounds: 3, Complete);
+        var (waiters, rounds) = (new List<Task<ReadIndexAnswer>>(), new List<ulong>());
+        for (var i = 0; i < 5; i++)
+        {
+            var waiter = new TaskCompletionSource<ReadIndexAnswer>();
+            reads.Add(waiter);
+            waiters.Add(waiter.Task);
+            if (reads.TryBegin(At(0), out var round))
+            {
+                rounds.Add(round);
+            }
+        }
+
+        Assert.Equal(3, rounds.Count);
+        reads.Answer(rounds[2] + 1, new ReadIndexAnswer(5, KvError.None));     // no such round has begun
+        reads.Answer(rounds[1], new ReadIndexAnswer(7, KvError.None));         // the first round's answer was lost
+        Assert.Equal([true, true, false, false, false], waiters.Select(static waiter => waiter.IsCompleted));
+        Assert.Equal((7UL, 7UL), ((await waiters[0]).Index, (await waiters[1]).Index));
+        Assert.True(reads.TryBegin(At(0), out var last));
+        reads.Answer(last, new ReadIndexAnswer(9, KvError.None));
+        Assert.Equal([9UL, 9UL, 9UL], (await Task.WhenAll(waiters.Skip(2))).Select(static answer => answer.Index));
+    }
+
     /// <summary>A late answer has an index from before the restart. A read that used it would miss writes acknowledged since.</summary>
     [Fact]
     public async Task An_answer_to_the_previous_run_completes_no_read()
     {
-        var before = new ReadIndexBatcher(new Incarnation(7), Complete);
+        var before = new ReadIndexBatcher(new Incarnation(7), maxRounds: 1, Complete);
         before.Add(new TaskCompletionSource<ReadIndexAnswer>());
         Assert.True(before.TryBegin(At(0), out var old));
         var read = Read();

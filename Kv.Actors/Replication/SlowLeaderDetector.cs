@@ -1,0 +1,60 @@
+using Kv.Actors.Model;
+using Kv.Actors.Raft;
+
+namespace Kv.Actors.Replication;
+
+/// <summary>Measures this member's log writes, and decides when a leader with a slow disk transfers leadership.</summary>
+/// <remarks>
+/// A disk's time is that of its fastest write in the last second with writes, so a busy processor or a single slow sync does not count. Followers report their
+/// time with each heartbeat reply. The leader's disk is slow if it takes four times as long, and 10 ms longer, than the disks of a majority of the voters.
+/// </remarks>
+/// <param name="timeout">For how many seconds with writes the disk must be slow; zero for no transfers.</param>
+internal sealed class SlowLeaderDetector(TimeSpan timeout)
+{
+    private const ulong Factor = 4, MarginMicroseconds = 10_000;
+    private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
+
+    /// <summary>The pause after a transfer. It keeps leadership from circling where a disk is slow only while its member leads.</summary>
+    private static readonly TimeSpan _backoff = TimeSpan.FromMinutes(10);
+
+    private TimeSpan? _fastest;
+    private MonotonicTime _periodEnd;
+    private MonotonicTime _quietUntil;
+    private TimeSpan _slowFor;
+
+    /// <summary>Records the duration of a write.</summary>
+    public void Written(TimeSpan duration) => _fastest = _fastest < duration ? _fastest : duration;
+
+    /// <summary>Updates the core's <see cref="RaftCore.WriteMicroseconds"/> once a second.</summary>
+    /// <returns>The follower to transfer leadership to now; null for none.</returns>
+    public Progress? Tick(MonotonicTime now, RaftCore core)
+    {
+        if (now < _periodEnd || _fastest is not { } fastest)
+        {
+            return null;
+        }
+
+        (_periodEnd, _fastest) = (now.Plus(_period), null);
+        core.WriteMicroseconds = (ulong)Math.Max(1, fastest.TotalMicroseconds);
+        var successor = timeout > TimeSpan.Zero && core.Role == Role.Leader ? FasterFollower(core) : null;
+        _slowFor = successor is null ? TimeSpan.Zero : _slowFor + _period;
+        if (successor is null || _slowFor < timeout || now < _quietUntil)
+        {
+            return null;
+        }
+
+        (_slowFor, _quietUntil) = (TimeSpan.Zero, now.Plus(_backoff));
+        return successor;
+    }
+
+    /// <summary>Returns the voter with the fastest disk, if a majority of the voters is much faster than the leader.</summary>
+    private static Progress? FasterFollower(RaftCore core)
+    {
+        var voters = core.ConfState.AllVoters;
+        var faster = voters.Select(core.ProgressOf).OfType<Progress>()
+            .Where(peer => peer is { State: ProgressState.Replicate, WriteMicroseconds: > 0 and var theirs } && theirs <= core.WriteMicroseconds / Factor
+                && theirs + MarginMicroseconds <= core.WriteMicroseconds && peer.Match >= core.Log.Stable)
+            .ToList();
+        return faster.Count > voters.Length / 2 ? faster.MinBy(static peer => peer.WriteMicroseconds) : null;
+    }
+}
