@@ -26,6 +26,9 @@ internal sealed record SimSetup(
         StrictReconfigCheck: random.NextBool(0.5),
         MaxLearners: random.NextInt(1, 3));
 
+    /// <summary>How far a member may apply ahead of its disk: not at all, a few entries, or the default.</summary>
+    public long MaxUnsyncedBytes => (Seed % 7) switch { 0 => 0, 1 or 2 => 512, _ => 16 << 20 };
+
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>
     public string UrlOf(int machine) => Plan.Faults.HasFlag(FaultKinds.Sizes) ? $"http://n{machine}.kv:2380" : $"http://10.0.0.{machine}:2380";
 
@@ -80,6 +83,7 @@ internal sealed record SimSetup(
             manage = {{(Plan.Faults.HasFlag(FaultKinds.Managed) ? "on" : "off")}}
             size = {{(Plan.Faults.HasFlag(FaultKinds.Sizes) ? "statefulset/n" : "0")}}
           }
+          raft.max-unsynced-bytes = {{MaxUnsyncedBytes}}
           node-dispatcher = "akka.actor.default-dispatcher"
           watch-dispatcher = "akka.actor.default-dispatcher"
           persistence.journal-dispatcher = "akka.actor.default-dispatcher"
@@ -99,6 +103,8 @@ internal sealed record SimSetup(
           raft {
             catch-up-entries = {{CatchUpEntries}}
             rollback-mark-interval = 2s
+            max-read-rounds = {{(Seed % 5 == 0 ? 2 : 32)}}
+            slow-leader-timeout = {{(Plan.Faults.HasFlag(FaultKinds.Members) || Plan.WaitsForDisks ? "2s" : "0s")}}
             checkpoint-max-entries = {{CheckpointEntries}}
           }
         }

@@ -45,6 +45,31 @@ public class SimulationTests(ITestOutputHelper output)
         Assert.Empty(missing);
     }
 
+    [Fact]
+    public void A_leader_whose_disk_stays_slow_transfers_leadership_once()
+    {
+        var leaders = new List<SimMachine>();
+        SimRun.Run(1, SimPlan.Cluster with
+        {
+            Faults = FaultKinds.None,
+            FaultTime = TimeSpan.FromSeconds(15),
+            Plant = world =>
+            {
+                world.PlantedHocon = "kv.raft.slow-leader-timeout = 3s";
+                world.AfterTurn = process =>
+                {
+                    if (process.Raft is { Role: Actors.Raft.Role.Leader } && leaders.LastOrDefault() != process.Machine)
+                    {
+                        leaders.Add(process.Machine);
+                    }
+
+                    process.Machine.Drive.SyncTime = TimeSpan.FromMilliseconds(leaders.FirstOrDefault() == process.Machine ? 30 : 2);
+                };
+            },
+        });
+        Assert.Equal(2, leaders.Count);
+    }
+
     /// <summary>Disks lose files, are rolled back or hang for minutes.</summary>
     [Fact]
     public void Members_whose_disks_lose_data_keep_what_a_majority_has() => Hold(SimPlan.Accidents, AtMost(TestLength.Of(4, 20)));

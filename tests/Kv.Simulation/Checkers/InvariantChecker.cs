@@ -111,6 +111,7 @@ internal sealed class InvariantChecker
 
             CheckConf(machine, core);
             CheckApplied(machine, Math.Max(core.Log.Applying, process.Node?.PublishedState.Current.AppliedIndex ?? 0));
+            MajorityChecker.CheckUnsynced(machine, core.Log, process.Node?.PublishedState.Current.AppliedIndex ?? 0);
         }
         catch (RaftBugException e)
         {

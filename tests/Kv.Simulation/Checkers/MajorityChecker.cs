@@ -17,8 +17,27 @@ internal sealed class MajorityChecker
     /// <summary>The start of the message about a checkpoint that is stored too early.</summary>
     public const string CheckpointRule = "checkpoint ahead of the log";
 
+    /// <summary>The start of the message about a member that applies too much before its own disk has it.</summary>
+    public const string UnsyncedRule = "applied too far ahead of the log";
+
     private readonly Dictionary<ulong, DurableLog> _logs = [];
     private readonly List<(ulong Member, DurableLog Log)> _beforeAccidents = [];
+
+    /// <summary>Checks the size of the entries that a member has applied and not synced.</summary>
+    /// <exception cref="ViolationException">It is over the limit.</exception>
+    public static void CheckUnsynced(SimMachine machine, RaftLog log, ulong applied)
+    {
+        var bytes = 0L;
+        for (var index = log.Stable + 1; index <= applied; index++)
+        {
+            bytes += log[index].Size;
+        }
+
+        if (bytes > machine.World.Setup.MaxUnsyncedBytes)
+        {
+            throw new ViolationException($"{UnsyncedRule}: n{machine.Number} has applied {applied}, {bytes} bytes beyond its last synced entry {log.Stable}");
+        }
+    }
 
     /// <summary>Reads the disk of a member that has replayed its log.</summary>
     public void Restarted(SimMachine machine, ulong member)

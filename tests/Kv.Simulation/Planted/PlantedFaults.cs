@@ -65,6 +65,7 @@ internal static class PlantedFaults
             Cluster(FaultKinds.Managed | FaultKinds.Sizes, FoundsAlone), 1),
         new("reads are checked by remembered permissions", "roots for linearizable reads have the users and roles of an earlier one",
             Cluster(FaultKinds.Users, RemembersPermissions), 1),
+        .. PlantedPipelineFaults.All,
         .. PlantedRecoveryFaults.All,
     ];
 

@@ -95,3 +95,17 @@ public sealed class AnswersTooSoon(Config config) : WalJournal(config)
         return writing.IsFaulted ? writing : Task.FromResult<IImmutableList<Exception>>(null!);
     }
 }
+
+/// <summary>Acknowledges a write at once if its entries are committed already, and so on other members' disks.</summary>
+public sealed class SkipsWaitForCommitted(Config config) : WalJournal(config)
+{
+    /// <inheritdoc/>
+    protected override Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+    {
+        AtomicWrite[] writes = [.. messages];
+        var writing = base.WriteMessagesAsync(writes, cancellationToken);
+        var isCommitted = writes.SelectMany(static write => (IImmutableList<IPersistentRepresentation>)write.Payload).All(static written =>
+            written.Payload is RaftEvent.Appended { State.Term: > 1 } appended && appended.State.Commit == appended.Entries.LastIndex);
+        return isCommitted && !writing.IsFaulted ? Task.FromResult<IImmutableList<Exception>>(null!) : writing;
+    }
+}
