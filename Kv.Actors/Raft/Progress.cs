@@ -82,6 +82,9 @@ public sealed class Progress
     /// <summary>Latest batch of reads that the member has confirmed.</summary>
     public ulong ReadPosition { get; internal set; }
 
+    /// <summary>The member's last durable entry when it confirmed <see cref="ReadPosition"/>.</summary>
+    internal ulong StableAtReadPosition { get; set; }
+
     /// <summary>Appends without an answer.</summary>
     public Inflights Inflights { get; }
 

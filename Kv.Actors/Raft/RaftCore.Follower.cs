@@ -45,6 +45,7 @@ public sealed partial class RaftCore
                     To = heartbeat.From,
                     Term = Term,
                     WriteMicroseconds = WriteMicroseconds,
+                    Stable = _log.Stable,
                 });
                 break;
             case RaftMessage.InstallSnapshot install:
@@ -59,7 +60,7 @@ public sealed partial class RaftCore
                 SendEarly(transfer with { From = _id, To = Leader, Term = Term });
                 break;
             case RaftMessage.ReadIndexReply reply:
-                ConfirmRead(new ReadState(reply.Index, reply.Context), reply.IsUncommitted);
+                _answeredReads.Add(new ReadState(reply.Index, reply.Context));
                 break;
             default:
                 break;                                 // answers for a role that this node no longer has; reads are retried with the new leader

@@ -14,13 +14,29 @@ namespace Kv.Actors.Raft;
 public sealed partial class RaftCore
 {
     private ulong _highestSentDurable;                 // as the leader: the highest entry that a follower may have committed itself
+    private ulong _sentBeforeRestart;                  // as the leader: the same, for followers that have restarted since
     private ulong _leaderDurable;                      // as a follower: the highest entry that the leader has reported to be on its disk
     private ulong _leaderMatch;                        // as a follower: the last entry that is known to match the leader's log
 
-    /// <summary>
-    /// The highest index that any member may know to be committed. A read must wait for it, because a follower may have acknowledged that write already.
-    /// </summary>
-    private ulong HighestPossibleCommit => Math.Max(_log.Committed, _highestSentDurable);
+    /// <summary>On the leader, the highest index that any member may know to be committed. A follower may have acknowledged that write already.</summary>
+    internal ulong HighestPossibleCommit => Math.Max(_log.Committed, _highestSentDurable);
+
+    /// <summary>Whether a follower may have committed an entry that is not committed here, before a read began.</summary>
+    /// <param name="position">The read's batch. A follower that has answered its heartbeat has committed no entry that it did not have on disk then.</param>
+    /// <param name="reader">The follower that has sent the read just now, with its last durable entry; default for none.</param>
+    private bool MayFollowerBeAhead(ulong position, (Progress? Peer, ulong Stable) reader = default)
+    {
+        foreach (var peer in _peers.All)
+        {
+            var stable = peer == reader.Peer ? reader.Stable : peer.ReadPosition >= position ? peer.StableAtReadPosition : ulong.MaxValue;
+            if (Math.Min(peer.SentDurable, stable) > _log.Committed)
+            {
+                return true;
+            }
+        }
+
+        return _sentBeforeRestart > _log.Committed;            // a disk may have lost an entry that its member had committed
+    }
 
     /// <summary>Returns the entry that a follower may commit once it has it on disk; 0 if there is none, or nothing on the follower waits for it.</summary>
     /// <remarks>

@@ -209,7 +209,7 @@ public sealed partial class RaftCore
                 AppendForwarded(propose);
                 return;
             case RaftMessage.ReadIndex read:
-                AcceptRead(read.From, read.Context, isSenderInTerm: read.SenderTerm == Term);
+                AcceptForwardedRead(read);
                 return;
             case RaftMessage.TransferLeader transfer:
                 BeginTransfer(transfer.Target);
@@ -263,7 +263,7 @@ public sealed partial class RaftCore
 
         if (heard.ReadPosition > peer.ReadPosition)
         {
-            peer.ReadPosition = heard.ReadPosition;
+            (peer.ReadPosition, peer.StableAtReadPosition) = (heard.ReadPosition, heard.Stable);
             AnswerConfirmedReads();
         }
     }
@@ -369,6 +369,7 @@ public sealed partial class RaftCore
         _log.CommitTo(reached);
         _broadcastAppend |= _peers.HasOthers;
         AcceptEarlyReads();
+        AnswerConfirmedReads();
         return true;
     }
 }

@@ -67,7 +67,6 @@ public sealed partial class RaftCore
 
         if (CommitIfReached())
         {
-            AnswerConfirmedReads();
             return;
         }
 

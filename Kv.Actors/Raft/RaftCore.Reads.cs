@@ -4,7 +4,6 @@ public sealed partial class RaftCore
 {
     private readonly ReadIndexQueue _reads = new();
     private readonly List<(ulong From, ulong Context)> _earlyReads = [];
-    private readonly Queue<ReadState> _uncommittedReads = [];  // confirmed, at an index that is not known to be committed yet
 
     /// <summary>Requests the index that a linearizable read must wait for (thesis §6.4).</summary>
     /// <param name="context">The caller's number for the read, found again in <see cref="ReadState.Context"/>.</param>
@@ -18,7 +17,7 @@ public sealed partial class RaftCore
                 return new ReadIndexResult(ReadStatus.Answered, _log.Committed);
             }
 
-            AcceptRead(_id, context, isSenderInTerm: false);
+            AcceptRead(_id, context);
             return new ReadIndexResult(ReadStatus.Waiting);
         }
 
@@ -27,7 +26,7 @@ public sealed partial class RaftCore
             return new ReadIndexResult(ReadStatus.NoLeader);
         }
 
-        SendEarly(new RaftMessage.ReadIndex(context) { From = _id, To = Leader, SenderTerm = Term });
+        SendEarly(new RaftMessage.ReadIndex(context) { From = _id, To = Leader, SenderTerm = Term, SenderStable = _log.Stable });
         return new ReadIndexResult(ReadStatus.Waiting);
     }
 
@@ -39,13 +38,25 @@ public sealed partial class RaftCore
 
     private bool MayAnswerAtOnce() => HasCommittedInTerm && _peers.IsSingleton;
 
-    private bool HasCommittedRead => _uncommittedReads.TryPeek(out var read) && read.Index <= _log.Committed;
+    private void AcceptForwardedRead(RaftMessage.ReadIndex read)
+    {
+        // If the sender was in this term, the request says as much as the answer to a heartbeat.
+        if (!HasCommittedInTerm || read.SenderTerm != Term || !_peers.IsQuorumWith(read.From) || _peers.Find(read.From) is not { } peer)
+        {
+            AcceptRead(read.From, read.Context);
+            return;
+        }
 
-    /// <summary>Answers a read, or queues it for the next heartbeat round.</summary>
-    /// <param name="from">The node that asks.</param>
-    /// <param name="context">That node's number for the read.</param>
-    /// <param name="isSenderInTerm">Whether that node was in this leader's term after the read began.</param>
-    private void AcceptRead(ulong from, ulong context, bool isSenderInTerm)
+        if (MayFollowerBeAhead(position: ulong.MaxValue, (peer, read.SenderStable)))
+        {
+            _reads.Add(read.From, read.Context, HighestPossibleCommit, isConfirmed: true);
+            return;
+        }
+
+        AnswerRead(read.From, read.Context, _log.Committed);
+    }
+
+    private void AcceptRead(ulong from, ulong context)
     {
         if (!HasCommittedInTerm)
         {
@@ -55,21 +66,10 @@ public sealed partial class RaftCore
         {
             AnswerRead(from, context, _log.Committed);
         }
-        else if (isSenderInTerm && _peers.IsQuorumWith(from) && _peers.Find(from) is { } peer)
-        {
-            // The request says as much as the answer to a heartbeat, and completes a quorum. No heartbeat will carry the commit index, so an append does.
-            peer.Await(HighestPossibleCommit);
-            if (NeedsCommit(peer) || NeedsDurable(peer))
-            {
-                SendAppend(peer, evenIfEmpty: true);
-            }
-
-            AnswerRead(from, context, HighestPossibleCommit);
-        }
         else
         {
-            _reads.Add(from, context, HighestPossibleCommit);
-            _peers.Find(from)?.Await(HighestPossibleCommit);
+            _reads.Add(from, context, HighestPossibleCommit, isConfirmed: false);
+            _peers.Find(from)?.Await(_log.Committed);
         }
     }
 
@@ -82,18 +82,26 @@ public sealed partial class RaftCore
 
         foreach (var (from, context) in _earlyReads)
         {
-            AcceptRead(from, context, isSenderInTerm: false);
+            AcceptRead(from, context);
         }
 
         _earlyReads.Clear();
     }
 
+    /// <summary>Answers the reads that a quorum has confirmed, unless a follower may have committed an entry before them that is not committed here.</summary>
     private void AnswerConfirmedReads()
     {
-        var confirmed = _peers.ConfirmedReads();
-        while (_reads.TryConfirm(confirmed, out var read))
+        if (_reads.Count == 0)
         {
-            AnswerRead(read.From, read.Context, read.Index);
+            return;
+        }
+
+        var confirmed = _peers.ConfirmedReads();
+        while (_reads.TryPeek(out var read) && (read.IsConfirmed || read.Position <= confirmed)
+            && (read.Index <= _log.Committed || !MayFollowerBeAhead(read.Position)))
+        {
+            _reads.Dequeue();
+            AnswerRead(read.From, read.Context, Math.Min(read.Index, _log.Committed));
         }
     }
 
@@ -101,35 +109,19 @@ public sealed partial class RaftCore
     {
         if (from == _id)
         {
-            ConfirmRead(new ReadState(index, context), isUncommitted: index > _log.Committed);
+            _answeredReads.Add(new ReadState(index, context));
+            return;
         }
-        else
-        {
-            SendEarly(new RaftMessage.ReadIndexReply(index, context) { From = _id, To = from, Term = Term, IsUncommitted = index > _log.Committed });
-        }
-    }
 
-    /// <summary>
-    /// Hands out a confirmed read. One at an uncommitted index waits for the commit: if the leader changes first, the log may never reach that index, and the
-    /// caller must ask again.
-    /// </summary>
-    private void ConfirmRead(ReadState read, bool isUncommitted)
-    {
-        if (isUncommitted)
+        if (_peers.Find(from) is { } peer)
         {
-            _uncommittedReads.Enqueue(read);
+            peer.Await(index);
+            if (NeedsCommit(peer))
+            {
+                SendAppend(peer, evenIfEmpty: true);           // the member cannot serve the read before it knows of the commit
+            }
         }
-        else
-        {
-            _answeredReads.Add(read);
-        }
-    }
 
-    private void ReleaseCommittedReads()
-    {
-        while (HasCommittedRead)
-        {
-            _answeredReads.Add(_uncommittedReads.Dequeue());
-        }
+        SendEarly(new RaftMessage.ReadIndexReply(index, context) { From = _id, To = from, Term = Term });
     }
 }

@@ -85,6 +85,7 @@ public sealed partial class RaftCore
             return 0;
         }
 
+        _sentBeforeRestart = Math.Max(_sentBeforeRestart, peer.SentDurable);
         var match = peer.Match;
         if (match > lastIndex || !_log.Terms.AgreesWith(terms, match))
         {

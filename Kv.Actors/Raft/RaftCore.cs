@@ -73,7 +73,7 @@ public sealed partial class RaftCore
     /// <summary>Whether <see cref="TakeReady"/> has anything to return; false while a batch is unacknowledged.</summary>
     public bool HasReady => _inFlight is null && _started
         && (_early.Count > 0 || _late.Count > 0 || _log.HasUnhanded || _log.PendingSnapshot is not null
-            || _answeredReads.Count > 0 || HasCommittedRead || _broadcastAppend || _reads.HasUnsealed || MustWriteHardState || SoftChanged
+            || _answeredReads.Count > 0 || _broadcastAppend || _reads.HasUnsealed || MustWriteHardState || SoftChanged
             || _log.CanApply(_config.MaxUnappliedBytes));
 
     /// <summary>
@@ -199,7 +199,6 @@ public sealed partial class RaftCore
     /// <summary>Takes only the confirmed reads, even while a batch is unacknowledged.</summary>
     public IReadOnlyList<ReadState> TakeReads()
     {
-        ReleaseCommittedReads();
         if (_answeredReads.Count == 0)
         {
             return [];
@@ -320,8 +319,7 @@ public sealed partial class RaftCore
         _pendingConfIndex = 0;
         _reads.Clear();
         _earlyReads.Clear();
-        _uncommittedReads.Clear();
-        _highestSentDurable = 0;
+        _highestSentDurable = _sentBeforeRestart = 0;
         ForgetLeaderLog();
         _peers.ResetVotes();
         foreach (var peer in _peers.All)

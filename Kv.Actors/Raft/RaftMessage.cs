@@ -122,6 +122,9 @@ public abstract record RaftMessage
     {
         /// <summary>The time of the sender's recent log writes, in microseconds; 0 if unknown.</summary>
         internal ulong WriteMicroseconds { get; init; }
+
+        /// <summary>The sender's last durable entry; 0 from a release whose followers never commit. The sender has committed no later entry itself.</summary>
+        internal ulong Stable { get; init; }
     }
 
     /// <summary>
@@ -141,12 +144,11 @@ public abstract record RaftMessage
     {
         /// <summary>The sender's term after the read began; 0 if unknown. For the leader of that term, it counts as the answer to a heartbeat.</summary>
         internal ulong SenderTerm { get; init; }
+
+        /// <summary>The sender's last durable entry after the read began. It has committed no later entry itself.</summary>
+        internal ulong SenderStable { get; init; }
     }
 
     /// <summary>Answers a read request: it may be served once <paramref name="Index"/> is applied.</summary>
-    public sealed record ReadIndexReply(ulong Index, ulong Context) : RaftMessage
-    {
-        /// <summary>Whether the leader does not know yet that the entry at <see cref="Index"/> is committed.</summary>
-        internal bool IsUncommitted { get; init; }
-    }
+    public sealed record ReadIndexReply(ulong Index, ulong Context) : RaftMessage;
 }

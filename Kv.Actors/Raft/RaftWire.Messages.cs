@@ -131,11 +131,11 @@ public static partial class RaftWire
             },
             15 => new RaftMessage.VoteReply(n.One != 0, n.Two != 0, n.Three, n.Four) { From = from, To = to, Term = term, CommitElection = n.Five },
             16 => new RaftMessage.Heartbeat(n.One, n.Two) { From = from, To = to, Term = term },
-            17 => new RaftMessage.HeartbeatReply(n.One) { From = from, To = to, Term = term, WriteMicroseconds = n.Two },
+            17 => new RaftMessage.HeartbeatReply(n.One) { From = from, To = to, Term = term, WriteMicroseconds = n.Two, Stable = n.Three },
             19 => new RaftMessage.TransferLeader(n.One) { From = from, To = to, Term = term },
             20 => new RaftMessage.TimeoutNow { From = from, To = to, Term = term },
-            21 => new RaftMessage.ReadIndex(n.One) { From = from, To = to, Term = term, SenderTerm = n.Two },
-            22 => new RaftMessage.ReadIndexReply(n.One, n.Two) { From = from, To = to, Term = term, IsUncommitted = n.Three != 0 },
+            21 => new RaftMessage.ReadIndex(n.One) { From = from, To = to, Term = term, SenderTerm = n.Two, SenderStable = n.Three },
+            22 => new RaftMessage.ReadIndexReply(n.One, n.Two) { From = from, To = to, Term = term },
             _ => throw reader.Bad("unknown message kind"),
         };
     }
@@ -190,11 +190,11 @@ public static partial class RaftWire
             new(m.Pre ? 1UL : 0, m.LastIndex, m.LastTerm, m.Transfer ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection, m.LastElection),
         RaftMessage.VoteReply m => new(m.Pre ? 1UL : 0, m.Granted ? 1UL : 0, m.Commit, m.CommitTerm, m.CommitElection),
         RaftMessage.Heartbeat m => new(m.Commit, m.ReadPosition),
-        RaftMessage.HeartbeatReply m => new(m.ReadPosition, m.WriteMicroseconds),
+        RaftMessage.HeartbeatReply m => new(m.ReadPosition, m.WriteMicroseconds, m.Stable),
         RaftMessage.TransferLeader m => new(m.Target),
         RaftMessage.TimeoutNow => default,
-        RaftMessage.ReadIndex m => new(m.Context, m.SenderTerm),
-        RaftMessage.ReadIndexReply m => new(m.Index, m.Context, m.IsUncommitted ? 1UL : 0),
+        RaftMessage.ReadIndex m => new(m.Context, m.SenderTerm, m.SenderStable),
+        RaftMessage.ReadIndexReply m => new(m.Index, m.Context),
         _ => throw new RaftBugException($"{message.GetType().Name} holds more than numbers"),
     };
 

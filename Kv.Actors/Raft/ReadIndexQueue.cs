@@ -8,7 +8,7 @@ namespace Kv.Actors.Raft;
 ///  Add(7) Add(8)   waiting 7@1 8@1
 ///  Seal() = 1      the heartbeat says 1
 ///  Add(9)          waiting 7@1 8@1 9@2
-///  Confirm(1)      7 and 8 are answered
+///  a quorum says 1 7 and 8 are answered
 /// </code>
 /// Positions never repeat while the process lives, so a late answer from an earlier term confirms nothing.
 /// </remarks>
@@ -22,7 +22,8 @@ internal sealed class ReadIndexQueue
     /// <param name="Context">The node's number for the read.</param>
     /// <param name="Index">The highest index that any member could know to be committed when it arrived.</param>
     /// <param name="Position">The read's batch.</param>
-    public readonly record struct Waiting(ulong From, ulong Context, ulong Index, ulong Position);
+    /// <param name="IsConfirmed">Whether the request itself has completed a quorum.</param>
+    public readonly record struct Waiting(ulong From, ulong Context, ulong Index, ulong Position, bool IsConfirmed);
 
     /// <summary>Number of reads without an answer.</summary>
     public int Count => _waiting.Count;
@@ -31,9 +32,9 @@ internal sealed class ReadIndexQueue
     public bool HasUnsealed { get; private set; }
 
     /// <summary>Adds a read request.</summary>
-    public void Add(ulong from, ulong context, ulong index)
+    public void Add(ulong from, ulong context, ulong index, bool isConfirmed)
     {
-        _waiting.Enqueue(new Waiting(from, context, index, _open));
+        _waiting.Enqueue(new Waiting(from, context, index, _open, isConfirmed));
         HasUnsealed = true;
     }
 
@@ -49,18 +50,11 @@ internal sealed class ReadIndexQueue
         return _waiting.Count == 0 ? 0 : _open - 1;
     }
 
-    /// <summary>Takes the next read at or below a confirmed position.</summary>
-    public bool TryConfirm(ulong position, out Waiting read)
-    {
-        read = default;
-        if (!_waiting.TryPeek(out var first) || first.Position > position)
-        {
-            return false;
-        }
+    /// <summary>Returns the oldest read; false if there is none.</summary>
+    public bool TryPeek(out Waiting read) => _waiting.TryPeek(out read);
 
-        read = _waiting.Dequeue();
-        return true;
-    }
+    /// <summary>Removes the oldest read.</summary>
+    public void Dequeue() => _waiting.Dequeue();
 
     /// <summary>Removes all reads; positions are not reused.</summary>
     public void Clear()

@@ -16,6 +16,7 @@ internal sealed class GroupCommit
 {
     private const int MaxScore = 7, ScoreToWait = 3, MissPenalty = 3;
     private static readonly TimeSpan _slowWrite = TimeSpan.FromMilliseconds(2);    // timers have a resolution of a millisecond
+    private static readonly TimeSpan _longestWait = TimeSpan.FromMilliseconds(20);  // one stalled sync must not delay the next write too
     private MonotonicTime _deadline;
     private ulong _expectedIndex;
     private int _score;                                        // rises by one whenever the expected entries arrive in time
@@ -35,7 +36,7 @@ internal sealed class GroupCommit
             EndExpecting(arrivedInTime: false);
         }
 
-        (_deadline, _expectedIndex) = (now.Plus(duration * 0.75), lastIndex + awaited);
+        (_deadline, _expectedIndex) = (now.Plus(duration * 0.75 < _longestWait ? duration * 0.75 : _longestWait), lastIndex + awaited);
         IsExpecting = duration >= _slowWrite && awaited > 0;
     }
 

@@ -9,6 +9,7 @@ namespace Kv.Actors.Replication;
 public sealed class NodeStatus
 {
     private long _commit;
+    private long _possibleCommit;
     private long _applied;
     private long _leaseChanges;
     private long _leaderChanges;
@@ -61,6 +62,13 @@ public sealed class NodeStatus
 
     /// <summary>Highest index known committed.</summary>
     public ulong CommitIndex => (ulong)Interlocked.Read(ref _commit);
+
+    /// <summary>On the leader, the highest index that any member may have applied. Written by the Raft actor before it sends messages.</summary>
+    internal ulong HighestPossibleCommit
+    {
+        get => (ulong)Volatile.Read(ref _possibleCommit);
+        set => Volatile.Write(ref _possibleCommit, (long)value);
+    }
 
     /// <summary>Highest index applied and published.</summary>
     public ulong AppliedIndex => (ulong)Interlocked.Read(ref _applied);

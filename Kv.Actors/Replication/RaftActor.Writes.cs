@@ -8,13 +8,14 @@ namespace Kv.Actors.Replication;
 /// <content>The core's output: the writes to the journal, and the messages, entries and reads that do not wait for them.</content>
 internal sealed partial class RaftActor
 {
+    private static readonly TimeSpan _timerResolution = TimeSpan.FromMilliseconds(1);
     private readonly GroupCommit _group = new();
     private readonly SlowLeaderDetector _slowLeader;
     private bool _writing;
     private int _writeTicks;
     private MonotonicTime _writeStart;
     private bool _isFlushQueued;
-    private bool _isGroupTimerSet;
+    private MonotonicTime _groupTimerAt = MonotonicTime.Never;
 
     /// <summary>Carries out the core's output, and begins the next write if none is in flight.</summary>
     /// <param name="urgent">
@@ -133,15 +134,16 @@ internal sealed partial class RaftActor
             return false;
         }
 
-        var wait = _group.Wait(MonotonicTime.Now(_setup.Shared.Clock), _core.Log.LastIndex);
+        var now = MonotonicTime.Now(_setup.Shared.Clock);
+        var wait = _group.Wait(now, _core.Log.LastIndex);
         if (wait <= TimeSpan.Zero || _writing || !_core.Log.HasUnhanded || _core.Leader == RaftConfig.None)
         {
             return false;
         }
 
-        if (!_isGroupTimerSet)
+        if (now.Plus(wait + _timerResolution) < _groupTimerAt)
         {
-            _isGroupTimerSet = true;
+            _groupTimerAt = now.Plus(wait);
             Context.System.Scheduler.ScheduleTellOnce(wait, Self, RaftCommand.GroupTimeout.Instance, ActorRefs.NoSender);
         }
 
@@ -150,7 +152,7 @@ internal sealed partial class RaftActor
 
     private void EndGroupWait()
     {
-        _isGroupTimerSet = false;
+        _groupTimerAt = MonotonicTime.Never;
         Drain(urgent: true);
     }
 

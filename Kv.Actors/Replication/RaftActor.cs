@@ -284,6 +284,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
     /// <summary>Sends messages; those to members without a connection are dropped, because Raft retries everything.</summary>
     private void Send(IReadOnlyList<RaftMessage> messages)
     {
+        _setup.Member.Status.HighestPossibleCommit = _core.HighestPossibleCommit;
         for (var i = 0; i < messages.Count; i++)
         {
             if (!_rollbackDetector.MaySendTo(messages[i].To))

@@ -93,8 +93,8 @@ internal sealed class Proposer(
             return Refused<TResponse>(KvError.TooManyOps);
         }
 
-        // A follower may not have applied the clearing of an alarm yet; the check is repeated when the request is applied.
-        return refusal != KvError.None && status.Raft.IsLeader
+        // Another member may have acknowledged the clearing of an alarm that is not applied here yet. Applying the request checks again.
+        return refusal != KvError.None && status.Raft.IsLeader && (status.Raft.IsSoleVoter || root.AppliedIndex >= status.HighestPossibleCommit)
             ? Refused<TResponse>(refusal)
             : ProposeAsync<TResponse>(request, header, term: 0);
     }

@@ -36,6 +36,45 @@ public sealed class FollowerCommitTests
         Assert.Equal([12UL, 12UL], _nodes.ReadsOf(1).Concat(_nodes.ReadsOf(3)));
     }
 
+    /// <summary>Lease renewals are confirmed like reads, so they would otherwise fail, and the leases expire.</summary>
+    [Fact]
+    public void Reads_do_not_wait_for_a_followers_stalled_disk_while_the_third_member_is_down()
+    {
+        Forward();
+        _nodes.Sync(1);
+        _nodes.Deliver(1, 2);
+        _nodes[1].ReadIndex(7);
+        _nodes[2].ReadIndex(8);
+        _nodes.Deliver(1, 2);
+        _nodes.Deliver(2, 1);
+        _nodes.Deliver(1, 2);
+        Assert.Equal([11UL, 11UL], _nodes.ReadsOf(1).Concat(_nodes.ReadsOf(2)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_read_waits_for_a_followers_commit_whose_acknowledgement_was_lost(bool losesEntry)
+    {
+        ForwardAndSyncBoth();
+        if (losesEntry)
+        {
+            _nodes[1].PeerRestarted(2, lastIndex: 11, TermHistory.Empty);
+        }
+
+        _nodes[1].ReadIndex(7);
+        _nodes.Deliver(1, 2);
+        _nodes.Deliver(2, 1, message => message switch
+        {
+            RaftMessage.AppendAccepted accepted => accepted with { Index = 0 },
+            RaftMessage.HeartbeatReply reply when losesEntry => reply with { Stable = 11 },
+            _ => message,
+        });
+        Assert.Empty(_nodes.ReadsOf(1));
+        _nodes.Settle();
+        Assert.Equal([12UL], _nodes.ReadsOf(1));
+    }
+
     [Fact]
     public void A_follower_that_waits_for_nothing_gets_no_extra_message()
     {

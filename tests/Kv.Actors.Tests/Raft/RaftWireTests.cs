@@ -169,14 +169,13 @@ public sealed class RaftWireTests
             new RaftMessage.VoteReply(false, true, 0, 0) { From = 1, To = 2, Term = 3 },
             new RaftMessage.Heartbeat(9, 4) { From = 1, To = 2, Term = 3 },
             new RaftMessage.HeartbeatReply(4) { From = 1, To = 2, Term = 3 },
-            new RaftMessage.HeartbeatReply(0) { From = 1, To = 2, Term = 3, WriteMicroseconds = 2500 },
+            new RaftMessage.HeartbeatReply(0) { From = 1, To = 2, Term = 3, WriteMicroseconds = 2500, Stable = 9 },
             new RaftMessage.InstallSnapshot(s_meta) { From = 1, To = 2, Term = 3 },
             new RaftMessage.TransferLeader(3) { From = 1, To = 2, Term = 3 },
             new RaftMessage.TimeoutNow { From = 1, To = 2, Term = 3 },
             new RaftMessage.ReadIndex(ulong.MaxValue) { From = 1, To = 2 },
-            new RaftMessage.ReadIndex(5) { From = 1, To = 2, SenderTerm = 3 },
+            new RaftMessage.ReadIndex(5) { From = 1, To = 2, SenderTerm = 3, SenderStable = 9 },
             new RaftMessage.ReadIndexReply(6, 5) { From = 1, To = 2, Term = 3 },
-            new RaftMessage.ReadIndexReply(6, 5) { From = 1, To = 2, Term = 3, IsUncommitted = true },
         ];
     }
 

@@ -34,6 +34,20 @@ public sealed class GroupCommitTests
     }
 
     [Fact]
+    public void The_wait_after_a_stalled_sync_is_short()
+    {
+        var group = new GroupCommit();
+        for (var index = 1UL; index <= 5; index++)
+        {
+            group.Written(At(10.0 * index), TimeSpan.FromMilliseconds(Sync), awaited: 1, index);
+            group.Wait(At((10.0 * index) + 1), index + 1);
+        }
+
+        group.Written(At(5000), TimeSpan.FromSeconds(5), awaited: 1, lastIndex: 9);
+        Assert.Equal(TimeSpan.FromMilliseconds(20), group.Wait(At(5000), 9));
+    }
+
+    [Fact]
     public void A_fast_disk_never_waits()
     {
         var group = new GroupCommit();

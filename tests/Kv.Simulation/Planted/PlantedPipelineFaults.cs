@@ -22,9 +22,8 @@ internal static class PlantedPipelineFaults
         { Rule = Majority },
         new("a follower commits with the leader among five voters", "all appends on their way report the leader's synced entries",
             Plan(5, Rewrites<RaftMessage.Append>(static (append, leader) => append with { LeaderDurable = leader.Log.Stable })), 1) { Rule = Majority },
-        new("a read misses a write that a follower has committed", "answers to reads on their way name at most the leader's commit index",
-            Plan(3, Rewrites<RaftMessage.ReadIndexReply>(static (reply, leader) => reply with { Index = Math.Min(reply.Index, leader.Log.Committed) })), 5)
-        { Rule = ReadChecker.Rule },
+        new("a read misses a write that a follower has committed", "a leader answers its followers' reads at once with its own commit index",
+            Plan(3, static world => world.Rewrite = AnswersReadsAtOnce), 1) { Rule = ReadChecker.Rule },
         new("a read joins a round that is in flight", "answers to reads on their way are also given for the next round",
             Plan(3, static world => world.Rewrite = AnswersNextRound), 1) { Rule = ReadChecker.Rule },
         new("a follower confirms a read with the leader among five voters", "a member that believes to lead answers its followers' reads at once",
