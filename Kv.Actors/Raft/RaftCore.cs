@@ -183,8 +183,8 @@ public sealed partial class RaftCore
     /// <summary>Takes the committed entries that may be applied at once, even while a batch is unacknowledged and before they are on this disk.</summary>
     /// <param name="onlyDurable">Whether to leave out the entries that are not on this disk, so that the log catches up for a checkpoint.</param>
     /// <remarks>
-    /// A committed entry is on the disks of a quorum, so this node gets it again if it loses its own copy. A membership change waits until its commit is durable
-    /// here. The entries that are left out come with a later <see cref="Ready"/>.
+    /// A committed entry is on the disks of a quorum, so this node gets it again if it loses its own copy. A membership change waits until its commit is
+    /// durable here. The entries that are left out come with a later <see cref="Ready"/>.
     /// </remarks>
     internal LogSlice TakeCommitted(bool onlyDurable = false)
     {

@@ -144,7 +144,7 @@ internal sealed partial class RaftActor
         if (now.Plus(wait + _timerResolution) < _groupTimerAt)
         {
             _groupTimerAt = now.Plus(wait);
-            Context.System.Scheduler.ScheduleTellOnce(wait, Self, RaftCommand.GroupTimeout.Instance, ActorRefs.NoSender);
+            Timers.StartSingleTimer("group", RaftCommand.GroupTimeout.Instance, wait);
         }
 
         return true;

@@ -49,7 +49,8 @@ internal static class PlantedPipelineFaults
     private static void CommitsWithOneFollower(SimProcess process)
     {
         if (process.Raft is { Role: Role.Leader } leader
-            && leader.ConfState.Voters.Where(id => id != leader.Id).Max(id => leader.ProgressOf(id)?.Match) is { } match && leader.Log.Matches(match, leader.Term))
+            && leader.ConfState.Voters.Where(id => id != leader.Id).Max(id => leader.ProgressOf(id)?.Match) is { } match
+            && leader.Log.Matches(match, leader.Term))
         {
             leader.Log.CommitTo(match);
         }
@@ -74,7 +75,7 @@ internal static class PlantedPipelineFaults
                 Term = leader.Term,
                 Incarnation = read.ToIncarnation,
             };
-            var forged = new PeerMessage.Consensus(reply) { Cluster = consensus.Cluster, Lineage = consensus.Lineage, From = consensus.To, To = consensus.From };
+            var forged = consensus with { Message = reply, From = consensus.To, To = consensus.From };
             from.Queue(() => endpoint.Tell(forged, Akka.Actor.ActorRefs.NoSender));
         }
 
