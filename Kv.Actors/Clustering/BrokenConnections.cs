@@ -36,11 +36,12 @@ internal sealed class BrokenConnections
         _missedSince = unheard.ToDictionary(
             RunOf, node => _missedSince.GetValueOrDefault(RunOf(node), hasResumed || _wereSilent.Contains(node.Address) ? now.Plus(_reconnect) : now));
         (_decidedAt, _wereSilent) = (now, [.. view.Nodes.Where(static node => node.IsSilent).Select(static node => node.Address)]);
+
+        // Once one connection counts as broken, the node records all that it misses. If an isolated node recorded them one at a time, each would be a
+        // tie, and the other nodes would be evicted in turn for ever.
+        var isBroken = unheard.Any(node => now.Since(_missedSince[RunOf(node)]) >= _patience + (node.Timeouts?.Lease ?? _oldNodesLease));
         List<string> missed =
-        [
-            .. unheard.Where(node => now.Since(_missedSince[RunOf(node)]) >= _patience + (node.Timeouts?.Lease ?? _oldNodesLease))
-                .Select(static node => node.Address).Order(StringComparer.Ordinal),
-        ];
+            [.. unheard.Where(node => isBroken && now >= _missedSince[RunOf(node)]).Select(static node => node.Address).Order(StringComparer.Ordinal)];
         if (!missed.SequenceEqual(own.Misses))
         {
             return new PolicyStep.Update(own with { Misses = missed });

@@ -78,6 +78,23 @@ public sealed class SingletonSimulationTests
         Assert.Equal(1, cluster.Departures);
     });
 
+    /// <summary>Each other node loses its connection to the oldest at another time, so no two connections count as broken at once.</summary>
+    [Fact]
+    public Task A_node_that_no_other_node_reaches_is_evicted_even_if_it_is_the_oldest() => ForSeedsAsync(TestLength.Of(2, 100), seed =>
+    {
+        var cluster = Started(seed, 4);
+        var (isolated, run) = (cluster.Nodes[cluster.Singletons[0]], cluster.Nodes[cluster.Singletons[0]].Self);
+        foreach (var node in cluster.Nodes.Where(node => node != isolated))
+        {
+            cluster.Cut(isolated.Index, node.Index);
+            cluster.Run(3_000);
+        }
+
+        Assert.True(cluster.RunUntil(() => isolated.Self != run, 10_000), cluster.Trace);
+        Assert.True(cluster.Departures <= 2, cluster.Trace);                 // the first report may come from the other side, and is a tie
+        Recovers(cluster, 10_000);
+    });
+
     [Fact]
     public Task A_single_node_outlives_its_registration() => ForSeedsAsync(1, seed =>
     {
