@@ -39,6 +39,7 @@ internal sealed class ExtensionHost : NodeFeature
             Grant = ttl =>
                 ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = leases.NextId().Value, TTL = ttl } }),
             KeepAlive = leases.KeepAliveAsync,
+            Peers = setup.Member.Connected,
             Audience = setup.Member.Audience,
             Revoke = lease => ProposeAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = lease.Value } }),
         };

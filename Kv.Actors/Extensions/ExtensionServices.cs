@@ -19,6 +19,9 @@ internal sealed record ExtensionServices(
     /// <summary>Registers subscribers that wait passively for the next change and must be notified at once.</summary>
     public required ChangeAudience Audience { get; init; }
 
+    /// <summary>Reports the connections to the other members.</summary>
+    public required PeerConnectivity Peers { get; init; }
+
     /// <summary>Maximum number of writes that an extension may have in flight.</summary>
     public required int MaxRequests { get; init; }
 

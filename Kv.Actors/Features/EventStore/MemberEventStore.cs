@@ -18,9 +18,6 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     private const int BatchBytes = 512 * 1024;
     private const int BatchWrites = 1000;
 
-    /// <summary>The interval at which an unanswered write checks for a new leader, and the time that leader has to answer it.</summary>
-    private static readonly TimeSpan _leaderCheck = TimeSpan.FromMilliseconds(500);
-
     private readonly EventStoreExtension _extension = EventStoreExtension.For(system);
 
     /// <inheritdoc/>
@@ -119,21 +116,16 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     /// <inheritdoc/>
     public Task PauseAsync(TimeSpan span, CancellationToken cancel) => Task.Delay(span, Clock, cancel);
 
-    /// <summary>Proposes a write, and stops waiting soon after a change of leader. A write that the old leader has lost would take the whole timeout.</summary>
+    /// <summary>Proposes a write, and stops waiting soon after a change of the leader or of the connection to it.</summary>
     private static async Task<Outcome<TxnResponse>> ProposeAsync(ExtensionServices services, TxnRequest request)
     {
-        var term = services.Status.Raft.Term;
-        var answer = services.Commit(request);
-        for (var hasNewLeader = false; !answer.IsCompleted; hasNewLeader = services.Status.Raft is { HasLeader: true } raft && raft.Term != term)
-        {
-            await ((Task)answer).WaitAsync(_leaderCheck, services.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (hasNewLeader && !answer.IsCompleted)
-            {
-                throw Failure(KvError.LeaderChanged);
-            }
-        }
+        var (sent, answer) = (Route(), services.Commit(request));
+        return await LeaderRoute.IsAnsweredAsync(answer, sent, Route, services.Clock).ConfigureAwait(false)
+            ? await answer.ConfigureAwait(false)
+            : throw Failure(Route()?.Term == sent?.Term ? KvError.TimeoutDueToConnectionLost : KvError.LeaderChanged);
 
-        return await answer.ConfigureAwait(false);
+        LeaderRoute? Route() =>
+            services.Status.Raft is { HasLeader: true } raft ? new LeaderRoute(raft.Term, services.Peers.ConnectedSince(new NodeId(raft.Leader))) : null;
     }
 
     private static TxnRequest RequestOf(EventStoreWrite write)
