@@ -6,7 +6,7 @@ using Akka.Persistence;
 namespace Kv.AkkaApplication;
 
 /// <summary>Appends a number to a ledger. The answer is the id of the process that runs the ledger.</summary>
-/// <param name="Sent">The machine's monotonic time. A ledger skips commands whose senders have given up, so that a backlog does not hide its return.</param>
+/// <param name="Sent">The machine's monotonic time. A ledger skips old commands, so that a backlog does not hide its return.</param>
 internal sealed record Add(string Id, long Number, long Sent);
 
 /// <summary>Asks for all numbers of a ledger, separated by spaces.</summary>
@@ -34,12 +34,17 @@ internal sealed class Ledger : ReceivePersistentActor, IWithTimers
         Recover<Add>(added => _numbers.Add(added.Number));
         Command<Add>(add =>
         {
-            if (Stopwatch.GetElapsedTime(add.Sent) < Patience)
+            // A command needs time to be stored. Otherwise a slow ledger would only ever store commands whose senders are about to give up.
+            if (Stopwatch.GetElapsedTime(add.Sent) < Patience / 2)
             {
                 Persist(add, added =>
                 {
                     _numbers.Add(added.Number);
                     Sender.Tell($"{Environment.ProcessId}");
+                    if (Stopwatch.GetElapsedTime(added.Sent) >= Patience)
+                    {
+                        Console.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {id} has stored {added.Number} after its sender gave up");
+                    }
                 });
             }
         });

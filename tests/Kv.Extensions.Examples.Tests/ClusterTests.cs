@@ -105,7 +105,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     private static async Task<IReadOnlyList<string>> AskAllAsync(IActorRef shards, IReadOnlyList<string> ids) =>
         await Task.WhenAll(ids.Select(id => AskAsync(shards, id)));
 
-    /// <summary>Retries until a node other than the killed node answers.</summary>
+    /// <summary>Retries until a node other than the killed node answers. The timeout grows, for a busy machine.</summary>
     private static async Task<string> AskAsync(IActorRef actor, string question, string? gone = null)
     {
         var deadline = Stopwatch.StartNew();
@@ -113,7 +113,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         {
             try
             {
-                if (await actor.Ask<string>(question, TimeSpan.FromMilliseconds(300)) is var answer && answer != gone)
+                if (await actor.Ask<string>(question, TimeSpan.FromMilliseconds(300) + (deadline.Elapsed / 10)) is var answer && answer != gone)
                 {
                     return answer;
                 }

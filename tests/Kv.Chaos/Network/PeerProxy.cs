@@ -69,12 +69,13 @@ internal sealed class PeerProxy : IAsyncDisposable
 
     private async Task ServeAsync(Socket dialled)
     {
-        await Task.Yield();
         using var _ = dialled;
         using var target = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            if (_whoDialled(((IPEndPoint)dialled.RemoteEndPoint!).Port, Port) is not { } peer)
+            // The search blocks, for long on a busy machine. On the thread pool it would hold up the data of healthy links.
+            var (from, to) = (((IPEndPoint)dialled.RemoteEndPoint!).Port, Port);
+            if (await Task.Factory.StartNew(() => _whoDialled(from, to), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default) is not { } peer)
             {
                 return;                                    // it is gone already
             }

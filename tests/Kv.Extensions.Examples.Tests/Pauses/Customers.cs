@@ -43,6 +43,15 @@ internal sealed class Customers : IAsyncDisposable
         .Select(ledger => ledger.Value.Select(static answer => answer.At).Where(at => at > since).Prepend(since).Order().ToList())
         .SelectMany(static times => times.Zip(times.Skip(1), Stopwatch.GetElapsedTime)).DefaultIfEmpty().Max();
 
+    /// <summary>Lists the times for which a ledger acknowledged nothing, if they are longer than a limit, with the time of day as in the logs.</summary>
+    public IEnumerable<string> Silences(TimeSpan limit) =>
+        from ledger in _acknowledged
+        let times = ledger.Value.Select(static answer => answer.At).Append(Stopwatch.GetTimestamp()).Order().ToList()
+        from gap in times.Zip(times.Skip(1))
+        let length = Stopwatch.GetElapsedTime(gap.First, gap.Second)
+        where length > limit
+        select $"{ledger.Key} was silent for {length.TotalSeconds:0.0} s from {DateTime.UtcNow - Stopwatch.GetElapsedTime(gap.First):HH:mm:ss.fff}";
+
     /// <summary>Checks that every ledger has each acknowledged number, and no number twice.</summary>
     public async Task CheckAsync()
     {

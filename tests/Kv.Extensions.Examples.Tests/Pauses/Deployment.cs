@@ -37,7 +37,8 @@ internal sealed class Deployment(bool isEmbedded, int members = 3) : IAsyncDispo
     public Application? Unreachable { get; set; }
 
     public string Logs => string.Join(
-        "\n\n", Applications.Select(static application => $"process {application.Id}:\n{string.Join('\n', application.Log.TakeLast(150))}"));
+        "\n\n", Applications.Select(static application => $"process {application.Id}:\n{string.Join('\n', application.Log.TakeLast(400))}")
+            .Concat(Servers.Where(static server => server.IsStarted).Select(static server => $"member {server.Name}:\n{server.Log}")));
 
     /// <summary>Polls a condition for up to two minutes.</summary>
     public static async Task UntilAsync(string expected, Func<Task<bool>> holds)
@@ -59,6 +60,7 @@ internal sealed class Deployment(bool isEmbedded, int members = 3) : IAsyncDispo
         _peerUrls = [.. hasProxies ? _proxies.Select(static proxy => $"http://127.0.0.1:{proxy.Port}") : Servers.Select(static server => server.PeerUrl)];
         foreach (var (server, url) in Servers.Zip(_peerUrls))
         {
+            server.Build = RuntimeBuild.Native;
             server.UseFlags($"--initial-cluster={string.Join(',', InitialMembers())}", $"--initial-advertise-peer-urls={url}");
         }
 

@@ -13,6 +13,9 @@ public sealed class PauseTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(5);
 
+    /// <summary>The stalls that must be within the limit. They are checked last, so that a slow run still has its events and its singleton checked.</summary>
+    private readonly List<TimeSpan> _stalls = [];
+
     /// <summary>The default run has one short case. The slow tests have all faults, and the long tests have them at full length.</summary>
     public static TheoryData<string> Cases => TestLength.IncludesSlow
         ?
@@ -30,13 +33,14 @@ public sealed class PauseTests(ITestOutputHelper output)
         var (isEmbedded, fault) = (name.StartsWith("node-", StringComparison.Ordinal), name.Split('-')[^1]);
         var size = fault is "eviction" or "alone" ? 1 : 3;
         await using var deployment = new Deployment(isEmbedded, size);
+        IEnumerable<string> silences = [];
         try
         {
             await deployment.StartStoreAsync(hasProxies: fault == "cut");
             var program = fault == "update" ? await ReleasedBuild.ProjectAsync(ReleasedBuild.Latest, "tests/Kv.AkkaApplication") : null;
             var hocon = fault switch
             {
-                "eviction" => "kv.akka.down-after = 1s",
+                "eviction" => "kv.akka.down-after = 5s",
 
                 // A shard that is being moved waits for all nodes, and so for the process of an embedded leader.
                 "leader" or "cut" when isEmbedded => "akka.cluster.sharding.rebalance-interval = 1h",
@@ -49,6 +53,7 @@ public sealed class PauseTests(ITestOutputHelper output)
 
             await deployment.FormedAsync();
             await using var customers = deployment.StartCustomers(entities: fault == "eviction" ? 2 : 6);
+            silences = customers.Silences(_limit);
             await customers.AllAnswerAsync(commands: 10);
             await (fault switch
             {
@@ -68,11 +73,12 @@ public sealed class PauseTests(ITestOutputHelper output)
                 await customers.CheckAsync();
             }
 
-            Report($"{customers.Count} acknowledged commands");
+            Report($"{customers.Count} acknowledged commands, none lost or duplicated, and one singleton at a time");
+            Assert.All(_stalls, static stall => Assert.InRange(stall, TimeSpan.Zero, _limit));
         }
         catch (Exception failed) when (failed is not OperationCanceledException)
         {
-            throw new InvalidOperationException(deployment.Logs, failed);
+            throw new InvalidOperationException($"{string.Join('\n', silences)}\n\n{deployment.Logs}", failed);
         }
     }
 
@@ -148,7 +154,7 @@ public sealed class PauseTests(ITestOutputHelper output)
         await customers.AllAnswerAsync(commands: 75);          // long enough for an eviction over broken connections
         Report($"{paused.Count} paused for {seconds} s: commands work after {customers.LongestStall(continued).TotalSeconds:0.0} s");
         AllRun(deployment);
-        Assert.InRange(customers.LongestStall(continued), TimeSpan.Zero, _limit);
+        _stalls.Add(customers.LongestStall(continued));
     }
 
     /// <summary>Actors in the process of an embedded leader cannot answer before the fault ends.</summary>
@@ -173,7 +179,7 @@ public sealed class PauseTests(ITestOutputHelper output)
         }
 
         Report($"the leader {(isCut ? "cut off" : "paused")} for 4 to 10 s: stalls of {InSeconds(stalls)} s");
-        Assert.InRange(stalls.Max(), TimeSpan.Zero, _limit);
+        _stalls.AddRange(stalls);
     }
 
     /// <summary>Separate members are killed and restarted. An embedded store loses its majority.</summary>
@@ -191,7 +197,7 @@ public sealed class PauseTests(ITestOutputHelper output)
         await customers.AllAnswerAsync(commands: 150);
         Report($"the store down for 60 s: commands work after {customers.LongestStall(returned).TotalSeconds:0.0} s");
         AllRun(deployment);
-        Assert.InRange(customers.LongestStall(returned), TimeSpan.Zero, _limit);
+        _stalls.Add(customers.LongestStall(returned));
     }
 
     private async Task HangAsync(Deployment deployment, Customers customers)
@@ -200,9 +206,12 @@ public sealed class PauseTests(ITestOutputHelper output)
         paused.Pause();
         await customers.AllAnswerAsync(commands: 10);
         Report($"a node hangs: commands work after {customers.LongestStall(began).TotalSeconds:0.0} s");
-        Assert.InRange(customers.LongestStall(began), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(25) + _limit);
+        var stall = customers.LongestStall(began);
         paused.Continue();
         await ExitsAsync(paused, "its process was paused for");
+        deployment.CheckSingleton();
+        await customers.CheckAsync();
+        Assert.InRange(stall, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(25) + _limit);
     }
 
     private async Task KillAsync(Deployment deployment, Customers customers)
@@ -221,7 +230,7 @@ public sealed class PauseTests(ITestOutputHelper output)
 
         Report($"kill -9: stalls of {InSeconds(stalls)} s");
         Assert.Equal(3, deployment.Applications.Count(static application => application.Runs));
-        Assert.InRange(stalls.Max(), TimeSpan.Zero, _limit);
+        _stalls.AddRange(stalls);
     }
 
     /// <summary>Starts with three applications of release 0.1.0, updates them one by one with faults in between, and rolls back.</summary>

@@ -23,6 +23,9 @@ public sealed class KvServer : IAsyncDisposable
     /// <summary>The server's <c>--name</c>.</summary>
     public string Name { get; private init; } = "default";
 
+    /// <summary>The build that later starts run; null for <see cref="Assembly"/>.</summary>
+    public string? Build { get; set; }
+
     private BackgroundProcess Running => _started ?? throw new InvalidOperationException($"{Name} was not started.");
 
     /// <summary>Port for clients on 127.0.0.1.</summary>
@@ -165,11 +168,11 @@ public sealed class KvServer : IAsyncDisposable
     public async Task LaunchAsync()
     {
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        string[] command = [.. _launcher, Host];
+        string[] command = [.. _launcher, HostOf(Build ?? Assembly())];
         var process = _started = BackgroundProcess.Start(
             command[0],
             [
-                .. command[1..], Assembly(), $"--name={Name}", "--data-dir", DataDir,
+                .. command[1..], Build ?? Assembly(), $"--name={Name}", "--data-dir", DataDir,
                 $"--listen-client-urls={Url}", $"--advertise-client-urls={Url}",
                 $"--listen-peer-urls={PeerUrl}", $"--initial-advertise-peer-urls={PeerUrl}", .. _flags,
             ],
