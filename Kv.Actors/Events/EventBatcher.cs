@@ -114,7 +114,7 @@ internal sealed class EventBatcher(IEventStore store)
         var (conditions, puts) = (0, 0);
         foreach (var write in writes)
         {
-            (conditions, puts) = (conditions + write.Conditions.Count, puts + write.Puts.Count);
+            (conditions, puts) = (conditions + write.KeyConditions, puts + write.Puts.Count);
             if (Math.Max(conditions, puts) > store.Limits.Operations || write.Deletes.Count > 0 || write.MustBeEmpty is not null)
             {
                 return null;
@@ -122,11 +122,12 @@ internal sealed class EventBatcher(IEventStore store)
         }
 
         var all = new EventStoreWrite();
-        all.Conditions.Capacity = conditions;
         all.Puts.Capacity = puts;
         foreach (var write in writes)
         {
             all.Conditions.AddRange(write.Conditions);
+            all.Values.AddRange(write.Values);
+            all.Created.AddRange(write.Created);
             all.Puts.AddRange(write.Puts);
         }
 
@@ -167,9 +168,10 @@ internal sealed class EventBatcher(IEventStore store)
 
         public TaskCompletionSource<(long Revision, bool IsApplied)> Done => done;
 
-        public int Operations { get; } = Math.Max(write.Conditions.Count + 1, write.Puts.Count + write.Deletes.Count);
+        public int Operations { get; } = Math.Max(write.KeyConditions + 1, write.Puts.Count + write.Deletes.Count);
 
         public int Bytes { get; } = OverheadBytes + write.Puts.Sum(static put => OverheadBytes + put.Key.Length + put.Value.Length)
-            + write.Conditions.Sum(static one => one.Key.Length) + (2 * write.MustBeEmpty?.From.Length ?? 0);
+            + write.Conditions.Sum(static one => one.Key.Length) + write.Values.Sum(static one => one.Key.Length + one.Value.Length)
+            + write.Created.Sum(static one => one.Key.Length) + (2 * write.MustBeEmpty?.From.Length ?? 0);
     }
 }

@@ -101,15 +101,27 @@ internal sealed class EventKeys
     }
 
     /// <summary>The section that a tag index key belongs to.</summary>
-    public static long SectionOf(byte[] tag, ReadOnlySpan<byte> tagged) => ParseNumber(tagged[tag.Length..]);
+    /// <exception cref="InvalidDataException">It is not a key of the index.</exception>
+    public static long SectionOf(byte[] tag, ReadOnlySpan<byte> tagged) =>
+        tagged.Length > tag.Length + Digits && tagged[tag.Length + Digits] == '/' && ParseNumber(tagged, tag.Length) is > 0 and var section
+            ? section
+            : throw ForeignKey(tagged);
 
     /// <summary>The persistence id in an event's key, where it precedes the sequence number.</summary>
     public string IdOfEvent(ReadOnlySpan<byte> eventKey) => Unescape(eventKey[EventRoot.Length..^(Digits + 1)]);
 
     /// <summary>
-    /// The persistence id in an id key; null if the key belongs to a named application, whose keys lie within the unnamed application's range.
+    /// The persistence id in an id key; null if no id has that key. The keys of named applications lie within the unnamed application's range.
     /// </summary>
-    public string? IdOf(ReadOnlySpan<byte> idKey) => _application.Length == 0 && idKey[IdRoot.Length] == '@' ? null : Unescape(idKey[IdRoot.Length..]);
+    public string? IdOf(ReadOnlySpan<byte> idKey) =>
+        Unescape(idKey[IdRoot.Length..]) is { Length: > 0 } id && Encoding.UTF8.GetByteCount(id) <= MaxNameBytes && idKey.SequenceEqual(Id(id)) ? id : null;
+
+    /// <summary>The keys that continue a prefix with a digit. Any other key with the prefix cannot be an event or a tag, and is ignored.</summary>
+    public static EventStoreQuery Numbers(ReadOnlySpan<byte> prefix) => new([.. prefix, (byte)'0'], [.. prefix, (byte)'9' + 1]);
+
+    /// <summary>Whether a key with a prefix is among its <see cref="Numbers"/>.</summary>
+    public static bool IsAmongNumbers(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> key) =>
+        key.Length > prefix.Length && char.IsAsciiDigit((char)key[prefix.Length]);
 
     /// <summary>Appends a number to a prefix.</summary>
     public static byte[] Numbered(ReadOnlySpan<byte> prefix, long number)
@@ -122,7 +134,11 @@ internal sealed class EventKeys
     }
 
     /// <summary>The number at the end of a key.</summary>
-    public static long NumberOf(ReadOnlySpan<byte> key) => key.Length < Digits ? throw ForeignKey(key) : ParseNumber(key[^Digits..]);
+    public static long NumberOf(ReadOnlySpan<byte> key) => key.Length < Digits ? throw ForeignKey(key) : ParseNumber(key, key.Length - Digits);
+
+    /// <summary>The number of a key that must consist of a prefix and a number.</summary>
+    public static long NumberOf(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> key) =>
+        key.Length == prefix.Length + Digits ? NumberOf(key) : throw ForeignKey(key);
 
     /// <summary>The first key after all keys with this prefix.</summary>
     public static byte[] After(ReadOnlySpan<byte> prefix)
@@ -135,11 +151,11 @@ internal sealed class EventKeys
     /// <summary>The key that immediately follows a key.</summary>
     public static byte[] Next(ReadOnlySpan<byte> key) => [.. key, 0];
 
-    private static long ParseNumber(ReadOnlySpan<byte> text) =>
-        text.Length >= Digits && Utf8Parser.TryParse(text[..Digits], out long number, out var read) && read == Digits ? number : throw ForeignKey(text);
+    private static long ParseNumber(ReadOnlySpan<byte> key, int at) =>
+        long.TryParse(key.Slice(at, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : throw ForeignKey(key);
 
     private static InvalidDataException ForeignKey(ReadOnlySpan<byte> key) =>
-        new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it.");
+        new($"The key {Encoding.UTF8.GetString(key)} is not an event key: another client has written it. Delete it with etcdctl del.");
 
     private static byte[] Bytes(string text) => _utf8.GetBytes(text);
 

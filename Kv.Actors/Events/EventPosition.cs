@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 
 namespace Kv.Actors.Events;
 
@@ -14,13 +15,14 @@ internal static class EventPosition
     private const int PlaceBits = 16;
 
     /// <summary>The position as one number: <c>revision × 65536 + place</c>.</summary>
-    /// <param name="revision">Revision of the key in the tag's index.</param>
-    /// <param name="place">The key's value.</param>
+    /// <param name="tagged">A key in a tag's index, whose value is the place.</param>
     /// <exception cref="InvalidDataException">The value is not a valid index.</exception>
-    public static long Of(long revision, ReadOnlySpan<byte> place) =>
-        place.Length == sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(place) is >= 0 and <= MaxPlace and var number
-            ? (revision << PlaceBits) | (long)number
-            : throw new InvalidDataException($"A key at revision {revision} is not a tag index entry: another client has written it.");
+    public static long Of(EventStoreEntry tagged) =>
+        tagged.Value.Length == sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(tagged.Value.Span) is >= 0 and <= MaxPlace and var number
+            ? (tagged.ModRevision << PlaceBits) | (long)number
+            : throw new InvalidDataException(
+                $"The key {Encoding.UTF8.GetString(tagged.Key.Span)} is not a tag index entry: another client has written it. "
+                    + "Delete it with etcdctl del. If it names an event, queries of this tag then skip that event.");
 
     /// <summary>The revision of a position.</summary>
     public static long RevisionOf(long position) => position >> PlaceBits;

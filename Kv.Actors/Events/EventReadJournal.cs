@@ -16,6 +16,7 @@ internal sealed class EventReadJournal
     /// <summary>Number of events read ahead of the consumer. With at least one, a stream completes as soon as its last event is consumed.</summary>
     private const int Ahead = 16;
 
+    private readonly IEventStore _store;
     private readonly EventKeys _keys;
     private readonly PatientEventStore _current;
     private readonly PatientEventStore _live;                  // a live query waits for the store as long as it takes
@@ -27,9 +28,9 @@ internal sealed class EventReadJournal
     /// <param name="config">The plug-in's configuration section.</param>
     public EventReadJournal(ExtendedActorSystem system, Config config, IEventStore store)
     {
-        (_keys, _payloads) = (new EventKeys(config.GetString("application", "")), new PayloadSerializer(system));
+        (_store, _keys, _payloads) = (store, new EventKeys(PluginApplication.OfQueries(system.Settings.Config, config)), new PayloadSerializer(system));
         (_current, _live) = (new(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), new(store, TimeSpan.MaxValue));
-        _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(config.GetString("write-plugin", "akka.persistence.journal.kv")));
+        _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(PluginApplication.JournalOfQueries(config)));
     }
 
     /// <inheritdoc/>
@@ -61,27 +62,26 @@ internal sealed class EventReadJournal
     private EventReader Reader(bool isLive) => new(isLive ? _live : _current, _keys);
 
     private Source<EventEnvelope, NotUsed> ById(string id, long from, long to, bool isLive) =>
-        Read(() => Reader(isLive).ByIdAsync(id, from, to, isLive, 0, CancellationToken.None), Adapt);
+        Events(isLive, store => new EventReader(store, _keys).ByIdAsync(id, from, to, isLive, 0, CancellationToken.None));
 
     private Source<EventEnvelope, NotUsed> ByTag(string tag, Offset offset, bool isLive)
     {
-        var (reader, after) = (Reader(isLive), After(offset));
-        return Read(
-            () => offset is FromEnd last
-                ? reader.LastByTagAsync(tag, last.Count, isLive, CancellationToken.None)
-                : reader.ByTagAsync(tag, after, isLive, CancellationToken.None),
-            Adapt);
+        var after = After(offset);
+        return Events(isLive, store => offset is FromEnd last
+            ? new EventReader(store, _keys).LastByTagAsync(tag, last.Count, isLive, CancellationToken.None)
+            : new EventReader(store, _keys).ByTagAsync(tag, after, isLive, CancellationToken.None));
     }
 
     private Source<EventEnvelope, NotUsed> All(Offset offset, bool isLive)
     {
-        var (reader, after) = (new AllEventsReader(isLive ? _live : _current, _keys, new OrderSizes()), After(offset));
-        return Read(
-            () => offset is FromEnd last
-                ? reader.ReadLastAsync(last.Count, isLive, CancellationToken.None)
-                : reader.ReadAsync(after, isLive, CancellationToken.None),
-            Adapt);
+        var after = After(offset);
+        return Events(isLive, store => offset is FromEnd last
+            ? new AllEventsReader(store, _keys, new OrderSizes()).ReadLastAsync(last.Count, isLive, CancellationToken.None)
+            : new AllEventsReader(store, _keys, new OrderSizes()).ReadAsync(after, isLive, CancellationToken.None));
     }
+
+    private Source<EventEnvelope, NotUsed> Events(bool isLive, Func<PatientEventStore, IAsyncEnumerable<StoredEvent>> query) =>
+        Read(() => isLive ? RestoreCheck.FollowAsync(_store, _keys, query, CancellationToken.None) : query(_current), Adapt);
 
     private static long After(Offset offset) => offset switch
     {

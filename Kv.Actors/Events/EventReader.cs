@@ -37,7 +37,7 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
                 revision = upTo;
                 foreach (var entry in page)
                 {
-                    yield return Read(id, entry);
+                    yield return Read(id, events, entry);
                     next = EventKeys.NumberOf(entry.Key.Span) + 1;
                 }
             }
@@ -56,9 +56,10 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
 
                 foreach (var entry in changes.Puts)
                 {
-                    if (EventKeys.NumberOf(entry.Key.Span) is var number && number >= next && number <= to)
+                    if (EventKeys.IsAmongNumbers(events, entry.Key.Span)
+                        && EventKeys.NumberOf(events, entry.Key.Span) is var number && number >= next && number <= to)
                     {
-                        yield return Read(id, entry);
+                        yield return Read(id, events, entry);
                         next = number + 1;
                     }
                 }
@@ -92,7 +93,7 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
                 }
 
                 var later = await store.ReadAsync(
-                    new EventStoreQuery(EventKeys.Numbered(index, section + 1), EventKeys.After(index)) { Limit = 1 }, cancel).ConfigureAwait(false);
+                    EventKeys.Numbers(index) with { From = EventKeys.After(EventKeys.Numbered(index, section)), Limit = 1 }, cancel).ConfigureAwait(false);
                 section = later.Entries is [var entry] ? EventKeys.SectionOf(index, entry.Key.Span) : 0;
                 section = section < revision ? section : 0;    // the revisions in a section are higher than its number
             }
@@ -110,7 +111,8 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
                     break;
                 }
 
-                await foreach (var one in FetchAsync(index, [.. changes.Puts.Select(Positioned)], cancel).ConfigureAwait(false))
+                var added = changes.Puts.Where(put => EventKeys.IsAmongNumbers(index, put.Key.Span));
+                await foreach (var one in FetchAsync(index, [.. added.Select(Positioned)], cancel).ConfigureAwait(false))
                 {
                     yield return one;
                 }
@@ -130,9 +132,9 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
     public async IAsyncEnumerable<StoredEvent> LastByTagAsync(string tag, int count, bool isLive, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (index, after, revision) = (keys.TagOf(tag), 0L, 0L);
-        for (var end = EventKeys.After(index); count > 0;)
+        for (var end = EventKeys.Numbers(index).End; count > 0;)
         {
-            var last = await store.ReadAsync(new EventStoreQuery(index, end) { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
+            var last = await store.ReadAsync(EventKeys.Numbers(index) with { End = end, Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
             revision = revision == 0 ? last.Revision : revision;
             if (last.Entries is not [var entry])
             {
@@ -165,7 +167,7 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
                 revision = upTo;
                 foreach (var entry in page)
                 {
-                    if (entry.CreateRevision > after && keys.IdOf(entry.Key.Span) is { } id)
+                    if (entry.CreateRevision > after && await IdOfAsync(entry, cancel).ConfigureAwait(false) is { } id)
                     {
                         yield return id;
                     }
@@ -187,7 +189,7 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
 
                 foreach (var entry in changes.Puts)
                 {
-                    if (entry.IsNew && keys.IdOf(entry.Key.Span) is { } id)
+                    if (entry.IsNew && await IdOfAsync(entry, cancel).ConfigureAwait(false) is { } id)
                     {
                         yield return id;
                     }
@@ -200,14 +202,20 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
         }
     }
 
-    private static StoredEvent Read(string id, EventStoreEntry entry)
+    private static StoredEvent Read(string id, byte[] events, EventStoreEntry entry)
     {
-        var number = EventKeys.NumberOf(entry.Key.Span);
+        var number = EventKeys.NumberOf(events, entry.Key.Span);
         return new StoredEvent(id, number, number, EventRecord.Decode(entry.Value, entry.Key.Span));
     }
 
-    private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) =>
-        (EventPosition.Of(entry.ModRevision, entry.Value.Span), entry.Key);
+    private static (long Position, ReadOnlyMemory<byte> Key) Positioned(EventStoreEntry entry) => (EventPosition.Of(entry), entry.Key);
+
+    /// <summary>Returns the persistence id of a key; null if no writer has created the key. An id whose key was overwritten is still listed.</summary>
+    private async ValueTask<string?> IdOfAsync(EventStoreEntry entry, CancellationToken cancel) =>
+        keys.IdOf(entry.Key.Span) is { } id
+            && (EventFence.TryDeletedOf(entry) is not null || (await store.GetAsync([keys.Writer(id)], cancel).ConfigureAwait(false)).Entries[0] is not null)
+            ? id
+            : null;
 
     private IAsyncEnumerable<(IEnumerable<EventStoreEntry> Page, long Revision)> PagesAsync(byte[] from, byte[] end, long atLeast, CancellationToken cancel) =>
         store.PagesAsync(new EventStoreQuery(from, end) { AtLeast = atLeast }, cancel);
@@ -222,14 +230,14 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
         if (after > 0)
         {
             var before = await store.ReadAsync(
-                new EventStoreQuery(index, EventKeys.Numbered(index, after)) { Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
+                EventKeys.Numbers(index) with { End = EventKeys.Numbered(index, after), Limit = 1, Descending = true }, cancel).ConfigureAwait(false);
             if (before.Entries is [var last])
             {
                 return (EventKeys.SectionOf(index, last.Key.Span), before.Revision);
             }
         }
 
-        var first = await store.ReadAsync(new EventStoreQuery(index, EventKeys.After(index)) { Limit = 1 }, cancel).ConfigureAwait(false);
+        var first = await store.ReadAsync(EventKeys.Numbers(index) with { Limit = 1 }, cancel).ConfigureAwait(false);
         return (first.Entries is [var entry] ? EventKeys.SectionOf(index, entry.Key.Span) : 0, first.Revision);
     }
 
@@ -254,6 +262,7 @@ internal sealed class EventReader(PatientEventStore store, EventKeys keys)
     {
         foreach (var some in found.Chunk(EventsAtOnce))
         {
+            Array.ForEach(some, one => EventKeys.SectionOf(index, one.Key.Span));      // throws for a key of another client
             var eventKeys = some.Select(one => keys.EventOf(index, one.Key.Span)).ToList();
             var (events, _) = await store.GetAsync(eventKeys, cancel).ConfigureAwait(false);
             for (var i = 0; i < some.Length; i++)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 
@@ -22,7 +23,13 @@ internal abstract class EventSnapshotStore : SnapshotStore
     /// <param name="config">The plug-in's configuration section.</param>
     protected EventSnapshotStore(Config config, IEventStore store)
     {
-        (_store, _keys) = (store, new EventKeys(config.GetString("application", "")));
+        var (application, warning) = PluginApplication.OfSnapshots(Context.System.Settings.Config, Self.Path.Name, config);
+        if (warning is not null)
+        {
+            Context.GetLogger().Warning("{0}", warning);
+        }
+
+        (_store, _keys) = (store, new EventKeys(application));
         _records = new SnapshotRecords(new PatientEventStore(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), _keys);
         _payloads = PayloadSerializer.Of((ExtendedActorSystem)Context.System, Self.Path.Name);
     }

@@ -1,6 +1,6 @@
 namespace Kv.Actors.Events;
 
-/// <summary>The health check of the journal and the snapshot store: a linearizable read, which needs a leader and the permission to read.</summary>
+/// <summary>The health check of the journal and the snapshot store: a linearizable read, which needs a leader and a permission, and the alarms.</summary>
 internal static class EventStoreHealth
 {
     /// <summary>Below the 5 s that Akka.Persistence waits for the answer of a check.</summary>
@@ -14,7 +14,10 @@ internal static class EventStoreHealth
         try
         {
             _ = await store.GetAsync([keys.Section], either.Token).WaitAsync(either.Token).ConfigureAwait(false);
-            return null;
+            return await store.IsOutOfSpaceAsync(either.Token).WaitAsync(either.Token).ConfigureAwait(false)
+                ? new EventStoreException(
+                    EventStoreFailure.Refused, "The cluster refuses writes: the NOSPACE alarm is raised. Free space, then run etcdctl alarm disarm.")
+                : null;
         }
         catch (EventStoreException failure)
         {

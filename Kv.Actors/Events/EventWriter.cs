@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 
 namespace Kv.Actors.Events;
 
@@ -61,7 +60,7 @@ internal sealed class EventWriter
     public async Task<long> RecoverAsync(EventOwner owner, CancellationToken cancel)
     {
         await Fence.Writes.WaitAsync(owner.Id).ConfigureAwait(false);
-        var (history, _) = await Fence.ReadAsync(owner, cancel).ConfigureAwait(false);
+        var history = await Fence.ReadAsync(owner, cancel).ConfigureAwait(false);
         owner.Known = history;
         return history.Highest;
     }
@@ -83,14 +82,14 @@ internal sealed class EventWriter
     public async Task DeleteAsync(string id, long toSequenceNr, EventOwner? owner, CancellationToken cancel)
     {
         var events = _keys.EventsOf(id);
-        var last = await _store.ReadAsync(
-            new EventStoreQuery(events, EventKeys.After(events)) { Limit = 1, Descending = true, KeysOnly = true }, cancel).ConfigureAwait(false);
+        var numbers = EventKeys.Numbers(events);
+        var last = await _store.ReadAsync(numbers with { Limit = 1, Descending = true, KeysOnly = true }, cancel).ConfigureAwait(false);
         if (last.Entries is not [var newest] || toSequenceNr <= 0)
         {
             return;
         }
 
-        var highest = EventKeys.NumberOf(newest.Key.Span);
+        var highest = EventKeys.NumberOf(events, newest.Key.Span);
         var to = Math.Min(toSequenceNr, highest);
         while (to == highest && !await RememberAsync(id, to, CommitAsync, cancel).ConfigureAwait(false))
         {
@@ -100,13 +99,13 @@ internal sealed class EventWriter
         var end = EventKeys.Next(EventKeys.Numbered(events, to));
         while (true)
         {
-            var page = await _store.ReadAsync(new EventStoreQuery(events, end) { Limit = DeletedAtOnce }, cancel).ConfigureAwait(false);
+            var page = await _store.ReadAsync(numbers with { End = end, Limit = DeletedAtOnce }, cancel).ConfigureAwait(false);
             if (page.Entries.Count == 0)
             {
                 return;
             }
 
-            var delete = new EventStoreWrite { Deletes = { (events, EventKeys.Next(page.Entries[^1].Key.Span)) } };
+            var delete = new EventStoreWrite { Deletes = { (numbers.From, EventKeys.Next(page.Entries[^1].Key.Span)) } };
             foreach (var entry in page.Entries)
             {
                 var (key, record) = (entry.Key.ToArray(), EventRecord.Decode(entry.Value, entry.Key.Span));
@@ -129,7 +128,7 @@ internal sealed class EventWriter
         {
             try
             {
-                var known = owner.Known ??= (await _onceFence.ReadAsync(owner, CancellationToken.None).ConfigureAwait(false)).History;
+                var known = owner.Known ??= await _onceFence.ReadAsync(owner, CancellationToken.None).ConfigureAwait(false);
                 if (events[0].SequenceNr <= known.Highest)
                 {
                     throw new EventStoreException(
@@ -137,12 +136,11 @@ internal sealed class EventWriter
                         $"Event {events[0].SequenceNr} of {owner.Id} was not stored: the stored history already ends at {known.Highest}.");
                 }
 
-                var (revision, isMade) = await SendAsync(owner, known, events, note, mayExist).ConfigureAwait(false);
+                var (revision, isMade, last) = await SendAsync(owner, known, events, note, mayExist).ConfigureAwait(false);
                 mayExist = true;
                 if (isMade)
                 {
-                    owner.Known = new KnownHistory(
-                        events[^1].SequenceNr, known.IdRevision > 0 ? known.IdRevision : revision, known.WriterRevision > 0 ? known.WriterRevision : revision);
+                    owner.Known = new KnownHistory(events[^1].SequenceNr, 0, owner.Claim, LastEvent.Of(revision, last));
                     if (hasTags)
                     {
                         BeginSection(revision, events.Count);
@@ -188,19 +186,20 @@ internal sealed class EventWriter
         var note = new EventStoreWrite
         {
             Conditions = { (key, found[0]?.ModRevision ?? 0) },
-            Puts = { (key, Encoding.UTF8.GetBytes(highest.ToString(CultureInfo.InvariantCulture))) },
+            Puts = { (key, EventFence.DeletedValue(highest)) },
         };
         return (await commit(note).ConfigureAwait(false)).IsApplied;
     }
 
     /// <summary>Sends one attempt. <paramref name="mayExist"/> adds the condition that the first event is missing.</summary>
-    private async Task<(long Revision, bool IsApplied)> SendAsync(
+    /// <returns>The outcome, and the value of the last event.</returns>
+    private async Task<(long Revision, bool IsApplied, ReadOnlyMemory<byte> Last)> SendAsync(
         EventOwner owner, KnownHistory known, IReadOnlyList<NewEvent> events, (byte[] Key, ReadOnlyMemory<byte> Value)? note, bool mayExist)
     {
-        var write = Fence.Guard(owner, known);
-        if (known.WriterRevision == 0)
+        var (write, isWriter, last) = (Fence.Guard(owner, known), known.HasWriter(owner.Claim), ReadOnlyMemory<byte>.Empty);
+        if (!isWriter)
         {
-            write.Puts.Add((owner.Writer, Encoding.UTF8.GetBytes(owner.Name)));
+            write.Puts.Add((owner.Writer, owner.Claim));
         }
         else if (mayExist)
         {
@@ -213,7 +212,8 @@ internal sealed class EventWriter
             var key = EventKeys.Numbered(owner.Events, number);
             if (record.Tags.Count == 0)
             {
-                write.Puts.Add((key, record.Encode()));
+                last = record.Encode();
+                write.Puts.Add((key, last));
                 continue;
             }
 
@@ -226,11 +226,12 @@ internal sealed class EventWriter
 
             var place = new byte[sizeof(int)];
             places.Add(place);
-            write.Puts.Add((key, (record with { Section = section }).Encode()));
+            last = (record with { Section = section }).Encode();
+            write.Puts.Add((key, last));
             write.Puts.AddRange(record.Tags.Select(tag => (_keys.Tagged(_keys.TagOf(tag), section, key), (ReadOnlyMemory<byte>)place)));
         }
 
-        if (known.IdRevision == 0)
+        if (!isWriter && known.IdRevision == 0)
         {
             write.Puts.Add((_keys.Id(owner.Id), "0"u8.ToArray()));
         }
@@ -240,7 +241,8 @@ internal sealed class EventWriter
             write.Puts.Add(other);
         }
 
-        return await _batcher.CommitAsync(write, places).ConfigureAwait(false);
+        var (revision, isApplied) = await _batcher.CommitAsync(write, places).ConfigureAwait(false);
+        return (revision, isApplied, last);
     }
 
     /// <summary>Finds out why the conditions of a write were not true.</summary>
@@ -257,7 +259,13 @@ internal sealed class EventWriter
         if (found[0] is { } there && EventRecord.Decode(there.Value, key) is var other
             && (other.WriterGuid, other.Timestamp) == (record.WriterGuid, record.Timestamp) && other.Payload.Span.SequenceEqual(record.Payload.Span))
         {
-            owner.Known = known with { Highest = number };     // if its revisions are outdated, the next write reads them
+            owner.Known = new KnownHistory(number, 0, owner.Claim, LastEvent.Of(there.CreateRevision, there.Value));
+            return true;
+        }
+
+        if (found[0] is null && history.Highest == number && history.HasWriter(owner.Claim))
+        {
+            owner.Known = history;                             // stored, and deleted since
             return true;
         }
 

@@ -28,6 +28,10 @@ internal interface IEventStore
     /// <summary>Streams the puts under a prefix, starting at a revision, until it is cancelled. A reader stops at the first reset.</summary>
     IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel);
 
+    /// <summary>Whether the NOSPACE alarm is raised, under which the cluster refuses events and snapshots.</summary>
+    /// <exception cref="EventStoreException">There was no answer.</exception>
+    Task<bool> IsOutOfSpaceAsync(CancellationToken cancel);
+
     /// <summary>Creates a completion source whose continuations run asynchronously.</summary>
     TaskCompletionSource<T> Promise<T>();
 
@@ -45,6 +49,15 @@ internal sealed class EventStoreWrite
 {
     /// <summary>Keys with the revision of their last change, 0 for a key that must not exist. All must be as stated.</summary>
     public List<(byte[] Key, long ModRevision)> Conditions { get; } = [];
+
+    /// <summary>Further conditions: keys that must exist and have these values.</summary>
+    public List<(byte[] Key, ReadOnlyMemory<byte> Value)> Values { get; } = [];
+
+    /// <summary>Further conditions: keys that must have been created at these revisions.</summary>
+    public List<(byte[] Key, long CreateRevision)> Created { get; } = [];
+
+    /// <summary>Number of conditions on single keys.</summary>
+    public int KeyConditions => Conditions.Count + Values.Count + Created.Count;
 
     /// <summary>A further condition: a range, with an exclusive end, that must have no keys.</summary>
     public (byte[] From, byte[] End)? MustBeEmpty { get; init; }

@@ -88,7 +88,8 @@ internal static class OrderChunk
         catch (Exception broken) when (broken is EndOfStreamException or FormatException or ArgumentException)
         {
             throw new InvalidDataException(
-                $"The key {Encoding.UTF8.GetString(chunk.Key.Span)} is not part of the index of all events: {broken.Message}", broken);
+                $"The key {Encoding.UTF8.GetString(chunk.Key.Span)} is not part of the index of all events: {broken.Message} "
+                    + "If no later release has written it, delete it and the key %order among the events. The next query then rebuilds the index.", broken);
         }
     }
 }

@@ -261,7 +261,8 @@ internal sealed class OrderIndexer(PatientEventStore store, EventKeys keys, Orde
                 && indexed < key.ModRevision && from <= indexed
                 ? new Head(indexed, from, unswept, key.ModRevision)
                 : throw new InvalidDataException(
-                    $"The key {Encoding.UTF8.GetString(key.Key.Span)} is not the head of the index of all events: another client has written it.");
+                    $"The key {Encoding.UTF8.GetString(key.Key.Span)} is not the head of the index of all events: another client has written it. "
+                        + "Delete it with etcdctl del. The next query then rebuilds the index.");
 
         private static long Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
     }

@@ -18,6 +18,9 @@ internal sealed class PatientEventStore(IEventStore store, TimeSpan patience) : 
     /// <summary>The pause before the first retry.</summary>
     public static TimeSpan FirstPause => TimeSpan.FromMilliseconds(20);
 
+    /// <summary>Runs before a change feed reports a reset. Its exception ends the feed.</summary>
+    public Func<CancellationToken, Task>? BeforeReset { get; init; }
+
     /// <inheritdoc/>
     public object Connection => store.Connection;
 
@@ -72,7 +75,21 @@ internal sealed class PatientEventStore(IEventStore store, TimeSpan patience) : 
     }
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, CancellationToken cancel) => store.ChangesAsync(prefix, from, cancel);
+    public async IAsyncEnumerable<EventStoreChanges> ChangesAsync(byte[] prefix, long from, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        await foreach (var changes in store.ChangesAsync(prefix, from, cancel).ConfigureAwait(false))
+        {
+            if (changes.IsReset && BeforeReset is { } check)
+            {
+                await check(cancel).ConfigureAwait(false);
+            }
+
+            yield return changes;
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => RepeatAsync(() => store.IsOutOfSpaceAsync(cancel), cancel);
 
     /// <inheritdoc/>
     public TaskCompletionSource<T> Promise<T>() => store.Promise<T>();

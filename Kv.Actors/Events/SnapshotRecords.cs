@@ -121,7 +121,7 @@ internal sealed class SnapshotRecords(PatientEventStore store, EventKeys keys)
             var page = await store.ReadAsync(new EventStoreQuery(first, end) { Limit = limit, Descending = true }, cancel).ConfigureAwait(false);
             foreach (var entry in page.Entries)
             {
-                yield return (EventKeys.NumberOf(entry.Key.Span), EventRecord.Decode(entry.Value, entry.Key.Span));
+                yield return (EventKeys.NumberOf(snapshots, entry.Key.Span), EventRecord.Decode(entry.Value, entry.Key.Span));
                 end = entry.Key.ToArray();
             }
 

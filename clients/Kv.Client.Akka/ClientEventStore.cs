@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
 using Kv.Actors.Events;
+using Kv.Client.Administration;
 using Kv.Client.Watching;
 
 namespace Kv.Client.Akka;
@@ -100,6 +101,19 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
     }
 
     /// <inheritdoc/>
+    public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => CallAsync(async () =>
+    {
+        try
+        {
+            return (await client.Maintenance.ListAlarmsAsync(cancel).ConfigureAwait(false)).Any(static alarm => alarm.Kind == KvAlarmKind.NoSpace);
+        }
+        catch (KvException refused) when (refused is not KvUnavailableException)
+        {
+            return false;                                      // the plug-ins do not require the permission to list alarms
+        }
+    });
+
+    /// <inheritdoc/>
     public TaskCompletionSource<T> Promise<T>() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <inheritdoc/>
@@ -117,6 +131,16 @@ internal sealed class ClientEventStore(KvClient client, EventStoreLimits limits)
         foreach (var (key, revision) in write.Conditions)
         {
             transaction.If(KvCondition.ModRevision(key.AsMemory()).EqualTo(revision));
+        }
+
+        foreach (var (key, value) in write.Values)
+        {
+            transaction.If(KvCondition.Value(key.AsMemory(), value));
+        }
+
+        foreach (var (key, revision) in write.Created)
+        {
+            transaction.If(KvCondition.CreateRevision(key.AsMemory()).EqualTo(revision));
         }
 
         if (write.MustBeEmpty is var (first, after))

@@ -73,6 +73,13 @@ public static class KvHostingExtensions
             throw new ArgumentException("The snapshot store's options are needed if there is a snapshotBuilder.", nameof(snapshotOptions));
         }
 
+        if (journalOptions is not null && snapshotOptions is not null)
+        {
+            Add(builder, $"{snapshotOptions.PluginId}.journal = \"{journalOptions.PluginId}\"");
+        }
+
+        PluginHocon.CheckAtStart(builder);
+
         // A health check replaces an earlier one with the same name.
         if (journalOptions is not null)
         {

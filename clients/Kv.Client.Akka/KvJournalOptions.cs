@@ -22,7 +22,7 @@ public sealed class KvJournalOptions(bool isDefaultPlugin = true, string identif
     /// <summary>The last part of the plug-in's path. Change it to use several journals in one actor system.</summary>
     public override string Identifier { get; set; } = identifier;
 
-    /// <summary>Separates applications that use the same persistence ids; null for the unnamed application.</summary>
+    /// <summary>Separates applications that use the same persistence ids; null for the unnamed application. The snapshot store follows it.</summary>
     public string? Application { get; set; }
 
     /// <summary>The time for which a call is retried while the cluster does not answer; null for 30 s.</summary>
@@ -54,7 +54,8 @@ public sealed class KvJournalOptions(bool isDefaultPlugin = true, string identif
     {
         ArgumentNullException.ThrowIfNull(sb);
         var settings = PluginHocon.Common(Application, Patience) + PluginHocon.Connection(Endpoints, User, Password, MaxTxnOps, MaxBatchBytes);
-        return base.Build(sb.Append(PluginHocon.Class(typeof(KvJournal).AssemblyQualifiedName!)).Append(settings))
+        var shared = PluginHocon.Shared(Application);
+        return base.Build(sb.Append(PluginHocon.Class(typeof(KvJournal).AssemblyQualifiedName!)).Append(settings).Append(shared))
             .Append(PluginHocon.Queries(Identifier, typeof(KvReadJournal).AssemblyQualifiedName!, settings));
     }
 }

@@ -1,5 +1,7 @@
 using System.Text;
 using Akka.Configuration;
+using Akka.Hosting;
+using Kv.Actors.Events;
 
 namespace Kv.Client.Akka;
 
@@ -37,6 +39,17 @@ internal static class PluginHocon
 
         return text.ToString();
     }
+
+    /// <summary>The setting that makes the snapshot store follow a journal's application, if the journal names one.</summary>
+    public static string Shared(string? application) => application is { Length: > 0 } ? "share-application = on\n" : "";
+
+    /// <summary>Makes the start fail if a journal and its snapshot store name different applications.</summary>
+    public static void CheckAtStart(AkkaConfigurationBuilder builder) =>
+        builder.StartActors(new ActorStarter(static (system, _) =>
+        {
+            PluginApplication.Check(system.Settings.Config);
+            return Task.CompletedTask;
+        }));
 
     /// <summary>The settings of a client's connection.</summary>
     /// <exception cref="ArgumentException">A limit is too low, or there is a password without a user.</exception>

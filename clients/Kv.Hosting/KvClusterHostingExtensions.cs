@@ -47,6 +47,7 @@ public static class KvClusterHostingExtensions
         }
 
         var process = new ClusterProcess(options);
+        PluginHocon.CheckAtStart(akka);
         process.Cluster.AddTo(akka);
         // The application may name other plug-ins.
         akka.AddHocon(ConfigurationFactory.ParseString(KvHostingExtensions.Plugins(options.Endpoints)), HoconAddMode.Append);

@@ -1,5 +1,6 @@
 using Akka.Hosting;
 using Kv.Actors.Settings;
+using Kv.Client.Akka;
 
 namespace Kv.Hosting;
 
@@ -32,6 +33,7 @@ public static class KvNodeHostingExtensions
             return TestClusterMarker.StandIn(akka, hocon);
         }
 
+        PluginHocon.CheckAtStart(akka);
         member.AddTo(akka);
         return akka.AddHocon(member.Config, HoconAddMode.Prepend)
             .AddHocon(ReferenceConfig.EventPlugins, HoconAddMode.Append)              // the application may name other plug-ins

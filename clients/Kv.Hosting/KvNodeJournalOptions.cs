@@ -21,7 +21,7 @@ public sealed class KvNodeJournalOptions(bool isDefaultPlugin = true, string ide
     /// <summary>The last part of the plug-in's path. Change it to use several journals in one actor system.</summary>
     public override string Identifier { get; set; } = identifier;
 
-    /// <summary>Separates applications that use the same persistence ids; null for the unnamed application.</summary>
+    /// <summary>Separates applications that use the same persistence ids; null for the unnamed application. The snapshot store follows it.</summary>
     public string? Application { get; set; }
 
     /// <summary>The time for which a call is retried while the cluster does not answer; null for 30 s.</summary>
@@ -38,7 +38,8 @@ public sealed class KvNodeJournalOptions(bool isDefaultPlugin = true, string ide
     {
         ArgumentNullException.ThrowIfNull(sb);
         var settings = PluginHocon.Common(Application, Patience);
-        return base.Build(sb.Append(PluginHocon.Class("Kv.Actors.Node.KvJournal, Kv.Actors")).Append(settings))
+        var shared = PluginHocon.Shared(Application);
+        return base.Build(sb.Append(PluginHocon.Class("Kv.Actors.Node.KvJournal, Kv.Actors")).Append(settings).Append(shared))
             .Append(PluginHocon.Queries(Identifier, "Kv.Actors.Node.KvReadJournal, Kv.Actors", settings));
     }
 }

@@ -20,7 +20,7 @@ public sealed class KvNodeSnapshotOptions(bool isDefaultPlugin = true, string id
     /// <summary>The last part of the plug-in's path. Change it to use several snapshot stores in one actor system.</summary>
     public override string Identifier { get; set; } = identifier;
 
-    /// <summary>Separates applications that use the same persistence ids; null for the unnamed application.</summary>
+    /// <summary>Separates applications that use the same persistence ids; null for the application of the journal's options.</summary>
     public string? Application { get; set; }
 
     /// <summary>The time for which a call is retried while the cluster does not answer; null for 30 s.</summary>

@@ -111,6 +111,10 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
     }
 
     /// <inheritdoc/>
+    public async Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) =>
+        (await ServicesAsync().ConfigureAwait(false)).PublishedState.Current.Alarms.HasNoSpace;
+
+    /// <inheritdoc/>
     public TaskCompletionSource<T> Promise<T>() => _extension.Member?.Services.Executor.Promise<T>() ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <inheritdoc/>
@@ -134,6 +138,17 @@ internal sealed class MemberEventStore(ExtendedActorSystem system) : IEventStore
         foreach (var (key, revision) in write.Conditions)
         {
             request.Compare.Add(new Compare { Key = Wrap(key), Target = CompareTarget.Mod, Result = CompareResult.Equal, ModRevision = revision });
+        }
+
+        foreach (var (key, value) in write.Values)
+        {
+            request.Compare.Add(
+                new Compare { Key = Wrap(key), Target = CompareTarget.Value, Result = CompareResult.Equal, Value = UnsafeByteOperations.UnsafeWrap(value) });
+        }
+
+        foreach (var (key, revision) in write.Created)
+        {
+            request.Compare.Add(new Compare { Key = Wrap(key), Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision });
         }
 
         if (write.MustBeEmpty is var (first, after))

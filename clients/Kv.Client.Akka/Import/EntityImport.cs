@@ -166,12 +166,12 @@ internal sealed class EntityImport(ImportSource source, ImportTarget target, str
         var isAbove = mark.SequenceNr > owner.Known!.Highest;
         if (isAbove)
         {
-            write.Puts.Add((target.Keys.Id(id), Encoding.UTF8.GetBytes(mark.SequenceNr.ToString(CultureInfo.InvariantCulture))));
-            write.Puts.Add((owner.Writer, Encoding.UTF8.GetBytes(Importer)));
+            write.Puts.Add((target.Keys.Id(id), EventFence.DeletedValue(mark.SequenceNr)));
+            write.Puts.Add((owner.Writer, owner.Claim));
         }
 
         var (revision, _) = await target.Writer.Fence.CommitAsync(owner, write, target.Store, "The import was not completed", cancel).ConfigureAwait(false);
-        owner.Known = isAbove ? new KnownHistory(mark.SequenceNr, revision, revision) : owner.Known;
+        owner.Known = isAbove ? new KnownHistory(mark.SequenceNr, revision, owner.Claim, Last: null) : owner.Known;
         return mark;
     }
 

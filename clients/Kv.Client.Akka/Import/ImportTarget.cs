@@ -20,8 +20,8 @@ internal sealed class ImportTarget
         if (options.SourceSnapshotStore is not null)
         {
             var snapshots = SectionOf(system, options.TargetSnapshotStore, typeof(KvSnapshotStore), nameof(options.TargetSnapshotStore));
-            Snapshots = new SnapshotRecords(
-                new PatientEventStore(ClientEventStore.Create(system, snapshots), patience), new EventKeys(snapshots.GetString("application", "")));
+            var (application, _) = PluginApplication.OfSnapshots(system.Settings.Config, options.TargetSnapshotStore, snapshots);
+            Snapshots = new SnapshotRecords(new PatientEventStore(ClientEventStore.Create(system, snapshots), patience), new EventKeys(application));
         }
     }
 

@@ -66,6 +66,52 @@ public sealed class EventFenceTests
         Assert.Contains("knows event 1, but the stored history ends at 0", AssertDisplaced(() => Write(a, 2)), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void After_a_restore_an_actor_that_knows_lost_events_can_change_nothing(bool isBumped)
+    {
+        foreach (var (saved, rewritten, isDeleted) in
+            from saved in Enumerable.Range(0, 3) from last in Enumerable.Range(saved, 5 - saved) from all in (bool[])[false, true] select (saved, last, all))
+        {
+            _store = new SimEventStore(1, faults: 0);
+            var writer = Recover("a");
+            WriteAll(writer, 1, saved, isDeleted: false);
+            var restore = _store.Backup();
+            WriteAll(writer, saved + 1, 3, isDeleted);
+            var reader = Recover("reader");
+            restore(isBumped);
+            var next = Recover("b");
+            WriteAll(next, saved + 1, rewritten, isDeleted);
+            var revision = _store.Revision;
+            foreach (var stale in new[] { writer, reader })
+            {
+                AssertDisplaced(() => Write(stale, 4));
+                AssertDisplaced(() => Save(stale, _store));
+                if (!isDeleted && rewritten > 0)
+                {
+                    AssertDisplaced(() => Delete(stale, 3));
+                }
+            }
+
+            Assert.Equal(revision, _store.Revision);
+            Write(next, rewritten + 1);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_actor_whose_events_are_all_in_the_backup_continues(bool isDeleted)
+    {
+        var a = Recover("a");
+        WriteAll(a, 1, 2, isDeleted);
+        _store.Backup()(true);
+        Save(a, _store);
+        Write(a, 3);
+        Assert.Equal(3, Recover("b").Owner.Known!.Highest);
+    }
+
     [Fact]
     public void A_snapshot_store_in_another_cluster_refuses_a_displaced_actor_too()
     {
@@ -112,6 +158,16 @@ public sealed class EventFenceTests
 
     private void Write(Actor actor, long number) =>
         Run(() => actor.Writer.WriteAsync(actor.Owner, [new NewEvent(number, _record with { WriterGuid = actor.Owner.Name })]));
+
+    private void WriteAll(Actor actor, int from, int to, bool isDeleted)
+    {
+        for (var number = from; number <= to; number++)
+        {
+            Write(actor, number);
+        }
+
+        Delete(actor, isDeleted ? to : 0);
+    }
 
     private void Delete(Actor actor, long to) => Run(() => actor.Writer.DeleteAsync("cart", to, actor.Owner, CancellationToken.None));
 

@@ -48,6 +48,30 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     /// <summary>Drops the history before the newest revision.</summary>
     public void Compact() => _compacted = Revision;
 
+    /// <summary>Takes a backup.</summary>
+    /// <returns>Restores it. With true, the revision is raised and the history compacted; with false, revisions are used again.</returns>
+    public Action<bool> Backup()
+    {
+        var (keys, revision) = (_keys.ToList(), Revision);
+        return isBumped =>
+        {
+            _keys.Clear();
+            _order.Clear();
+            keys.ForEach(key => _keys.Add(key.Key, key.Value));
+            _order.UnionWith(_keys.Keys);
+            _history.RemoveAll(change => change.Revision > revision);
+            Revision = isBumped ? Revision + 100 : revision;
+            while (_history.Count + 1 < Revision)
+            {
+                _history.Add((_history.Count + 2, []));
+            }
+
+            _compacted = isBumped ? Revision : _compacted;
+        };
+    }
+
+    public Task<bool> IsOutOfSpaceAsync(CancellationToken cancel) => Task.FromResult(false);
+
     /// <summary>Runs a call to its end without a synchronization context, so that every continuation stays on this thread.</summary>
     public T Run<T>(Func<Task<T>> begin)
     {
@@ -184,6 +208,8 @@ internal sealed class SimEventStore(int seed, double faults) : IEventStore
     {
         var made = writes.Select(write => !HonoursConditions
             || (write.Conditions.TrueForAll(one => (_keys.TryGetValue(one.Key, out var found) ? found.Mod : 0) == one.ModRevision)
+                && write.Values.TrueForAll(one => _keys.TryGetValue(one.Key, out var found) && found.Value.Span.SequenceEqual(one.Value.Span))
+                && write.Created.TrueForAll(one => (_keys.TryGetValue(one.Key, out var found) ? found.Create : 0) == one.CreateRevision)
                 && (write.MustBeEmpty is not var (from, end) || !Between(from, end).Any()))).ToArray();
         var revision = Revision + 1;
         var puts = new List<EventStoreEntry>();

@@ -24,7 +24,7 @@ public sealed class PersistenceOptionsTests(SharedServers servers)
     {
         var (url, application) = (await servers.UrlAsync(ServerKind.KvActors), $"a \"quoted\" \\ ${{name}} {Guid.NewGuid():N}");
         var journal = new KvJournalOptions(isDefaultPlugin: false, "second") { Endpoints = [url], Application = application, Serializer = "marking" };
-        var snapshots = new KvSnapshotOptions(isDefaultPlugin: false, "second") { Endpoints = [url], Application = application };
+        var snapshots = new KvSnapshotOptions(isDefaultPlugin: false, "second") { Endpoints = [url] };
         await using var shop = await PersistentApplication.StartAsync(akka => akka
             .AddHocon($"akka.actor.serializers.marking = \"{typeof(Marking).AssemblyQualifiedName}\"", HoconAddMode.Prepend)
             .WithKvPersistence(url)
@@ -58,7 +58,7 @@ public sealed class PersistenceOptionsTests(SharedServers servers)
                 kv.persistence.journal.first-segment-bytes = 64 KiB
                 """)
             .WithJournal(new KvNodeJournalOptions { Application = "shop" }, static plugin => plugin.WithHealthCheck())
-            .WithSnapshot(new KvNodeSnapshotOptions { Application = "shop" }, static plugin => plugin.WithHealthCheck())))
+            .WithSnapshot(new KvNodeSnapshotOptions(), static plugin => plugin.WithHealthCheck())))
         {
             await shop.SendAsync("cart", new Add("apple"), new Save("saved"));
             var queries = PersistenceQuery.Get(shop.System).ReadJournalFor<KvNodeReadJournal>(KvNodeReadJournal.Identifier);
@@ -71,8 +71,39 @@ public sealed class PersistenceOptionsTests(SharedServers servers)
             await using var client = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence(
                 new KvJournalOptions { Endpoints = [url], Application = "shop" }, new KvSnapshotOptions { Endpoints = [url], Application = "shop" }));
             Assert.Equal("1: saved", await client.ContentOfAsync("cart"));
+
+            using var http = new HttpClient();
+            using var alarm = new StringContent("""{"action":"ACTIVATE","memberID":1,"alarm":"NOSPACE"}""");
+            using var raised = await http.PostAsync(new Uri($"{url}/v3/maintenance/alarm"), alarm, TestContext.Current.CancellationToken);
+            raised.EnsureSuccessStatusCode();
+            foreach (var application in new[] { client, shop })
+            {
+                var full = (await application.CheckHealthAsync()).Entries[KvHostingExtensions.JournalPath];
+                Assert.Equal(HealthStatus.Degraded, full.Status);
+                Assert.Contains("NOSPACE", full.Description, StringComparison.Ordinal);
+            }
         }
 
+        folder.Delete(recursive: true);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Different_applications_are_refused_at_the_start(bool isMember)
+    {
+        var url = await servers.UrlAsync(ServerKind.KvActors);
+        var (folder, own, peer) = (Directory.CreateTempSubdirectory("kv-options-"), FreePorts.Next(), FreePorts.Next());
+        var refused = await Assert.ThrowsAnyAsync<Exception>(() => PersistentApplication.StartAsync(akka => _ = isMember
+            ? akka.WithKvNode($$"""
+                kv.data-dir = "{{folder.FullName}}"
+                kv.client { listen-urls = ["http://127.0.0.1:{{own}}"], advertise-urls = ["http://127.0.0.1:{{own}}"] }
+                kv.peer { listen-urls = ["http://127.0.0.1:{{peer}}"], advertise-urls = ["http://127.0.0.1:{{peer}}"] }
+                """).WithJournal(new KvNodeJournalOptions { Application = "shop" }).WithSnapshot(new KvNodeSnapshotOptions { Application = "other" })
+            : akka.WithKvPersistence(
+                new KvJournalOptions(isDefaultPlugin: false, "second") { Endpoints = [url], Application = "shop" },
+                new KvSnapshotOptions { Endpoints = [url], Application = "other" })));
+        Assert.Contains("uses the application \"other\", but its journal", refused.ToString(), StringComparison.Ordinal);
         folder.Delete(recursive: true);
     }
 
