@@ -228,6 +228,16 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <summary>Replicates a membership change, whose id is created here, and returns the members after it, or the error.</summary>
     public Task<Outcome<MemberSet>> ProposeConfChangeAsync(ConfChange change) => _setup.Proposer.ProposeConfChangeAsync(change);
 
+    /// <summary>Makes a linearizable read if the local permissions would refuse a watcher: this member may not have applied the grant yet.</summary>
+    /// <remarks>If the read fails, or there is no leader to ask, the local permissions decide.</remarks>
+    internal async ValueTask CatchUpIfDeniedAsync(WatchSpec spec)
+    {
+        if (Status.Raft.HasLeader && WatchAccess.Denial(spec, PublishedState.Current.Auth) is not null)
+        {
+            await Reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Opens a watch stream whose responses are passed to <paramref name="write"/>, one batch at a time.</summary>
     public Task<WatchStream> OpenWatchAsync(Func<WatchResponseBatch, Task> write) => WatchHubActor.OpenAsync(Actors.WatchHub, write, _setup.Shared.Executor);
 

@@ -145,6 +145,11 @@ public sealed class LeaseClient
     /// <exception cref="OperationCanceledException">The node stopped.</exception>
     public async Task<IReadOnlyList<LeaseId>> ByExpiryAsync()
     {
+        if (_setup.Member.Status is { Raft.IsLeader: true } status && status.HighestPossibleCommit > status.AppliedIndex)
+        {
+            await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);  // a follower may have acknowledged a grant already
+        }
+
         // Queued behind every acknowledged grant: the lessor gets its message before the caller gets the answer.
         await AskLessorAsync(LeaseId.None).ConfigureAwait(false);
         var view = _setup.Member.PublishedState.Current.Leases;

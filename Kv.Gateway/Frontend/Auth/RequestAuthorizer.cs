@@ -146,7 +146,14 @@ public sealed class RequestAuthorizer
 
         var caller = FindCaller(context, root.Value.Auth);
         var error = caller.Ok ? root.Value.Auth.FindAccess(caller.Value, out _) : caller.Error;
-        return error == KvError.None ? spec with { User = caller.Value!.User } : error;
+        if (error != KvError.None)
+        {
+            return error;
+        }
+
+        spec = spec with { User = caller.Value!.User };
+        await _node.CatchUpIfDeniedAsync(spec).ConfigureAwait(false);
+        return spec;
     }
 
     /// <summary>Returns the current root if the call comes from a user.</summary>
