@@ -7,7 +7,8 @@ namespace Kv.Testing.History;
 /// <para>
 /// Two rules prune the search. First, an operation that changes nothing and has the right answer is chosen immediately, because any valid order that
 /// has it later stays valid with it here. Second, an operation with an unknown outcome is tried only where it produces a revision that belongs to no
-/// acknowledged write and agrees with all observations (<see cref="RevisionHints"/>); it may also be left out.
+/// acknowledged write and agrees with all observations (<see cref="RevisionHints"/>); it may also be left out. Revisions only grow, so it is
+/// never tried beyond the revision that a remaining operation needs.
 /// </para>
 /// </remarks>
 internal sealed class LinearizabilitySearch
@@ -125,10 +126,15 @@ internal sealed class LinearizabilitySearch
     private List<(int, bool, KvState)> Candidates()
     {
         var found = new List<(int, bool, KvState)>();
-        var node = _next[Head];
+        var (node, ceiling) = (_next[Head], long.MaxValue);
         for (; node != Head && IsCall(node); node = _next[node])
         {
             var index = (node - 1) / 2;
+            if (_model.Revisions && _known[index].Answer is { Revision: > 0 } answer)
+            {
+                ceiling = Math.Min(ceiling, answer.Revision - (answer.Changed ? 1 : 0));
+            }
+
             if (CouldAnswerNow(_known[index]) && Step(_known[index]) is { } next)
             {
                 found.Add((index, false, next));
@@ -143,7 +149,7 @@ internal sealed class LinearizabilitySearch
         var firstReturn = node == Head ? long.MaxValue : _known[(node - 1) / 2].Return.Order;
         for (var i = 0; i < _unknown.Length && _unknown[i].Call.Order < firstReturn; i++)
         {
-            if (!_used[i] && Step(_unknown[i]) is { } next && !ReferenceEquals(next.Keys, _state.Keys))
+            if (!_used[i] && Step(_unknown[i]) is { } next && next.Revision <= ceiling && !ReferenceEquals(next.Keys, _state.Keys))
             {
                 found.Add((i, true, next));
             }

@@ -8,6 +8,7 @@ namespace Kv.Testing.History;
 /// <item>A write with an unknown outcome did not produce a revision that an answer showed before the write was called.</item>
 /// <item>A key state with mod revision r was written by revision r; a delete event at r means that r deleted the key.</item>
 /// <item>An event shows its key's previous state, so no revision in between changed the key.</item>
+/// <item>A read shows that no revision has changed the key since its mod revision, or deleted it since its create revision.</item>
 /// <item>An unfragmented watch response has all changes of its revisions in the watched range; they changed no other key in that range.</item>
 /// <item>
 /// If a watch skipped a revision, a write with an unknown outcome is assumed not to have changed the watched range in it. If an acknowledged write
@@ -22,6 +23,7 @@ public sealed class RevisionHints
 
     private readonly Dictionary<long, List<(WatchLog Watch, HashSet<string> Changed)>> _whole = [];
     private readonly Dictionary<string, SortedList<long, long>> _still = [];       // from the revision of a state to that of the next one
+    private readonly Dictionary<(string Key, long Created), KeyRecord> _alive = [];            // the latest state that was read of each generation
     private readonly List<(WatchLog Watch, SortedList<long, long> Spans)> _silent = [];        // between these, both seen or asked for
 
     private readonly SortedList<long, long> _shownBy = [];      // revision to the first return of an answer that shows it or a later one
@@ -58,6 +60,11 @@ public sealed class RevisionHints
             foreach (var shown in answer.Shown)
             {
                 hints.See(shown.ModRevision, shown.Key, shown, operation);
+                if (operation.Request is KvRequest.Range { Revision: 0, Serializable: false } && shown.ModRevision > 0)
+                {
+                    hints.Still(shown.Key, shown.ModRevision, answer.Revision + 1);
+                    hints.Alive(shown);
+                }
             }
         }
 
@@ -107,6 +114,11 @@ public sealed class RevisionHints
             {
                 return false;
             }
+        }
+
+        if (operation.Fate == Fate.Unknown && _alive.Values.Any(later => RulesOut(later, next)))
+        {
+            return false;
         }
 
         if (operation.Fate == Fate.Unknown && _silent.Exists(view => IsWithin(view.Spans, next.Revision) && !IsAll(view.Watch, [], before, next)))
@@ -186,6 +198,18 @@ public sealed class RevisionHints
             {
                 _silent.Add((watch, spans));
             }
+        }
+    }
+
+    /// <summary>Whether a state within a key's generation cannot lead to the later record of that key.</summary>
+    private static bool RulesOut(KeyRecord later, KvState state) => later.CreateRevision <= state.Revision && state.Revision < later.ModRevision
+        && !(state.Keys.GetValueOrDefault(later.Key) is { } now && now.CreateRevision == later.CreateRevision && now.Version < later.Version);
+
+    private void Alive(KeyRecord record)
+    {
+        if (record.CreateRevision > 0 && record.ModRevision > (_alive.GetValueOrDefault((record.Key, record.CreateRevision))?.ModRevision ?? 0))
+        {
+            _alive[(record.Key, record.CreateRevision)] = record;
         }
     }
 
