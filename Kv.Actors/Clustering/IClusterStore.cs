@@ -1,6 +1,7 @@
 namespace Kv.Actors.Clustering;
 
 /// <summary>The nodes' keys in the replicated store: directly in a member, through a client elsewhere.</summary>
+/// <remarks>Each request fails with <see cref="StoreRefusedException"/> if an alarm or a missing permission prevents it.</remarks>
 internal interface IClusterStore
 {
     /// <summary>The newest local state. Reading it is cheap.</summary>
@@ -33,6 +34,12 @@ internal interface IClusterLease : IAsyncDisposable
 /// <summary>A conditional change of the nodes' keys, in one transaction.</summary>
 internal sealed record ClusterWrite
 {
+    /// <summary>The key of the put that <see cref="NeedsSpace"/> adds. It is never written.</summary>
+    public const string UnwrittenKey = ClusterNode.Prefix + "unwritten";
+
+    /// <summary>Whether the NOSPACE alarm must refuse this write even without <see cref="Puts"/>. It then has a put whose condition never holds.</summary>
+    public bool NeedsSpace { get; init; }
+
     /// <summary>Keys to write, each with its <see cref="ClusterNode.Lease"/>.</summary>
     public IReadOnlyList<ClusterNode> Puts { get; init; } = [];
 

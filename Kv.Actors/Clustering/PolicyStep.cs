@@ -48,7 +48,8 @@ internal abstract record PolicyStep
     public sealed record Down(IReadOnlyList<AkkaMember> Members) : PolicyStep;
 
     /// <summary>Delete the registration of a node whose lease has ended, unless it has resumed.</summary>
-    public sealed record EvictSilent(ClusterNode Node, string Reason) : PolicyStep;
+    /// <param name="MayResume">Whether silence is the only evidence. The eviction must then fail while the store would refuse the node's resumption.</param>
+    public sealed record EvictSilent(ClusterNode Node, string Reason, bool MayResume = false) : PolicyStep;
 
     /// <summary>Ask a running node to leave, unless any key has changed.</summary>
     public sealed record Evict(ClusterNode Node, ClusterView Seen) : PolicyStep;

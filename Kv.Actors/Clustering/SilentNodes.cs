@@ -7,12 +7,14 @@ namespace Kv.Actors.Clustering;
 /// <remarks>
 /// Silence is measured between linearizable reads, which succeed only while this node runs and the store has a leader. A long gap between two reads
 /// counts as a short one. All evidence belongs to one revision of the registration, so it is discarded when the node resumes or is replaced.
+/// A node needs writes to resume, so the silence starts again whenever the store refuses a write.
 /// </remarks>
 /// <param name="self">The observing node.</param>
 internal sealed class SilentNodes(ClusterNode self)
 {
     private static readonly TimeSpan _readInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan _longestGap = TimeSpan.FromMilliseconds(750);
+    private static readonly TimeSpan _writeCheckInterval = TimeSpan.FromSeconds(1);
 
     private List<Silence> _silent = [];
 
@@ -44,19 +46,30 @@ internal sealed class SilentNodes(ClusterNode self)
     /// <summary>Records that the port of a node from <see cref="TakeProbes"/> has refused a connection.</summary>
     public void Refused(ClusterNode node) => Find(node)?.IsRefusing = true;
 
+    /// <summary>Whether it is time to check that the store accepts writes.</summary>
+    public bool IsWriteCheckDue => _silent.Exists(static silence => silence.Length - silence.CheckedLength >= _writeCheckInterval);
+
+    /// <summary>Records that the store has accepted a write.</summary>
+    public void StoreAccepted() => _silent.ForEach(static silence => silence.CheckedLength = silence.Length);
+
+    /// <summary>Records that the store has refused a request, so that the silent nodes may have been unable to resume.</summary>
+    public void StoreRefused() => _silent.ForEach(static silence => silence.Length = silence.CheckedLength = TimeSpan.Zero);
+
     /// <summary>Decides on an eviction or a read; null if neither is due.</summary>
     public PolicyStep? Decide(MonotonicTime now)
     {
-        foreach (var silence in _silent)
+        foreach (var silence in _silent.OrderBy(MayResume))
         {
             if (WhyEvict(silence) is { } reason)
             {
-                return new PolicyStep.EvictSilent(silence.Node, reason);
+                return new PolicyStep.EvictSilent(silence.Node, reason, MayResume(silence));
             }
         }
 
         return _silent.Any(silence => silence.ReadAt is not { } last || now.Since(last) >= _readInterval) ? new PolicyStep.Confirm() : null;
     }
+
+    private bool MayResume(Silence silence) => silence.Node.Address != self.Address && !silence.IsRefusing && !silence.Node.IsEvicted;
 
     private string? WhyEvict(Silence silence) =>
         silence.Node.Address == self.Address ? "this node has its address now"
@@ -73,6 +86,8 @@ internal sealed class SilentNodes(ClusterNode self)
         public ClusterNode Node => node;
 
         public TimeSpan Length { get; set; }
+
+        public TimeSpan CheckedLength { get; set; }
 
         public MonotonicTime? ReadAt { get; set; }
 

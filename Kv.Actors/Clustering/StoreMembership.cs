@@ -35,6 +35,7 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
     private DateTimeOffset _lastOpen;
     private TimeSpan _pausedFor;                                 // the longest pause since the fence was known to be open
     private bool _isSuspended;
+    private string? _loggedRefusal;
 
     private NodeLeases Leases => setup.Leases;
 
@@ -61,6 +62,8 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
             IsForgotten = _isSuspended && setup.Clock.GetUtcNow() - _lastOpen >= NodeLeases.RegistrationTtl * 0.75,
         };
 
+        setup.Refusal = lease.IsOpen ? null : setup.Refusal;
+
         // Akka may have admitted this node during the read. The read proves nothing about such members.
         var isCertain = read is { } answer && members.All(member => answer.Members.Any(known => known.Uid == member.Uid));
         var step = _policy.Decide(read?.View ?? local, members, lease, Now, isCertain);
@@ -86,6 +89,7 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
     {
         WatchFence();
         return !_isSuspended ? null
+            : setup.Refusal is { } refusal ? $"it could not resume, because the store refused its request ({refusal})"
             : _pausedFor == TimeSpan.Zero ? "it could not renew its lease in time"
             : string.Create(CultureInfo.InvariantCulture, $"its process was paused for {_pausedFor.TotalSeconds:0.0} s, and could not renew its lease in time");
     }
@@ -111,6 +115,9 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
                 break;
             case PolicyStep when _pending is not null:
                 break;
+            case PolicyStep.Confirm when !_doubtsLocalView && _policy.Silent.IsWriteCheckDue:
+                Write(new ClusterWrite { NeedsSpace = true }, static _ => { });
+                break;
             case PolicyStep when step is PolicyStep.Confirm || _doubtsLocalView:
                 Read(members);
                 break;
@@ -125,9 +132,9 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
                     new ClusterWrite { Puts = [node], Unchanged = seen.Nodes },
                     _ => log.Warning("Akka cluster node {0} is asked to leave and rejoin, because other nodes cannot reach it", node.Address));
                 break;
-            case PolicyStep.EvictSilent(var node, var reason):
+            case PolicyStep.EvictSilent(var node, var reason, var mayResume):
                 Write(
-                    new ClusterWrite { Delete = node, Unchanged = [node] },
+                    new ClusterWrite { Delete = node, Unchanged = [node], NeedsSpace = mayResume },
                     _ => log.Warning("Akka cluster node {0} is evicted: its lease has ended, and {1}", node.Address, reason));
                 break;
         }
@@ -205,7 +212,8 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
         var written = store.WriteAsync(write);
         Send(written, () =>
         {
-            _doubtsLocalView = true;
+            (_doubtsLocalView, setup.Refusal, _loggedRefusal) = (true, null, null);
+            _policy.Silent.StoreAccepted();
             if (written.Result > 0)
             {
                 applied(written.Result);
@@ -270,7 +278,25 @@ internal sealed class StoreMembership(ClusterNode self, MembershipPolicyActorSet
             log.Debug("an Akka cluster request to the store failed: {0}", request.Answer.Exception?.GetBaseException().Message ?? "no answer in time");
             _doubtsLocalView = true;
             Abandon();
+            if (request.Answer.Exception?.InnerException is StoreRefusedException refused)
+            {
+                TakeRefusal(refused.Message);
+            }
         }
+    }
+
+    /// <summary>Records a refusal by the store, and logs it once with its effect on this node.</summary>
+    private void TakeRefusal(string reason)
+    {
+        _policy.Silent.StoreRefused();
+        var effect = _isSuspended ? "resume its actors in" : _policy.HasEntered ? "evict silent nodes from" : "join";
+        var line = $"this node cannot {effect} the Akka cluster, because the store refuses its request: {reason}";
+        if (line != _loggedRefusal)
+        {
+            log.Warning("{0}", line);
+        }
+
+        (setup.Refusal, _loggedRefusal) = (reason, line);
     }
 
     private void Abandon()

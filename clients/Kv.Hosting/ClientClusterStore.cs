@@ -1,10 +1,12 @@
+using Grpc.Core;
 using Kv.Actors.Clustering;
 using Kv.Client;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Hosting;
 
 /// <summary>The Akka cluster's nodes in the store, as a client sees them: a watch keeps the view up to date.</summary>
-internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
+internal sealed partial class ClientClusterStore : IClusterStore, IAsyncDisposable
 {
     private static readonly KvRange _keys = KvRange.Prefix(ClusterNode.Prefix);
     private static readonly TimeSpan _retryAfter = TimeSpan.FromSeconds(1);
@@ -19,11 +21,12 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
     /// <summary>Starts to watch.</summary>
     /// <param name="kv">The client.</param>
     /// <param name="addresses">Receives the nodes' addresses.</param>
-    /// <param name="ready">Receives this store once the first view has been read.</param>
-    public ClientClusterStore(KvClient kv, NodeAddresses addresses, TaskCompletionSource<IClusterStore> ready)
+    /// <param name="policy">Receives this store once the first view has been read, and until then the store's refusal.</param>
+    /// <param name="log">Logs that refusal.</param>
+    public ClientClusterStore(KvClient kv, NodeAddresses addresses, MembershipPolicyActorSetup policy, ILogger log)
     {
         (_kv, _addresses) = (kv, addresses);
-        _following = FollowAsync(ready);
+        _following = FollowAsync(policy, log);
     }
 
     /// <inheritdoc/>
@@ -66,6 +69,12 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
             txn.Then(KvOperation.Delete(deleted.Key));
         }
 
+        if (write.NeedsSpace)
+        {
+            txn.Then(KvOperation.Nested(
+                _kv.Transaction().If(KvCondition.ModRevision(ClusterWrite.UnwrittenKey).LessThan(0)).Then(KvOperation.Put(ClusterWrite.UnwrittenKey, ""))));
+        }
+
         var done = await txn.CommitAsync(_ended.Token).ConfigureAwait(false);
         return done.Succeeded ? done.Revision : 0;
     });
@@ -88,11 +97,18 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
         }
         catch (Exception failure) when (failure is KvException or OperationCanceledException or ObjectDisposedException)
         {
-            throw new IOException(failure.Message, failure);
+            throw IsRefusal(failure) ? new StoreRefusedException(failure.Message, failure) : new IOException(failure.Message, failure);
         }
     }
 
-    private async Task FollowAsync(TaskCompletionSource<IClusterStore> ready)
+    /// <summary>Whether a permission is missing, or the NOSPACE or CORRUPT alarm is active.</summary>
+    private static bool IsRefusal(Exception failure) =>
+        failure is KvAccessDeniedException or KvNoSpaceException or KvException { StatusCode: StatusCode.DataLoss };
+
+    [LoggerMessage(2, LogLevel.Warning, "this node cannot join the Akka cluster, because the store refuses its request: {Reason}")]
+    private static partial void LogRefusal(ILogger log, string reason);
+
+    private async Task FollowAsync(MembershipPolicyActorSetup policy, ILogger log)
     {
         while (!_ended.IsCancellationRequested)
         {
@@ -101,12 +117,22 @@ internal sealed class ClientClusterStore : IClusterStore, IAsyncDisposable
                 await foreach (var batch in _kv.WatchBatchesAsync(_keys, new KvWatchOptions { IncludeExisting = true }, _ended.Token).ConfigureAwait(false))
                 {
                     Take(batch);
-                    ready.TrySetResult(this);
+                    if (!policy.Store.Task.IsCompleted)
+                    {
+                        policy.Refusal = null;
+                        policy.Store.TrySetResult(this);
+                    }
                 }
             }
             catch (Exception failure) when (failure is KvException or OperationCanceledException or ObjectDisposedException)
             {
-                // The client has logged the reason. Retry, because the user may be granted the permission later.
+                if (IsRefusal(failure) && !policy.Store.Task.IsCompleted && policy.Refusal != failure.Message)
+                {
+                    policy.Refusal = failure.Message;
+                    LogRefusal(log, failure.Message);
+                }
+
+                // Retry, because the user may be granted the permission later.
                 await Task.Delay(_retryAfter, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -69,9 +69,10 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
             throw new StartException($"{_failure.Message} ({nameof(KvClusterOptions)}.{nameof(KvClusterOptions.Address)})", _failure);
         }
 
+        RefuseUnknownKeys(config);
         Cluster.Policy.Timeouts = AkkaSettings.Read(ConfigurationFactory.ParseString(Timeouts).WithFallback(config), electionTimeout: TimeSpan.Zero).Timeouts;
         client ??= _ownClient = new KvClient(new KvClientOptions { Endpoints = [.. _options.Endpoints] }, logs.CreateLogger<KvClient>());
-        _store = new ClientClusterStore(client, _nodes, Cluster.Policy.Store);
+        _store = new ClientClusterStore(client, _nodes, Cluster.Policy, logs.CreateLogger("Kv.Hosting"));
     }
 
     /// <inheritdoc/>
@@ -139,6 +140,18 @@ internal sealed class ClusterProcess : IAkkaStreams, IPeerStreamServer, IAsyncDi
         }
 
         await _network.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private static void RefuseUnknownKeys(Config config)
+    {
+        var known = KeysOf(ReferenceConfig.Load());
+        if (KeysOf(config).Except(known).FirstOrDefault() is { } unknown)
+        {
+            throw new MisconfiguredException($"kv.akka.{unknown} is not a setting: the settings under kv.akka are {string.Join(", ", known)}.");
+        }
+
+        static List<string> KeysOf(Config config) =>
+            [.. config.GetConfig("kv.akka").AsEnumerable().Select(static pair => pair.Key).Order(StringComparer.Ordinal)];
     }
 
     private static string Setting(string key, TimeSpan? time) =>

@@ -100,12 +100,12 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
     public HealthCheckResult CheckHealth(ActorSystem system) =>
         Policy.Left.Task.IsCompletedSuccessfully ? HealthCheckResult.Unhealthy(Policy.Left.Task.Result)
         : Policy.Obstacle is { } obstacle ? HealthCheckResult.Unhealthy($"this node cannot join the Akka cluster: {obstacle}")
-        : !Policy.Fence.IsOpen ? HealthCheckResult.Degraded("this node's actors are suspended until it can renew its lease in the store")
+        : !Policy.Fence.IsOpen ? Waiting("this node's actors are suspended until it can renew its lease in the store")
         : AkkaCluster.Get(system).SelfMember.Status switch
         {
             MemberStatus.Up or MemberStatus.WeaklyUp => HealthCheckResult.Healthy(),
             MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down => HealthCheckResult.Degraded("this node is leaving the Akka cluster"),
-            _ => HealthCheckResult.Degraded("this node has not joined the Akka cluster yet"),
+            _ => Waiting("this node has not joined the Akka cluster yet"),
         };
 
     /// <summary>Waits until the actor system has terminated, then notifies the other nodes.</summary>
@@ -114,6 +114,9 @@ internal sealed partial class EmbeddedCluster(IAkkaStreams streams, int maxBytes
         await system.WhenTerminated.ConfigureAwait(false);
         await Policy.ReleaseAsync().ConfigureAwait(false);
     }
+
+    private HealthCheckResult Waiting(string state) =>
+        HealthCheckResult.Degraded(Policy.Refusal is { } refusal ? $"{state}; the store refuses its request: {refusal}" : state);
 
     [LoggerMessage(1, LogLevel.Critical, "{Reason}")]
     private static partial void LogExit(ILogger log, string reason);

@@ -74,6 +74,17 @@ public sealed class SharedStoreTests
         Assert.Equal(TimeSpan.FromMilliseconds(300), config.GetTimeSpan("singleton-proxy.singleton-identification-interval"));
     }
 
+    [Fact]
+    public async Task A_misspelt_setting_is_refused_with_the_known_names()
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Services.AddAkka("shop", static akka => akka.AddHocon("kv.akka { cluster = on, downafter = 5m }", HoconAddMode.Prepend).WithKvCluster());
+        using var host = builder.Build();
+        Assert.Equal(
+            "kv.akka.downafter is not a setting: the settings under kv.akka are busy-actor-rest, cluster, down-after, lease, nodes, system.",
+            (await Assert.ThrowsAnyAsync<InvalidOperationException>(() => host.StartAsync())).Message);
+    }
+
     [Theory]
     [InlineData(2, 20, "kv.akka.lease")]
     [InlineData(3.5, 20, "kv.akka.lease")]

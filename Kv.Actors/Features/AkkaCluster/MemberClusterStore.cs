@@ -63,6 +63,14 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
             txn.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(deleted.Key) } });
         }
 
+        if (write.NeedsSpace)
+        {
+            var key = ByteString.CopyFromUtf8(ClusterWrite.UnwrittenKey);
+            var never = new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, Result = Compare.Types.CompareResult.Less, ModRevision = 0 };
+            var put = new RequestOp { RequestPut = new PutRequest { Key = key } };
+            txn.Success.Add(new RequestOp { RequestTxn = new TxnRequest { Compare = { never }, Success = { put } } });
+        }
+
         var done = Unwrap(await services.Commit(txn).ConfigureAwait(false));
         return done.Succeeded ? done.Header.Revision : 0;
     }
@@ -82,5 +90,13 @@ internal sealed class MemberClusterStore(ExtensionServices services) : IClusterS
     }
 
     private static T Unwrap<T>(Outcome<T> outcome)
-        where T : class => outcome.Ok ? outcome.Value : throw new IOException($"the store answers {outcome.Error}");
+        where T : class => outcome.Ok ? outcome.Value : throw FailureOf(outcome.Error);
+
+    private static IOException FailureOf(KvError error) => error switch
+    {
+        KvError.NoSpace => new StoreRefusedException(
+            "database space exceeded. Delete and compact, or raise --quota-backend-bytes; then: etcdctl alarm disarm."),
+        KvError.Corrupt => new StoreRefusedException("the CORRUPT alarm is active"),
+        _ => new IOException($"the store answers {error}"),
+    };
 }

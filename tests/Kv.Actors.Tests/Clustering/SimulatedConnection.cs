@@ -49,10 +49,17 @@ internal sealed class SimulatedConnection(SimulatedCluster cluster, SimulatedNod
         ? Task.FromResult(cluster.Store.Current)
         : Call(() => cluster.Store.Current, static view => view);
 
-    public Task<long> WriteAsync(ClusterWrite write) => Call(() => cluster.Store.Write(write, node), static revision => revision);
+    public Task<long> WriteAsync(ClusterWrite write) => Reaches && cluster.Store.IsFull && (write.NeedsSpace || write.Puts.Count > 0)
+        ? Task.FromException<long>(new StoreRefusedException("no space"))
+        : Call(() => cluster.Store.Write(write, node), static revision => revision);
 
     public Task<IClusterLease> GrantAsync(TimeSpan ttl)
     {
+        if (Reaches && cluster.Store.IsFull)
+        {
+            return Task.FromException<IClusterLease>(new StoreRefusedException("no space"));
+        }
+
         var asked = MonotonicTime.Now(this);
         return Call<long, IClusterLease>(() => cluster.Store.Grant(ttl), id => cluster.Bug == PlantedBug.LeaseCountsFromAnswer
             ? new AnswerTimedLease(this, id, ttl)

@@ -15,6 +15,9 @@ internal sealed class SimulatedStore(SimulatedCluster cluster)
 
     public bool HasLeader => cluster.Now >= _downUntil;
 
+    /// <summary>Whether the NOSPACE alarm is active, which refuses grants and puts.</summary>
+    public bool IsFull { get; set; }
+
     public ClusterView Current => _history[^1];
 
     /// <summary>The state of a node's local copy, which is some revisions behind.</summary>
@@ -100,6 +103,11 @@ internal sealed class SimulatedStore(SimulatedCluster cluster)
             || (isChecked && write.Unchanged.Any(node => _keys.GetValueOrDefault(node.Key).Modified != node.Modified)))
         {
             return 0;
+        }
+
+        if (write is { Puts: [], Delete: null })
+        {
+            return _revision;
         }
 
         foreach (var node in write.Puts)

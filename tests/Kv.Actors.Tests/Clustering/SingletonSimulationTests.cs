@@ -78,6 +78,23 @@ public sealed class SingletonSimulationTests
         Assert.Equal(1, cluster.Departures);
     });
 
+    /// <summary>The alarm ends at any time of the grace period, and the paused node continues up to 15 s later.</summary>
+    [Fact]
+    public Task While_the_store_is_full_only_a_killed_node_is_evicted() => ForSeedsAsync(TestLength.Of(6, 300), seed =>
+    {
+        var cluster = Started(seed, 3);
+        var (killed, paused) = (cluster.Nodes[cluster.Singletons[0]], cluster.Nodes[(cluster.Singletons[0] + 1) % 3]);
+        var alarm = 20_000 + cluster.Random.Next(40_000);
+        cluster.Store.IsFull = true;
+        paused.Pause(seed % 2 == 0 ? 5_000 : alarm + 15_000);
+        killed.Crash(downFor: 10_000);
+        Assert.True(cluster.RunUntil(() => cluster.Store.Current[killed.Address] is null, 4_000), cluster.Trace);
+        cluster.Run(alarm);
+        cluster.Store.IsFull = false;
+        Recovers(cluster, 25_000);
+        Assert.True(cluster.Departures == 0, cluster.Trace);
+    });
+
     /// <summary>Each other node loses its connection to the oldest at another time, so no two connections count as broken at once.</summary>
     [Fact]
     public Task A_node_that_no_other_node_reaches_is_evicted_even_if_it_is_the_oldest() => ForSeedsAsync(TestLength.Of(2, 100), seed =>
