@@ -19,7 +19,8 @@ public static class KvFlow
     /// <param name="options">Limits of a transaction. An element that exceeds them is sent alone.</param>
     /// <exception cref="ArgumentOutOfRangeException">A limit is too low.</exception>
     /// <example><code>
-    /// // Copies each change exactly once, because the offset is stored in the same transaction as the copies.
+    /// // Copies each put exactly once, because the offset is stored in the same transaction as the copies.
+    /// // The archive keeps deleted orders. For an exact copy, also handle Delete and Reset.
     /// var from = await kv.GetAsync("offsets/archive") is { } stored ? KvOffset.Parse(stored.Value.ToString()) : null;
     /// await KvSource.Watch(kv, KvRange.Prefix("orders/"), new KvSourceOptions { From = from, IncludeExisting = true })
     ///     .Via(KvFlow.Write&lt;KvSourceEvent&gt;(

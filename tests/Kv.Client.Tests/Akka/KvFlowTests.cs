@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Streams.Dsl;
 using Kv.Client.Akka;
+using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Client.Tests.Akka;
@@ -24,6 +25,32 @@ public sealed class KvFlowTests(SharedServers servers) : IDisposable
         Assert.Equal(125, batches.Max());
         var offset = (await kv.GetAsync("flow-offset"))!;
         Assert.Equal(("999", (long)batches.Count), (offset.Value.ToString(), offset.Version));
+    }
+
+    /// <summary>The first example of docs/guides/streams.md, with an offset that a compaction has passed.</summary>
+    [Fact]
+    public async Task The_copy_of_the_guide_drops_keys_that_were_deleted_in_lost_history()
+    {
+        await using var server = await KvServer.StartAsync();
+        await using var kv = new KvClient(server.Url);
+        await kv.PutAsync("copy/orders/gone", "tea");
+        await kv.PutAsync("orders/kept", "milk");
+        await kv.PutAsync("other", "");
+        await kv.CompactAsync((await kv.GetAsync("other"))!.ModRevision);
+        await KvSource.Watch(kv, KvRange.Prefix("orders/"), new KvSourceOptions { From = KvOffset.After(1), IncludeExisting = true })
+            .Via(KvFlow.Write<KvSourceEvent>(
+                kv,
+                change => change.Kind switch
+                {
+                    KvSourceEventKind.Put => [KvOperation.Put($"copy/{change.Key}", change.Value)],
+                    KvSourceEventKind.Delete => [KvOperation.Delete($"copy/{change.Key}")],
+                    KvSourceEventKind.Reset => [KvOperation.Delete(KvRange.Prefix("copy/orders/"))],
+                    _ => [],
+                },
+                checkpoint: change => KvOperation.Put("offsets/copy", change.Offset.ToString())))
+            .Where(static written => written.Element.Kind == KvSourceEventKind.Put)
+            .RunWith(Sink.First<KvWritten<KvSourceEvent>>(), _system).WaitAsync(_patience);
+        Assert.Equal("copy/orders/kept", Assert.Single(await kv.ListAsync(KvRange.Prefix("copy/"))).Key.ToString());
     }
 
     [Theory, EachServer]
