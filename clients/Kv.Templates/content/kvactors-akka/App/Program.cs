@@ -5,12 +5,19 @@ using KvActors.Starter;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddHealthChecks();
+var endpoints = builder.Configuration["Store"]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
+if (endpoints.Length > 0)
+{
+    // The cluster and the journal use this client. Its user and certificates come from the configuration section Kv:Client.
+    builder.Services.AddKvClient(options => options.Endpoints = endpoints);
+}
+
 builder.Services.AddAkka("shop", akka =>
 {
-    if (builder.Configuration["Store"] is { Length: > 0 } endpoints)
+    if (endpoints.Length > 0)
     {
         // Joins a running store. Other nodes reach this one at NodeAddress.
-        akka.WithKvCluster(new KvClusterOptions { Endpoints = endpoints.Split(','), Address = builder.Configuration["NodeAddress"] ?? "http://127.0.0.1:0" });
+        akka.WithKvCluster(new KvClusterOptions { Address = builder.Configuration["NodeAddress"] ?? "http://127.0.0.1:0" });
     }
     else
     {
