@@ -349,6 +349,7 @@ internal sealed class KvConnection : IDisposable
 
     private void Leave(int endpoint, long since, RpcException failure)
     {
+        var wasCurrent = endpoint == _choice.Current;
         if (_monitor is not null && CallFailures.IsAboutLeader(failure))
         {
             _monitor.Suspect(endpoint);                          // the next endpoint in the list may be the silent leader
@@ -358,7 +359,7 @@ internal sealed class KvConnection : IDisposable
             Telemetry.Failovers.Add(1);
         }
 
-        _reachability.Failed(endpoint, since, failure.Status.Detail);
+        _reachability.Failed(endpoint, since, failure.Status.Detail, wasCurrent);
     }
 
     /// <summary>Checks whether a call failed because the address has the wrong scheme. If so, nothing was sent, and the returned failure says so.</summary>

@@ -53,11 +53,12 @@ internal sealed class Reachability(Uri[] endpoints, TimeProvider clock, ILogger 
     /// <param name="endpoint">The endpoint that did not answer.</param>
     /// <param name="since">The start of the call. If a later call was answered, the failure is attributed to this call and not to the endpoint.</param>
     /// <param name="reason">For the log.</param>
-    public void Failed(int endpoint, long since, string reason)
+    /// <param name="wasCurrent">Whether the calls went to this endpoint. A late lease renewal also goes to the others, whose failures are no failover.</param>
+    public void Failed(int endpoint, long since, string reason, bool wasCurrent = true)
     {
         lock (_lock)
         {
-            _left ??= (endpoint, reason);
+            _left ??= wasCurrent ? (endpoint, reason) : null;
             _isTroubled = true;
             _failed[endpoint] |= Volatile.Read(ref _answered) <= since;
             if (_lost is null && Array.TrueForAll(_failed, static failed => failed))

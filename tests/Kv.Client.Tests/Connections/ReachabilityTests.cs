@@ -41,6 +41,18 @@ public sealed class ReachabilityTests
     }
 
     [Fact]
+    public void A_failure_of_a_member_that_gets_no_calls_is_no_failover_but_counts_for_an_outage()
+    {
+        var members = Of("http://a:1", "http://b:1");
+        members.Failed(0, Now(), "no leader", wasCurrent: false);
+        members.Answered(1, Now());
+        Assert.Empty(_log.Lines);
+        members.Failed(0, Now(), "no leader", wasCurrent: false);
+        members.Failed(1, Now(), "no leader");
+        Assert.True(members.IsLost);
+    }
+
+    [Fact]
     public void One_slow_call_among_answered_calls_does_not_count_as_an_outage()
     {
         var members = Of("http://a:1");
