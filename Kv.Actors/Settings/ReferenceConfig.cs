@@ -161,13 +161,14 @@ public static class ReferenceConfig
           cluster {
             log-info = off
             gossip-interval = 200ms
-            leader-actions-interval = 200ms
+            leader-actions-interval = 100ms
             periodic-tasks-initial-delay = 200ms
             unreachable-nodes-reaper-interval = 500ms
             singleton.hand-over-retry-interval = 300ms
             singleton-proxy.singleton-identification-interval = 300ms
             sharding {
-              retry-interval = 500ms
+              # A coordinator that takes over ignores the regions for its first half second.
+              retry-interval = 250ms
               # These actors fail when a write to the store times out. Restart them soon after the store is back.
               coordinator-failure-backoff = 500ms
               shard-failure-backoff = 1s
