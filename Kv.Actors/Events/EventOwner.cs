@@ -14,7 +14,7 @@ internal sealed class EventOwner(string id, EventKeys keys, string name)
     /// <summary>The persistence id.</summary>
     public string Id => id;
 
-    /// <summary>Where the actor runs.</summary>
+    /// <summary>The address of the actor.</summary>
     public string Name => name;
 
     /// <summary>The value of the writer key while this actor is the writer: its name, and a line that no other incarnation has.</summary>

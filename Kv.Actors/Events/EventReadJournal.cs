@@ -28,9 +28,11 @@ internal sealed class EventReadJournal
     /// <param name="config">The plug-in's configuration section.</param>
     public EventReadJournal(ExtendedActorSystem system, Config config, IEventStore store)
     {
-        (_store, _keys, _payloads) = (store, new EventKeys(PluginApplication.OfQueries(system.Settings.Config, config)), new PayloadSerializer(system));
+        var journal = config.GetString("write-plugin", "akka.persistence.journal.kv");
+        var application = PluginApplication.OfQueries(key => system.Settings.Config.GetString(key, null), journal, config.GetString("application", null));
+        (_store, _keys, _payloads) = (store, new EventKeys(application), new PayloadSerializer(system));
         (_current, _live) = (new(store, config.GetTimeSpan("patience", PatientEventStore.DefaultPatience)), new(store, TimeSpan.MaxValue));
-        _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(PluginApplication.JournalOfQueries(config)));
+        _adapters = new(() => Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
     }
 
     /// <inheritdoc/>

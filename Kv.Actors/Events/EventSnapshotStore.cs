@@ -23,7 +23,8 @@ internal abstract class EventSnapshotStore : SnapshotStore
     /// <param name="config">The plug-in's configuration section.</param>
     protected EventSnapshotStore(Config config, IEventStore store)
     {
-        var (application, warning) = PluginApplication.OfSnapshots(Context.System.Settings.Config, Self.Path.Name, config);
+        var root = Context.System.Settings.Config;
+        var (application, warning) = PluginApplication.OfSnapshots(key => root.GetString(key, null), Self.Path.Name, config.GetString("application", null));
         if (warning is not null)
         {
             Context.GetLogger().Warning("{0}", warning);

@@ -1,5 +1,3 @@
-using Akka.Configuration;
-
 namespace Kv.Actors.Events;
 
 /// <summary>Decides which application's keys a snapshot store or a read journal uses, from its own settings and those of its journal.</summary>
@@ -9,35 +7,35 @@ namespace Kv.Actors.Events;
 /// </remarks>
 internal static class PluginApplication
 {
-    private const string Journals = "akka.persistence.journal";
-    private const string SnapshotStores = "akka.persistence.snapshot-store";
+    /// <summary>The section that has all snapshot stores.</summary>
+    public const string SnapshotStores = "akka.persistence.snapshot-store";
 
-    /// <summary>The path of the journal that a read journal belongs to.</summary>
-    public static string JournalOfQueries(Config section) => section.GetString("write-plugin", $"{Journals}.kv");
+    private const string Journals = "akka.persistence.journal";
 
     /// <summary>The application of a read journal. It may name another one than its journal, to read that application's events.</summary>
-    public static string OfQueries(Config root, Config section) =>
-        section.GetString("application", null) ?? root.GetString($"{JournalOfQueries(section)}.application", "");
+    /// <param name="setting">Returns the actor system's setting with a path; null if it is missing.</param>
+    /// <param name="journal">The path of its journal.</param>
+    /// <param name="own">Its own setting.</param>
+    public static string OfQueries(Func<string, string?> setting, string journal, string? own) => own ?? setting($"{journal}.application") ?? "";
 
     /// <summary>The application of a snapshot store, and a warning if it may differ from the journal's by mistake.</summary>
-    /// <param name="root">The actor system's configuration.</param>
+    /// <param name="setting">Returns the actor system's setting with a path; null if it is missing.</param>
     /// <param name="path">The snapshot store's path.</param>
-    /// <param name="section">Its settings.</param>
-    /// <exception cref="ConfigurationException">The journal shares its application, and the snapshot store names another one.</exception>
-    public static (string Name, string? Warning) OfSnapshots(Config root, string path, Config section)
+    /// <param name="own">Its own setting.</param>
+    /// <exception cref="InvalidDataException">The journal shares its application, and the snapshot store names another one.</exception>
+    public static (string Name, string? Warning) OfSnapshots(Func<string, string?> setting, string path, string? own)
     {
-        var own = section.GetString("application", null);
-        var journal = JournalOfSnapshots(root, path, section);
-        var theirs = journal is null ? own ?? "" : root.GetString($"{journal}.application", "");
+        var journal = JournalOfSnapshots(setting, path);
+        var theirs = journal is null ? own ?? "" : setting($"{journal}.application") ?? "";
         if (own is "" || (own ?? "") == theirs)
         {
             return (own ?? "", null);
         }
 
         var difference = $"The snapshot store {path} uses {Describe(own ?? "")}, but its journal {journal} uses {Describe(theirs)}.";
-        if (root.GetBoolean($"{journal}.share-application"))
+        if (setting($"{journal}.share-application") is "on" or "true" or "yes")
         {
-            return own is null ? (theirs, null) : throw new ConfigurationException($"{difference} Name the same application in both, or only in the journal.");
+            return own is null ? (theirs, null) : throw new InvalidDataException($"{difference} Name the same application in both, or only in the journal.");
         }
 
         return own is null
@@ -46,26 +44,25 @@ internal static class PluginApplication
             : (own, $"{difference} Applications that share events must also share snapshots.");
     }
 
-    /// <summary>Checks all snapshot stores, which Akka starts only when an actor needs them.</summary>
+    /// <summary>Checks snapshot stores, which Akka starts only when an actor needs them.</summary>
     /// <inheritdoc cref="OfSnapshots" path="/exception"/>
-    public static void Check(Config root)
+    public static void Check(Func<string, string?> setting, IEnumerable<string> identifiers)
     {
-        foreach (var path in (root.GetConfig(SnapshotStores) ?? Config.Empty).AsEnumerable()
-            .Where(static one => one.Value.IsObject()).Select(static one => $"{SnapshotStores}.{one.Key}").Where(path => IsOurs(root, path)))
+        foreach (var path in identifiers.Select(static identifier => $"{SnapshotStores}.{identifier}").Where(path => IsOurs(setting, path)))
         {
-            _ = OfSnapshots(root, path, root.GetConfig(path));
+            _ = OfSnapshots(setting, path, setting($"{path}.application"));
         }
     }
 
     /// <summary>The journal that the settings name; else the default journal for the default snapshot store; else the journal with the same name.</summary>
-    private static string? JournalOfSnapshots(Config root, string path, Config section) => new[]
+    private static string? JournalOfSnapshots(Func<string, string?> setting, string path) => new[]
     {
-        section.GetString("journal", null),
-        root.GetString($"{SnapshotStores}.plugin", null) == path ? root.GetString($"{Journals}.plugin", null) : null,
+        setting($"{path}.journal"),
+        setting($"{SnapshotStores}.plugin") == path ? setting($"{Journals}.plugin") : null,
         path.Replace(SnapshotStores, Journals, StringComparison.Ordinal),
-    }.FirstOrDefault(journal => journal is { Length: > 0 } && journal != path && IsOurs(root, journal));
+    }.FirstOrDefault(journal => journal is { Length: > 0 } && journal != path && IsOurs(setting, journal));
 
-    private static bool IsOurs(Config root, string path) => root.GetString($"{path}.class", "").Split(',')[0].Trim()
+    private static bool IsOurs(Func<string, string?> setting, string path) => setting($"{path}.class")?.Split(',')[0].Trim()
         is "Kv.Client.Akka.KvJournal" or "Kv.Client.Akka.KvSnapshotStore" or "Kv.Actors.Node.KvJournal" or "Kv.Actors.Node.KvSnapshotStore";
 
     private static string Describe(string application) => application.Length == 0 ? "the unnamed application" : $"the application \"{application}\"";

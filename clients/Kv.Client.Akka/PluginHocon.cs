@@ -47,7 +47,9 @@ internal static class PluginHocon
     public static void CheckAtStart(AkkaConfigurationBuilder builder) =>
         builder.StartActors(new ActorStarter(static (system, _) =>
         {
-            PluginApplication.Check(system.Settings.Config);
+            var root = system.Settings.Config;
+            var sections = (root.GetConfig(PluginApplication.SnapshotStores) ?? Config.Empty).AsEnumerable().Where(static one => one.Value.IsObject());
+            PluginApplication.Check(key => root.GetString(key, null), sections.Select(static one => one.Key));
             return Task.CompletedTask;
         }));
 

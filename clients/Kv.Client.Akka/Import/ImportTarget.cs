@@ -20,7 +20,8 @@ internal sealed class ImportTarget
         if (options.SourceSnapshotStore is not null)
         {
             var snapshots = SectionOf(system, options.TargetSnapshotStore, typeof(KvSnapshotStore), nameof(options.TargetSnapshotStore));
-            var (application, _) = PluginApplication.OfSnapshots(system.Settings.Config, options.TargetSnapshotStore, snapshots);
+            var (application, _) = PluginApplication.OfSnapshots(
+                key => system.Settings.Config.GetString(key, null), options.TargetSnapshotStore, snapshots.GetString("application", null));
             Snapshots = new SnapshotRecords(new PatientEventStore(ClientEventStore.Create(system, snapshots), patience), new EventKeys(application));
         }
     }

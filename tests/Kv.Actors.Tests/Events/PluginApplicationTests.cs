@@ -21,24 +21,25 @@ public sealed class PluginApplicationTests
     public void A_snapshot_store_follows_a_journal_that_shares_its_application(string journal, string snapshots, string expected, bool isWarned)
     {
         var root = Root(journal, snapshots);
-        var (name, warning) = PluginApplication.OfSnapshots(root, Snapshots, root.GetConfig(Snapshots));
+        var (name, warning) = PluginApplication.OfSnapshots(root, Snapshots, root($"{Snapshots}.application"));
         Assert.Equal((expected, isWarned), (name, warning is not null));
-        PluginApplication.Check(root);
+        PluginApplication.Check(root, ["kv"]);
     }
 
     [Fact]
     public void A_contradiction_is_refused() => Assert.StartsWith(
         $"The snapshot store {Snapshots} uses the application \"other\", but its journal akka.persistence.journal.kv uses the application \"shop\".",
-        Assert.Throws<ConfigurationException>(static () => PluginApplication.Check(Root(Shared, "application = other"))).Message, StringComparison.Ordinal);
+        Assert.Throws<InvalidDataException>(static () => PluginApplication.Check(Root(Shared, "application = other"), ["kv"])).Message,
+        StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("patience = 1s", "shop")]
-    [InlineData("application = other", "other")]
-    [InlineData("application = \"\"", "")]
-    public void Queries_follow_their_journal_unless_they_name_an_application(string queries, string expected) =>
-        Assert.Equal(expected, PluginApplication.OfQueries(Root("application = shop", ""), ConfigurationFactory.ParseString(queries)));
+    [InlineData(null, "shop")]
+    [InlineData("other", "other")]
+    [InlineData("", "")]
+    public void Queries_follow_their_journal_unless_they_name_an_application(string? queries, string expected) =>
+        Assert.Equal(expected, PluginApplication.OfQueries(Root("application = shop", ""), "akka.persistence.journal.kv", queries));
 
-    private static Config Root(string journal, string snapshots) => ConfigurationFactory.ParseString($$"""
+    private static Func<string, string?> Root(string journal, string snapshots) => key => ConfigurationFactory.ParseString($$"""
         akka.persistence.journal.kv {
           class = "Kv.Actors.Node.KvJournal, Kv.Actors"
           {{journal}}
@@ -47,5 +48,5 @@ public sealed class PluginApplicationTests
           class = "Kv.Actors.Node.KvSnapshotStore, Kv.Actors"
           {{snapshots}}
         }
-        """);
+        """).GetString(key, null);
 }
