@@ -34,7 +34,7 @@ internal static class PlantedFaults
         new(
             "an earlier term's entry is committed by counting",
             "a leader whose core is shown is told to commit what a majority holds; new leaders are cut off at once",
-            Cluster(FaultKinds.None, CommitsByCounting), 96),
+            Cluster(FaultKinds.None, CommitsByCounting), 1),
         new("a read index without a quorum", "heartbeats are answered on the leader's own side of every cut",
             Cluster(FaultKinds.Network, static world => world.Rewrite = AnswersHeartbeats), 2),
         new("a leader serves reads from its own state", "clients' reads at a member that believes to lead skip the read gate",

@@ -204,6 +204,8 @@ public sealed class RaftInvariants(ulong origin = 0)
             Assert(seen.LastIndex <= node.Log.LastIndex, $"leader append-only: {node.Id}'s log fell from {seen.LastIndex} to {node.Log.LastIndex}");
             Assert(seen.LastIndex < node.Log.BaseIndex || node.Log.Matches(seen.LastIndex, seen.LastTerm),
                 $"leader append-only: {node.Id} overwrote {seen.LastTerm}/{seen.LastIndex}");
+            Assert(node.Log.Committed == seen.Commit || node.Log.Matches(node.Log.Committed, node.Term),
+                $"commit rule: {node.Id}, leader of term {node.Term}, committed up to {node.Log.Committed}, an entry of an earlier term");
             return;
         }
 
