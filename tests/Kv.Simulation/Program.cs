@@ -74,13 +74,14 @@ internal static class Program
             DefaultValueFactory = static _ => 0,
         };
         var planted = new Command(
-            "planted", "Injects deliberate bugs, and prints the seed that exposes each. Exit code 1 if a bug is not detected.") { most, only, each, threads };
+            "planted", "Injects deliberate bugs, and prints the seed that exposes each. Exit code 1 if a bug is not detected.")
+        { first, most, only, each, threads };
         planted.SetAction(parsed =>
         {
             var missed = 0;
             foreach (var fault in PlantedFaults.All.Where(fault => fault.Name.Contains(parsed.GetValue(only)!, StringComparison.Ordinal)))
             {
-                var (caught, found) = fault.Catch(1, parsed.GetValue(most));
+                var (caught, found) = fault.Catch(parsed.GetValue(first), parsed.GetValue(most));
                 if (caught == 0)
                 {
                     missed++;
