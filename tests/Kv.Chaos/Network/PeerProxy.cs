@@ -61,7 +61,8 @@ internal sealed class PeerProxy : IAsyncDisposable
                 open.Add(ServeAsync(dialled));
             }
         }
-        catch (Exception stopped) when (stopped is OperationCanceledException or SocketException or ObjectDisposedException && _stop.IsCancellationRequested)
+        catch (Exception stopped)
+            when (stopped is OperationCanceledException or SocketException or InvalidOperationException && _stop.IsCancellationRequested)
         {
             await Task.WhenAll(open);
         }

@@ -59,14 +59,22 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
     public async Task A_heartbeat_writes_nothing()
     {
         var session = await CreateAsync("""{"TTL":"1s"}""");
-        var index = node.Node.Status.CommitIndex;
-        for (var i = 0; i < 10; i++)
+
+        // The sessions of earlier tests expire on this node meanwhile. One series of renewals without a new entry proves that they write none.
+        var entries = ulong.MaxValue;
+        for (var series = 0; series < 10 && entries > 0; series++)
         {
-            using var renewed = await node.Consul.PutAsync(new Uri($"/v1/session/renew/{session}", UriKind.Relative), null);
-            Assert.Contains(session, await renewed.Content.ReadAsStringAsync());
+            var index = node.Node.Status.CommitIndex;
+            for (var i = 0; i < 10; i++)
+            {
+                using var renewed = await node.Consul.PutAsync(new Uri($"/v1/session/renew/{session}", UriKind.Relative), null);
+                Assert.Contains(session, await renewed.Content.ReadAsStringAsync());
+            }
+
+            entries = node.Node.Status.CommitIndex - index;
         }
 
-        Assert.Equal(index, node.Node.Status.CommitIndex);
+        Assert.Equal(0UL, entries);
     }
 
     /// <summary>Many clients increment at once, each with a read and a conditional write.</summary>
