@@ -10,9 +10,14 @@ namespace Kv.Client.Testing;
 /// calls <c>WithKvCluster</c> or <c>WithKvNode</c>, the node still joins the test's store, and runs no member of its own.
 /// </remarks>
 /// <example><code>
-/// await using var cluster = await KvTestCluster.StartAsync(akka => akka.WithClustering());
+/// await using var cluster = await KvTestCluster.StartAsync(akka => akka.WithActors((system, registry) => { }));
 /// await cluster.Nodes[0].KillAsync();
+/// await cluster.AddNodeAsync();
 /// await cluster.WaitUntilSettledAsync();
+/// cluster.Partition(cluster.Nodes[1]);
+/// cluster.Disconnect(cluster.Nodes[2], cluster.Nodes[3]);
+/// cluster.Heal();
+/// Console.WriteLine($"etcdctl --endpoints {cluster.StoreUrl} get --prefix akka/");
 /// </code></example>
 public sealed class KvTestCluster : IAsyncDisposable
 {

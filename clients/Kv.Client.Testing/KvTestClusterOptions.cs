@@ -4,6 +4,18 @@ using Microsoft.Extensions.Hosting;
 namespace Kv.Client.Testing;
 
 /// <summary>Options of a <see cref="KvTestCluster"/>.</summary>
+/// <example><code>
+/// await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions
+/// {
+///     Nodes = 5,
+///     SystemName = "shop",
+///     ConfigureHost = (host, node) => host.Configuration["Store"] = node.StoreUrl,
+///     ConfigureAkka = (akka, node) => akka.AddHocon($"shop.node = {node.Index}", HoconAddMode.Prepend),
+///     DownAfter = TimeSpan.FromSeconds(2),
+///     StoreHocon = "kv.events.quota-bytes = 1MiB",
+///     Timeout = TimeSpan.FromSeconds(30),
+/// });
+/// </code></example>
 public sealed record KvTestClusterOptions
 {
     /// <summary>The number of nodes at the start; at least 1.</summary>

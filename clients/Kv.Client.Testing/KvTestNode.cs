@@ -6,6 +6,24 @@ using Kv.Client.Testing.Faults;
 namespace Kv.Client.Testing;
 
 /// <summary>One node of a <see cref="KvTestCluster"/>. It stands for a process of your application.</summary>
+/// <example><code>
+/// await using var cluster = await KvTestCluster.StartAsync(akka => akka.WithActors((system, registry) =>
+///     registry.Register&lt;Echo&gt;(system.ActorOf&lt;Echo&gt;())));
+/// var node = cluster.Nodes[0];
+/// await node.PauseAsync();
+/// node.ActorFor&lt;Echo&gt;().Tell("handled after the pause");
+/// node.Resume();
+/// var reply = await node.AskUntilAnsweredAsync&lt;Echo, string&gt;("hello");
+/// var logs = node.Services.GetRequiredService&lt;ILoggerFactory&gt;();
+/// Console.WriteLine($"{node.Name} of {node.System.Name} at {node.Address} is running: {node.State == KvTestNodeState.Running}");
+/// await node.StopAsync();
+/// await node.WaitForExitAsync();
+///
+/// class Echo : ReceiveActor
+/// {
+///     public Echo() => ReceiveAny(message => Sender.Tell(message));
+/// }
+/// </code></example>
 public sealed class KvTestNode
 {
     private static readonly TimeSpan _repeatInterval = TimeSpan.FromSeconds(1);

@@ -10,6 +10,8 @@ namespace Kv.Hosting;
 ///     KeyFile = "node.key",
 ///     CertificateAuthorityFile = "ca.crt",
 ///     Nodes = [],
+///     Lease = TimeSpan.FromSeconds(5),
+///     DownAfter = TimeSpan.FromSeconds(30),
 /// }));
 /// </code></example>
 public sealed record KvClusterOptions
