@@ -23,7 +23,7 @@ internal sealed class Ledger : ReceivePersistentActor, IWithTimers
 {
     public const string Singleton = "singleton";
 
-    /// <summary>How long a sender waits for an answer.</summary>
+    /// <summary>The time that a sender waits for an answer.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly List<long> _numbers = [];

@@ -93,13 +93,13 @@ public sealed class SilentMemberTests
                 abandoned = await gone.PutAsync("abandoned", "", await gone.GrantLeaseAsync(TimeSpan.FromSeconds(3)));
             }
 
-            var mend = fault(cluster, leader);
+            var heal = fault(cluster, leader);
             var (stall, election) = (Stopwatch.StartNew(), cluster.ElectionAsync(leader));
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var stalled = stall.Elapsed;
             await kv.WatchAsync("abandoned", new KvWatchOptions { FromRevision = abandoned + 1 }).FirstAsync().AsTask().WaitAsync(_patience);
             var elected = await election;
-            mend();
+            heal();
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var report = $"round {round}: leader {leader}, elected after {elected}, stalled for {stalled}";
             TestContext.Current.TestOutputHelper?.WriteLine(report);

@@ -26,7 +26,7 @@ internal sealed record SimSetup(
         StrictReconfigCheck: random.NextBool(0.5),
         MaxLearners: random.NextInt(1, 3));
 
-    /// <summary>How far a member may apply ahead of its disk: not at all, a few entries, or the default.</summary>
+    /// <summary>The limit of bytes that a member applies ahead of its disk: none, a few entries, or the default.</summary>
     public long MaxUnsyncedBytes => (Seed % 7) switch { 0 => 0, 1 or 2 => 512, _ => 16 << 20 };
 
     /// <summary>Peer URL of a machine. The host of a StatefulSet's pod has the pod's name.</summary>

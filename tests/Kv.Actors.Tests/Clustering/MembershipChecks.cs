@@ -5,7 +5,7 @@ namespace Kv.Actors.Tests.Clustering;
 /// <summary>The invariants of a <see cref="SimulatedCluster"/>. A violation throws <see cref="InvalidOperationException"/>.</summary>
 internal sealed class MembershipChecks(SimulatedCluster cluster)
 {
-    /// <summary>How much of an outage or a pause an observer may count as silence: an answer that arrives during it, and the gap after it.</summary>
+    /// <summary>The part of an outage or a pause that may count as silence: an answer that arrives during it, and the gap after it.</summary>
     private const int MiscountedPerInterruption = 2_250;
 
     private readonly HashSet<(int Uid, int Attempt)> _evicted = [];

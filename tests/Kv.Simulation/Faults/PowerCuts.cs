@@ -122,7 +122,7 @@ internal sealed class PowerCuts(SimWorld world, Prng random, Action<string, int>
 
     private sealed record Aimed(WriteStage Stage, bool IsLeader)
     {
-        /// <summary>How often the stage passes before the cut, so that the cut also hits writes that follow others closely.</summary>
+        /// <summary>The number of times that the stage passes before the cut, so that the cut also hits writes that follow others closely.</summary>
         public int Skips { get; set; }
     }
 }
