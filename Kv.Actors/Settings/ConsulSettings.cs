@@ -8,6 +8,9 @@ public sealed record ConsulSettings
     /// <summary>Name of the only datacenter.</summary>
     public required string Datacenter { get; init; }
 
+    /// <summary>The version of Consul that the member reports to clients.</summary>
+    internal string Version { get; init; } = "1.22.0";
+
     /// <summary>Shortest TTL of a session.</summary>
     public required TimeSpan MinSessionTtl { get; init; }
 

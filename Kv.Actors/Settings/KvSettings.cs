@@ -323,6 +323,10 @@ public sealed record KvSettings
                 Datacenter = config.GetString("kv.consul.datacenter") is { Length: > 0 } datacenter
                     ? datacenter
                     : throw new ConfigurationException("kv.consul.datacenter is empty: it must be a name, such as dc1"),
+                Version = config.GetString("kv.consul.version") is var version
+                    && Version.TryParse(version, out var parts) && parts is { Build: >= 0, Revision: < 0 }
+                    ? version
+                    : throw new ConfigurationException($"kv.consul.version is \"{version}\": it must be three numbers, such as 1.22.0"),
                 MinSessionTtl = Time(config, "kv.consul.session-ttl-min", TimeSpan.FromSeconds(1)),
                 MaxValueBytes = (int)Math.Min(Bytes(config, "kv.consul.max-value-bytes", 1), 1 << 30),
                 DnsDomain = config.GetString("kv.consul.dns-domain").Trim('.').ToLowerInvariant() is { Length: > 0 } domain

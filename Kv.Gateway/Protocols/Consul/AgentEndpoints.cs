@@ -80,14 +80,14 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
             json.WriteString("NodeID", MemberNode.IdOf(status.Self));
             json.WriteString("Revision", "");
             json.WriteBoolean("Server", true);
-            json.WriteString("Version", MemberNode.ConsulVersion);
+            json.WriteString("Version", store.Settings.Version);
             json.WriteEndObject();
             json.WriteStartObject("DebugConfig");
             json.WriteString("Datacenter", store.Settings.Datacenter);
             json.WriteNumber("KVMaxValueSize", store.Settings.MaxValueBytes);
             json.WriteString("NodeName", node.Settings.Name);
             json.WriteBoolean("ServerMode", true);
-            json.WriteString("Version", MemberNode.ConsulVersion);
+            json.WriteString("Version", store.Settings.Version);
             json.WriteEndObject();
             json.WriteNull("Coord");
             json.WriteStartObject("Member");
@@ -123,7 +123,7 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
         json.WriteNumber(
             "Port", colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) ? port : 0);
         json.WriteStartObject("Tags");
-        json.WriteString("build", MemberNode.ConsulVersion + ":");
+        json.WriteString("build", store.Settings.Version + ":");
         json.WriteString("dc", store.Settings.Datacenter);
         json.WriteString("id", MemberNode.IdOf(id));
         json.WriteString("role", "consul");

@@ -9,9 +9,10 @@ namespace Kv.Actors.Adapters.Consul.Catalog;
 /// <param name="TaggedAddresses">Further addresses by tag, such as <c>lan</c>.</param>
 /// <param name="Meta">Metadata that queries can filter by.</param>
 /// <param name="Checks">Checks of the node itself.</param>
+/// <param name="Locality">The region and zone; null if the client gave none.</param>
 internal sealed record NodeRecord(
     string Name, string Address, string? Id = null, Dictionary<string, string>? TaggedAddresses = null,
-    Dictionary<string, string>? Meta = null, CheckDefinition[]? Checks = null);
+    Dictionary<string, string>? Meta = null, CheckDefinition[]? Checks = null, Locality? Locality = null);
 
 /// <summary>The stored form of a service instance.</summary>
 /// <param name="Id">Unique on the node.</param>
@@ -25,10 +26,20 @@ internal sealed record NodeRecord(
 /// <param name="Weights">The weights in SRV records; null for 1.</param>
 /// <param name="EnableTagOverride">Is stored and returned, but has no effect.</param>
 /// <param name="Checks">The health checks of the instance.</param>
+/// <param name="Locality">The region and zone; null if the client gave none.</param>
+/// <param name="SocketPath">The Unix socket of an instance that has no port.</param>
+/// <param name="Ports">Named ports. <paramref name="Port"/> is then the default port.</param>
 internal sealed record ServiceRecord(
     string Id, string Name, string Node, string? Address = null, int Port = 0, string[]? Tags = null, Dictionary<string, string>? Meta = null,
     Dictionary<string, ServiceAddress>? TaggedAddresses = null, ServiceWeights? Weights = null,
-    bool EnableTagOverride = false, CheckDefinition[]? Checks = null);
+    bool EnableTagOverride = false, CheckDefinition[]? Checks = null, Locality? Locality = null, string? SocketPath = null,
+    Dictionary<string, NamedPort>? Ports = null);
+
+/// <summary>The location of a node or an instance. It is only stored and returned.</summary>
+internal sealed record Locality(string? Region = null, string? Zone = null);
+
+/// <summary>One of several ports of an instance.</summary>
+internal readonly record struct NamedPort(int Port, bool IsDefault);
 
 /// <summary>A tagged address of an instance.</summary>
 internal sealed record ServiceAddress(string Address, int Port = 0);
@@ -50,14 +61,20 @@ internal sealed record ServiceWeights(int Passing, int Warning = 0);
 /// <param name="Method">The HTTP method; null for GET.</param>
 /// <param name="Header">The HTTP headers to send.</param>
 /// <param name="Body">The HTTP body to send.</param>
-/// <param name="UseTls">Whether a gRPC check uses TLS.</param>
+/// <param name="UseTls">Whether a gRPC or TCP check uses TLS.</param>
 /// <param name="SkipVerify">Whether any certificate is accepted.</param>
 /// <param name="SuccessBeforePassing">The consecutive successes after which the check passes; 0 counts as 1.</param>
 /// <param name="FailuresBeforeCritical">The consecutive failures after which the check is critical; 0 counts as 1.</param>
+/// <param name="FailuresBeforeWarning">The consecutive failures after which the check is in the warning state; 0 for never.</param>
+/// <param name="ServerName">The name to send and verify in the TLS handshake; null for the target's host.</param>
+/// <param name="DisableRedirects">Whether a redirect counts as the response of an HTTP check.</param>
+/// <param name="MaxOutputBytes">Longer output is truncated; 0 for the default.</param>
+/// <param name="External">The definition of a check that another program runs.</param>
 internal sealed record CheckDefinition(
     string Id, string Name, string Type, string? Notes = null, string? Status = null, TimeSpan? Ttl = null, TimeSpan? Interval = null, TimeSpan? Timeout = null,
     TimeSpan? DeregisterAfter = null, string? Target = null, string? Method = null, Dictionary<string, string[]>? Header = null, string? Body = null,
-    bool UseTls = false, bool SkipVerify = false, int SuccessBeforePassing = 0, int FailuresBeforeCritical = 0)
+    bool UseTls = false, bool SkipVerify = false, int SuccessBeforePassing = 0, int FailuresBeforeCritical = 0, int FailuresBeforeWarning = 0,
+    string? ServerName = null, bool DisableRedirects = false, int MaxOutputBytes = 0, ExternalCheck? External = null)
 {
     public const string Passing = "passing", Warning = "warning", Critical = "critical", Maintenance = "maintenance";
 
@@ -73,6 +90,12 @@ internal sealed record CheckDefinition(
     [JsonIgnore]
     public bool IsCalled => Interval is not null && Target is not null;
 }
+
+/// <summary>The <c>Definition</c> of a check in a catalog registration. Members store and return it for external monitors, and do not run it.</summary>
+internal sealed record ExternalCheck(
+    string? Http = null, Dictionary<string, string[]>? Header = null, string? Method = null, string? Body = null, string? ServerName = null,
+    bool SkipVerify = false, string? Tcp = null, bool TcpUseTls = false, string? Udp = null, string? Grpc = null, bool GrpcUseTls = false,
+    string? OSService = null, TimeSpan Interval = default, TimeSpan Timeout = default, TimeSpan DeregisterAfter = default);
 
 /// <summary>The stored form of a check's latest result, with the time at which it was written.</summary>
 internal sealed record CheckState(string Status, string Output, DateTimeOffset At);

@@ -98,7 +98,7 @@ internal sealed class AgentServices(StoreClient store)
             return granted.Error;
         }
 
-        const int max = CallResult.MaxOutputBytes;
+        var max = found.Check.Definition.MaxOutputBytes is > 0 and var own ? own : CallResult.MaxOutputBytes;
         output = output.Length <= max ? output : $"{output[..max]} ... (captured {max} of {output.Length} bytes)";
         return Plan(view).Txn is null ? null : await store.WriteAsync(caller, Plan).ConfigureAwait(false);
 

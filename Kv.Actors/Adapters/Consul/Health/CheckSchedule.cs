@@ -52,7 +52,7 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
         Plan(known, now.Plus(Part(status is null && check.Interval > _firstCall ? _firstCall : check.Interval!.Value)));
     }
 
-    /// <summary>Removes a check. A running call must still be passed to <see cref="Finished"/>.</summary>
+    /// <summary>Removes a check. A running call must still be passed to <c>Finished</c>.</summary>
     public void Remove(string key)
     {
         if (_entries.Remove(key, out var known))
@@ -82,9 +82,13 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
 
     /// <summary>Ends a call from <see cref="TryStart"/> and schedules the next one.</summary>
     /// <returns>Whether to store the result: the check still exists and has reached its threshold.</returns>
-    public bool Finished(in CheckCall call, CallResult result, MonotonicTime now)
+    public bool Finished(in CheckCall call, CallResult result, MonotonicTime now) => Finished(call, result, now, out _);
+
+    /// <summary>Ends a call, and also returns the status to store: a failure is only a warning until <c>FailuresBeforeCritical</c> is reached.</summary>
+    public bool Finished(in CheckCall call, CallResult result, MonotonicTime now, out string status)
     {
         var entry = (Entry)call.Entry;
+        status = result.Status;
         _calls--;
         _unsureCalls -= call.IsUnsure ? 1 : 0;
         entry.IsCalled = false;
@@ -97,7 +101,13 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
         var interval = entry.Check.Interval!.Value;
         Plan(entry, now.Plus(entry.IsSpread ? interval : Part(interval)));
         entry.IsSpread = true;
-        return entry.Count(result.Status != CheckDefinition.Critical);
+        if (entry.Count(result.Status != CheckDefinition.Critical))
+        {
+            return true;
+        }
+
+        status = CheckDefinition.Warning;
+        return entry.IsWarning;
     }
 
     /// <summary>Returns the time of the next call that has a free slot, or never.</summary>
@@ -178,11 +188,15 @@ internal sealed class CheckSchedule(int maxCalls, Prng random)
         /// <summary>Whether the check has already been moved to a random point of its interval.</summary>
         public bool IsSpread { get; set; }
 
+        /// <summary>Whether the consecutive failures have reached <c>FailuresBeforeWarning</c>.</summary>
+        public bool IsWarning => Check.FailuresBeforeWarning > 0 && _bad >= Check.FailuresBeforeWarning;
+
         /// <summary>Counts a result and returns whether it reaches the threshold. As in Consul, the first result always does.</summary>
         public bool Count(bool isGood)
         {
             (_good, _bad) = isGood ? (_good + 1, 0) : (0, _bad + 1);
             var counts = !_hasCounted || (isGood ? _good >= Check.SuccessBeforePassing : _bad >= Check.FailuresBeforeCritical);
+            _bad = counts && !isGood ? Math.Max(_bad, Check.FailuresBeforeCritical) : _bad;     // a critical check does not fall back to a warning
             _hasCounted = true;
             return counts;
         }

@@ -86,11 +86,12 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     /// <summary>Handles the result of a check, and queues a write if the result differs from the stored one.</summary>
     public void FinishCall(MvccRoot kv, in CheckCall call, CallResult result)
     {
-        if (!schedule.Finished(call, result, Now))
+        if (!schedule.Finished(call, result, Now, out var status))
         {
             return;
         }
 
+        result = result with { Status = status };
         var write = new HealthWrite.StoreResult(CatalogKeys.RecordOf(call.Key), call.Check.Id, result);
         var changes = new CatalogChanges(new ServiceCatalog(kv), clock.GetUtcNow());
         if (_writes.Contains(write.Key) || changes.Update(write.Record, write.CheckId, result.Status, result.Output) is not null)

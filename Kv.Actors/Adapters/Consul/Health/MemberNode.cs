@@ -16,9 +16,6 @@ internal sealed class MemberNode(StoreClient store, string address, int port)
     /// <summary>The service that each member is an instance of.</summary>
     public const string Service = "consul";
 
-    /// <summary>The version of Consul that members report, and that the API is tested against.</summary>
-    public const string ConsulVersion = "1.7.3";
-
     /// <summary>The time after which a stopped member counts as failed, and the other members take over its health checks.</summary>
     public static readonly TimeSpan Ttl = TimeSpan.FromSeconds(15);
 
@@ -47,7 +44,7 @@ internal sealed class MemberNode(StoreClient store, string address, int port)
         var node = new NodeRecord(
             name, address, IdOf(store.Node.Status.Self).ToString(), TaggedAddresses(), new() { ["consul-network-segment"] = "" }, [check]);
         return new CatalogChanges(new ServiceCatalog(view.Kv), now).Register(
-            new ServiceRecord(Service, Service, name, Port: port, Meta: new() { ["version"] = ConsulVersion }),
+            new ServiceRecord(Service, Service, name, Port: port, Meta: new() { ["version"] = store.Node.Settings.Consul.Version }),
             new Dictionary<string, LeaseId> { [check.Id] = lease },
             states: new Dictionary<string, CheckState> { [check.Id] = new(CheckDefinition.Passing, "Agent alive and reachable", now) },
             node: node);

@@ -17,6 +17,9 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
 
     public const string Get = "get", GetTree = "get-tree", CheckIndex = "check-index", CheckSession = "check-session", CheckNotExists = "check-not-exists";
 
+    /// <summary>Like <see cref="Get"/>, but a missing key yields an entry without a value.</summary>
+    public const string GetOrEmpty = "get-or-empty";
+
     /// <summary>Whether the operation can change a key.</summary>
     public bool IsWrite => Verb is Set or Cas or Lock or Unlock or Delete or DeleteCas or DeleteTree;
 
@@ -41,7 +44,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
 
     private AdapterError? Validate(KvTxn txn)
     {
-        if (!IsWrite && Verb is not (Get or GetTree or CheckIndex or CheckSession or CheckNotExists))
+        if (!IsWrite && Verb is not (Get or GetOrEmpty or GetTree or CheckIndex or CheckSession or CheckNotExists))
         {
             return ConsulError.Invalid($"unknown KV verb {Quote(Verb)}");
         }
@@ -90,6 +93,11 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
                 return null;
             case DeleteCas:
                 return txn.DeleteIf(Key, Index) ? null : Failed($"failed to delete key {Name}, index is stale");
+            case GetOrEmpty:
+                results.Add(txn.Get(Key) is { } stored
+                    ? new KvResult(stored, HasValue: true)
+                    : new KvResult(new KvEntry(Key, null, default, new KvMeta(Flags), "", 0, 0), HasValue: false, IsMissing: true));
+                return null;
             case GetTree:
                 results.AddRange(txn.List(Key).Select(static entry => new KvResult(entry, HasValue: true)));
                 return null;

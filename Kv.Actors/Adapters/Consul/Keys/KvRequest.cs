@@ -1,3 +1,5 @@
+using Kv.Actors.Adapters.Consul.Common;
+
 namespace Kv.Actors.Adapters.Consul.Keys;
 
 /// <summary>Operations on keys that take effect together or not at all.</summary>
@@ -5,6 +7,12 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// <param name="IsTransaction">Whether the request came through the transaction API, which checks all operations before it runs any.</param>
 internal sealed record KvRequest(IReadOnlyList<KvOperation?> Operations, bool IsTransaction)
 {
+    /// <summary>The failure of the operation whose results <see cref="AdmitsResults"/> refused.</summary>
+    public static ConsulError ResultsTooLarge { get; } = ConsulError.Invalid("the results of the transaction are too large");
+
+    /// <summary>Is asked after each operation whether results of this many bytes fit into the response; null for no limit.</summary>
+    public Func<long, bool>? AdmitsResults { get; init; }
+
     /// <summary>Whether any operation can change a key.</summary>
     public bool HasWrites => Operations.Any(static operation => operation is { IsWrite: true });
 
@@ -28,11 +36,22 @@ internal sealed record KvRequest(IReadOnlyList<KvOperation?> Operations, bool Is
             return response;
         }
 
+        var (bytes, counted) = (0L, 0);
         for (var i = 0; i < Operations.Count; i++)
         {
             if (Operations[i]?.Apply(txn, response.Results) is { } error)
             {
                 response.Failures.Add(new KvFailure(i, error));
+            }
+
+            for (; counted < response.Results.Count; counted++)
+            {
+                bytes += response.Results[counted].ResponseBytes;
+            }
+
+            if (AdmitsResults?.Invoke(bytes) == false)
+            {
+                return new KvResponse([], [new KvFailure(i, ResultsTooLarge)]);
             }
         }
 

@@ -92,6 +92,22 @@ public sealed class CheckScheduleTests
     }
 
     [Fact]
+    public void Failures_are_warnings_between_the_two_thresholds()
+    {
+        var schedule = new CheckSchedule(10, new Prng(3));
+        schedule.Set("a", Http(1) with { FailuresBeforeWarning = 2, FailuresBeforeCritical = 4 }, status: null, default);
+        var now = default(MonotonicTime);
+        Assert.Equal("ccp.wwccp.", string.Concat(new[] { _bad, _bad, _good, _bad, _bad, _bad, _bad, _bad, _good, _bad }.Select(Stored)));
+
+        char Stored(CallResult result)
+        {
+            now = now.Plus(TimeSpan.FromSeconds(3));
+            Assert.True(schedule.TryStart(now, out var call));
+            return schedule.Finished(call, result, now, out var status) ? status[0] : '.';
+        }
+    }
+
+    [Fact]
     public void A_check_that_was_removed_is_not_called_and_its_last_result_is_forgotten()
     {
         var schedule = new CheckSchedule(10, new Prng(4));
