@@ -199,6 +199,17 @@ public sealed partial class KvNode : IAsyncDisposable
     /// <typeparam name="TResponse">The message that applying this request gives.</typeparam>
     /// <param name="caller">The user whose permissions are checked when the request is applied; null for a client without credentials.</param>
     public Task<Outcome<TResponse>> ProposeAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller = null)
+        where TResponse : class =>
+        ProposalObserver is { } observer ? ProposeObservedAsync<TResponse>(observer, request, caller) : ProposeCheckedAsync<TResponse>(request, caller);
+
+    /// <summary>Sees every call of <see cref="ProposeAsync"/>; null while the audit log is off.</summary>
+    internal IProposalObserver? ProposalObserver { get; set; }
+
+    /// <summary>A method of its own, so that a proposal without an observer allocates no closure.</summary>
+    private Task<Outcome<TResponse>> ProposeObservedAsync<TResponse>(IProposalObserver observer, InternalRaftRequest request, AuthCaller? caller)
+        where TResponse : class => observer.ObserveAsync(request, () => ProposeCheckedAsync<TResponse>(request, caller));
+
+    private Task<Outcome<TResponse>> ProposeCheckedAsync<TResponse>(InternalRaftRequest request, AuthCaller? caller)
         where TResponse : class
     {
         caller ??= AuthCaller.Anonymous;

@@ -13,6 +13,7 @@ internal sealed class ProtocolContext : IDisposable
 {
     private readonly Lazy<RequestAuthorizer> _authorizer;
     private readonly Lazy<PasswordHasher> _passwords;
+    private readonly AuditLog? _auditLog;
 
     /// <exception cref="IOException">The audit log cannot be opened.</exception>
     public ProtocolContext(KvServerOptions options, Func<KvNode> node, NodeMetrics metrics, ILoggerFactory logs, ILogger log, CancellationToken stopping)
@@ -22,7 +23,11 @@ internal sealed class ProtocolContext : IDisposable
         _passwords = new(() => new PasswordHasher(node().Settings.Auth.BcryptCost));
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
         Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes);
-        Audit = options.Audit is { } audit ? AuditLog.Open(audit, metrics, log) : null;
+        if (options.Audit is { } audit)
+        {
+            var (file, authors) = (AuditLog.Open(audit, metrics, log), new ChangeAuthors());      // opened at once, so that a member cannot start without it
+            (_auditLog, Authors, Audit) = (file, authors, new(() => new AuditTrail(file, authors, node(), Authorizer, Clock)));
+        }
     }
 
     public KvServerOptions Options { get; }
@@ -55,11 +60,17 @@ internal sealed class ProtocolContext : IDisposable
     /// <summary>Counts the bytes of responses that clients have not read yet.</summary>
     public ResponseMemory Memory { get; }
 
-    /// <summary>The audit log; null when it is off. It is opened at once, so that a member cannot start without it.</summary>
-    public AuditLog? Audit { get; }
+    /// <summary>Writes the audit log; null when it is off.</summary>
+    public Lazy<AuditTrail>? Audit { get; }
+
+    /// <summary>The authors of this member's newest changes; null when the audit log is off.</summary>
+    public ChangeAuthors? Authors { get; }
 
     /// <summary>Wraps an HTTP handler so that the changes it makes are written to the audit log, if there is one.</summary>
-    public RequestDelegate Audited(RequestDelegate handler) => Audit is null ? handler : AuditTrail.Around(handler, Audit, Clock);
+    /// <param name="handler">Serves the requests.</param>
+    /// <param name="changesByGet">Whether a GET of a path asks for a change; null if no GET does.</param>
+    public RequestDelegate Audited(RequestDelegate handler, Func<string, bool>? changesByGet = null) =>
+        Audit is { } audit ? http => audit.Value.RecordAsync(http, handler, changesByGet) : handler;
 
     /// <inheritdoc/>
     public void Dispose()
@@ -69,6 +80,6 @@ internal sealed class ProtocolContext : IDisposable
             _passwords.Value.Dispose();
         }
 
-        Audit?.Dispose();
+        _auditLog?.Dispose();
     }
 }

@@ -4,6 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Google.Protobuf;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -19,11 +20,18 @@ namespace Kv.Gateway.Audit;
 ///  {"ts":"2026-01-02T03:04:05.678901Z","user":"alice","from":"10.0.0.7:41234","action":"put","key":"app/greeting","revision":17}
 ///  {"ts":…,"user":"bob","from":…,"action":"txn","changes":[{"action":"put","key":"a"},{"action":"delete-range","key":"b"}],"revision":18}
 ///  {"ts":…,"user":"bob","from":…,"action":"user-add","name":"carol","error":"etcdserver: permission denied"}
+///  {"ts":…,"user":"bob","from":…,"action":"put","path":"/v1/agent/service/register","status":200,"services":["web"],"changes":[…],"revision":19}
+///  {"ts":…,"user":"","from":…,"action":"authenticate","name":"bob","error":"etcdserver: authentication failed, invalid user ID or password"}
 /// </code>
 /// A key that is not valid UTF-8 is written to the field <c>key-base64</c>.
 /// </remarks>
 internal static class AuditLine
 {
+    /// <summary>Characters kept of the name in a failed login, which any client can send.</summary>
+    private const int MaxLoginName = 256;
+
+    private static readonly string[] _servicePrefixes = [CatalogKeys.Services, CatalogKeys.StatesOf(CatalogKeys.Services)];
+
     private static readonly JsonWriterOptions _format = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     /// <summary>The requests that change state. <c>AuditTrailTests</c> checks that every other call only reads.</summary>
@@ -95,13 +103,12 @@ internal static class AuditLine
 
     /// <summary>Describes a call.</summary>
     /// <param name="at">When it ended.</param>
-    /// <param name="user">Name of the user; empty if there is none.</param>
-    /// <param name="from">Address of the client.</param>
+    /// <param name="scope">Its user, its client and the changes that the store has applied.</param>
     /// <param name="method">Name of the method, such as <c>UserAdd</c>.</param>
     /// <param name="response">The response; null if the call failed.</param>
     /// <param name="error">Why it failed.</param>
     /// <returns>The line with its line feed; empty if the call changed nothing.</returns>
-    public static ReadOnlyMemory<byte> Of(DateTimeOffset at, string user, string from, string method, object request, object? response, string? error)
+    public static ReadOnlyMemory<byte> Of(DateTimeOffset at, AuditScope scope, string method, object request, object? response, string? error)
     {
         if (request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get }
             or DowngradeRequest { Action: DowngradeRequest.Types.DowngradeAction.Validate })
@@ -110,7 +117,7 @@ internal static class AuditLine
         }
 
         var changes = request is TxnRequest txn ? ChangesIn(txn, response as TxnResponse).ToList() : [];
-        return request is TxnRequest && changes.Count == 0 ? default : Line(at, user, from, KebabCase(method), json =>
+        return request is TxnRequest && changes.Count == 0 ? default : Line(at, scope, KebabCase(method), json =>
         {
             _requests[request.GetType()](json, request);
             if (request is TxnRequest)
@@ -124,9 +131,14 @@ internal static class AuditLine
                 json.WriteEndArray();
             }
 
-            if (HeaderOf(response) is { Revision: > 0 } header)
+            if (request is LeaseRevokeRequest or LockRequest or CampaignRequest)               // these requests do not name the keys that they change
             {
-                json.WriteNumber("revision", header.Revision);
+                WriteChanges(json, [.. scope.Changes.Where(static change => !change.Key.IsEmpty)], scope.Omitted);
+            }
+
+            if ((HeaderOf(response)?.Revision ?? scope.Revision) is > 0 and var revision)
+            {
+                json.WriteNumber("revision", revision);
             }
 
             if (error is not null)
@@ -136,28 +148,57 @@ internal static class AuditLine
         });
     }
 
-    /// <summary>Describes an HTTP request whose method and path identify the change.</summary>
+    /// <summary>Describes a request of the v2 API or of Consul's API.</summary>
     /// <param name="at">When it ended.</param>
-    /// <param name="from">Address of the client.</param>
-    /// <param name="method">PUT, POST or DELETE.</param>
-    /// <param name="path">Without the query, which may contain the value.</param>
-    /// <param name="status">The response status.</param>
-    public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, string from, string method, string path, int status) =>
-        Line(at, "", from, method.ToLowerInvariant(), json =>
+    /// <param name="scope">Its user, its client and the changes that the store has applied.</param>
+    /// <param name="method">The HTTP method.</param>
+    /// <param name="path">Without the query, which may contain a value or a token.</param>
+    /// <param name="status">The response status; null if the request ended without a response.</param>
+    public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, AuditScope scope, string method, string path, int? status) =>
+        Line(at, scope, method.ToLowerInvariant(), json =>
         {
             json.WriteString("path", path);
-            json.WriteNumber("status", status);
+            if (status is { } sent)
+            {
+                json.WriteNumber("status", sent);
+            }
+            else
+            {
+                json.WriteString("error", "the request ended without a response");
+            }
+
+            if (scope.Changes.Select(static change => ServiceOf(change.Key)).OfType<string>().Distinct().ToList() is { Count: > 0 } services)
+            {
+                WriteTexts(json, "services", services);
+            }
+
+            WriteChanges(json, scope.Changes, scope.Omitted);
+            if (scope.Revision > 0)
+            {
+                json.WriteNumber("revision", scope.Revision);
+            }
         });
 
-    private static ReadOnlyMemory<byte> Line(DateTimeOffset at, string user, string from, string action, Action<Utf8JsonWriter> write)
+    /// <summary>Describes a failed login.</summary>
+    /// <param name="at">When it failed.</param>
+    /// <param name="scope">Its client.</param>
+    /// <param name="name">The name that the client sent.</param>
+    /// <param name="error">Why it failed.</param>
+    public static ReadOnlyMemory<byte> OfLogin(DateTimeOffset at, AuditScope scope, string name, string error) => Line(at, scope, "authenticate", json =>
+    {
+        json.WriteString("name", name.Length <= MaxLoginName ? name : name[..(char.IsLowSurrogate(name[MaxLoginName]) ? MaxLoginName - 1 : MaxLoginName)]);
+        json.WriteString("error", error);
+    });
+
+    private static ReadOnlyMemory<byte> Line(DateTimeOffset at, AuditScope scope, string action, Action<Utf8JsonWriter> write)
     {
         var line = new ArrayBufferWriter<byte>(256);
         using (var json = new Utf8JsonWriter(line, _format))
         {
             json.WriteStartObject();
             json.WriteString("ts", at.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture));
-            json.WriteString("user", user);
-            json.WriteString("from", from);
+            json.WriteString("user", scope.User);
+            json.WriteString("from", scope.From);
             json.WriteString("action", action);
             write(json);
             json.WriteEndObject();
@@ -192,6 +233,48 @@ internal static class AuditLine
             RequestOp.RequestOneofCase.RequestTxn => ChangesIn(operation.RequestTxn, response?.Responses[at].ResponseTxn),
             _ => (IEnumerable<RequestOp>)[],
         });
+    }
+
+    private static void WriteChanges(Utf8JsonWriter json, IReadOnlyList<AuditChange> changes, int omitted)
+    {
+        if (changes.Count == 0)
+        {
+            return;
+        }
+
+        json.WriteStartArray("changes");
+        foreach (var change in changes)
+        {
+            json.WriteStartObject();
+            json.WriteString("action", change.Action);
+            if (!change.Key.IsEmpty)
+            {
+                WriteRange(json, change.Key, change.RangeEnd);
+            }
+
+            WriteLease(json, change.Lease);
+            if (change.Error is not null)
+            {
+                json.WriteString("error", change.Error);
+            }
+
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+        if (omitted > 0)
+        {
+            json.WriteNumber("omitted-changes", omitted);
+        }
+    }
+
+    /// <summary>Returns the Consul service whose instance or check result has this key; null for other keys.</summary>
+    private static string? ServiceOf(ByteString key)
+    {
+        var text = CatalogKeys.Text(key.Span);
+        return Array.Find(_servicePrefixes, prefix => text.StartsWith(prefix, StringComparison.Ordinal)) is { } found
+            ? CatalogKeys.Unescape(text[found.Length..].Split('/')[0])
+            : null;
     }
 
     private static void Write(Utf8JsonWriter json, RequestOp change)

@@ -1,40 +1,78 @@
 using System.Net;
 using Grpc.Core;
 using Kv.Actors.Auth;
+using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
+using Kv.Gateway.Tls;
 
 namespace Kv.Gateway.Audit;
 
-/// <summary>Records calls that change state. It wraps their handlers, so it costs nothing when the audit log is off.</summary>
-/// <param name="log">Takes the lines.</param>
-/// <param name="node">Provides the auth state.</param>
-/// <param name="authorizer">Finds the user of a call.</param>
-/// <param name="clock">Timestamps the lines.</param>
-internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer authorizer, TimeProvider clock)
+/// <summary>Records calls that change state, and failed logins. It wraps their handlers, so it costs nothing when the audit log is off.</summary>
+internal sealed class AuditTrail
 {
+    private readonly AuditLog _log;
+    private readonly KvNode _node;
+    private readonly RequestAuthorizer _authorizer;
+    private readonly TimeProvider _clock;
+
+    /// <summary>Starts observing the member's proposals. A member has one trail.</summary>
+    /// <param name="log">Takes the lines.</param>
+    /// <param name="authors">Takes the author of each revision.</param>
+    /// <param name="node">The member.</param>
+    /// <param name="authorizer">Finds the user of a call.</param>
+    /// <param name="clock">Timestamps the lines.</param>
+    public AuditTrail(AuditLog log, ChangeAuthors authors, KvNode node, RequestAuthorizer authorizer, TimeProvider clock)
+    {
+        (_log, _node, _authorizer, _clock) = (log, node, authorizer, clock);
+        node.ProposalObserver = new ProposalRecorder(() => node.PublishedState.Current.Kv, authors);
+    }
+
     /// <summary>Binds services so that their changes are recorded.</summary>
     public ServiceBinderBase Over(ServiceBinderBase binder) => new Binder(binder, this);
 
-    /// <summary>Records the requests of an HTTP API that change something.</summary>
-    public static RequestDelegate Around(RequestDelegate next, AuditLog log, TimeProvider clock) => async http =>
+    /// <summary>Serves a request of an HTTP API. Records it if it has changed something, or if it asks for a change.</summary>
+    /// <param name="http">The request.</param>
+    /// <param name="handler">Serves it.</param>
+    /// <param name="changesByGet">Whether a GET of a path asks for a change; null if no GET does.</param>
+    public async Task RecordAsync(HttpContext http, RequestDelegate handler, Func<string, bool>? changesByGet)
     {
-        await next(http).ConfigureAwait(false);
-        if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method))
+        var (method, path) = (http.Request.Method, http.Request.Path.Value ?? "");
+        var from = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort).ToString() : "unix";
+        var certificateName = http.Features.Get<ClientCertificate>()?.CommonName ?? "";
+        var scope = new AuditScope(from, () => certificateName).Enter();
+        int? status = null;
+        try
         {
-            var from = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort).ToString() : "unix";
-            await log.AddAsync(
-                AuditLine.OfHttp(clock.GetUtcNow(), from, http.Request.Method, http.Request.Path.Value ?? "", http.Response.StatusCode)).ConfigureAwait(false);
+            await handler(http).ConfigureAwait(false);
+            status = http.Response.HasStarted || !http.RequestAborted.IsCancellationRequested ? http.Response.StatusCode : null;
         }
-    };
+        finally
+        {
+            scope.Close();
+            if (scope.RefusedName is { } name)
+            {
+                await _log.AddAsync(AuditLine.OfLogin(_clock.GetUtcNow(), scope, name, ErrorMap.Text(KvError.AuthFailed))).ConfigureAwait(false);
+            }
+
+            var isRead = HttpMethods.IsGet(method) || HttpMethods.IsHead(method);
+            if (!isRead || scope.Changes.Count > 0 || (status >= StatusCodes.Status400BadRequest && changesByGet?.Invoke(path) == true))
+            {
+                await _log.AddAsync(AuditLine.OfHttp(_clock.GetUtcNow(), scope, method, path, status)).ConfigureAwait(false);
+            }
+        }
+    }
 
     private async Task<TResponse> RecordAsync<TRequest, TResponse>(
         string method, UnaryServerMethod<TRequest, TResponse> handler, TRequest request, ServerCallContext context)
         where TRequest : class
         where TResponse : class
     {
-        var before = node.PublishedState.Current.Auth;
+        // The user is looked up before the call, which may disable auth or outlast the token, and else again later, because the call may enable auth.
+        var user = UserOf(context);
+        var scope = new AuditScope(FromOf(context), () => (user ??= UserOf(context)) ?? context.CertificateName() ?? "").Enter();
         try
         {
             var response = await handler(request, context).ConfigureAwait(false);
@@ -49,30 +87,33 @@ internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer au
 
         async ValueTask AddAsync(object? response, string? error)
         {
-            var line = AuditLine.Of(clock.GetUtcNow(), UserOf(context, before), FromOf(context), method, request, response, error);
+            scope.Close();
+            var line = AuditLine.Of(_clock.GetUtcNow(), scope, method, request, response, error);
             if (!line.IsEmpty)
             {
-                await log.AddAsync(line).ConfigureAwait(false);
+                await _log.AddAsync(line).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>
-    /// Finds the user in the auth state after the call, or else before it, because the call may have enabled or disabled auth. While auth is off, returns the
-    /// certificate's common name.
-    /// </summary>
-    private string UserOf(ServerCallContext context, AuthState before)
+    /// <summary>Records a login if it fails. Clients also try to log in while auth is off, which is not a failure.</summary>
+    private async Task<TResponse> RecordLoginAsync<TResponse>(Func<Task<TResponse>> login, string name, ServerCallContext context)
     {
-        foreach (var state in (AuthState[])[node.PublishedState.Current.Auth, before])
+        try
         {
-            if (state.IsEnabled && authorizer.FindCaller(context, state) is { Ok: true, Value.User: { Length: > 0 } user })
-            {
-                return user;
-            }
+            return await login().ConfigureAwait(false);
         }
-
-        return context.CertificateName() ?? "";
+        catch (RpcException refused) when (refused.Status.Detail != ErrorMap.Text(KvError.AuthNotEnabled))
+        {
+            var scope = new AuditScope(FromOf(context), () => context.CertificateName() ?? "");
+            await _log.AddAsync(AuditLine.OfLogin(_clock.GetUtcNow(), scope, name, refused.Status.Detail)).ConfigureAwait(false);
+            throw;
+        }
     }
+
+    /// <summary>Returns the authenticated user; null if there is none, as while auth is off.</summary>
+    private string? UserOf(ServerCallContext context) =>
+        _authorizer.FindCaller(context, _node.PublishedState.Current.Auth) is { Ok: true, Value: AuthCaller { User: { Length: > 0 } user } } ? user : null;
 
     /// <summary>Returns the client's address without gRPC's scheme: <c>10.0.0.7:41234</c>.</summary>
     private static string FromOf(ServerCallContext context) =>
@@ -81,10 +122,19 @@ internal sealed class AuditTrail(AuditLog log, KvNode node, RequestAuthorizer au
     private sealed class Binder(ServiceBinderBase binder, AuditTrail trail) : ServiceBinderBase
     {
         /// <inheritdoc/>
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler)
+        {
+            if (handler is not null && typeof(TRequest) == typeof(AuthenticateRequest))
+            {
+                binder.AddMethod(method, (TRequest request, ServerCallContext context) =>
+                    trail.RecordLoginAsync(() => handler(request, context), ((AuthenticateRequest)(object)request).Name, context));
+                return;
+            }
+
             binder.AddMethod(method, handler is null || !AuditLine.IsRecorded(typeof(TRequest))
                 ? handler
                 : (request, context) => trail.RecordAsync(method.Name, handler, request, context));
+        }
 
         /// <inheritdoc/>
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>

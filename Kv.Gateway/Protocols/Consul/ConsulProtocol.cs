@@ -36,7 +36,7 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
     private RequestDelegate CreatePipeline()
     {
         RequestDelegate serve = _api.ServeAsync;
-        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(serve));
+        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(serve, ConsulAudit.ChangesByGet));
         return http => HttpMethods.IsOptions(http.Request.Method) ? serve(http) : guarded(http);
     }
 }

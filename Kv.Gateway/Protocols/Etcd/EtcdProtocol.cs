@@ -2,7 +2,6 @@ using Grpc.Core;
 using Kv.Actors.Apply;
 using Kv.Actors.Node;
 using Kv.Gateway.AspNetCore;
-using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
@@ -42,7 +41,7 @@ internal sealed partial class EtcdProtocol : IProtocol
 
         var bindings = context.Audit is not { } audit ? Bindings() : Bindings().ToDictionary(
             static service => service.Key,
-            service => (Action<ServiceBinderBase>)(binder => service.Value(new AuditTrail(audit, Node, Authorizer, clock).Over(binder))),
+            service => (Action<ServiceBinderBase>)(binder => service.Value(audit.Value.Over(binder))),
             StringComparer.Ordinal);
         Server = new GrpcServer(bindings, new GrpcServerSetup(
             maxMessageBytes, CallMonitor.BehindText, clock,

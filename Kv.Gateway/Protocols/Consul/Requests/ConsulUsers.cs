@@ -2,6 +2,7 @@ using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.State;
+using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -28,6 +29,7 @@ internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> aut
             return user.Error;
         }
 
+        AuditScope.Current?.LoggedIn(user.Value.User);
         var error = root.Auth.FindAccess(user.Value, out var access);
         return error == KvError.None ? access : error;
     }
@@ -47,7 +49,7 @@ internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> aut
             return await passwords().VerifyAsync(token[(colon + 1)..], login, request.Http.RequestAborted).ConfigureAwait(false) switch
             {
                 true => new AuthCaller(user, root.Auth.Revision),
-                false => KvError.InvalidAuthToken,
+                false => RefuseLogin(user, root),
                 null => KvError.RequestTooManyRequests,
             };
         }
@@ -58,5 +60,12 @@ internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> aut
         }
 
         return authorizer().FindCaller(token, root.Auth);
+    }
+
+    /// <summary>The audit log gets the name only if there is such a user. Otherwise the text before the colon may be part of a secret.</summary>
+    private static KvError RefuseLogin(string name, StoreRoot root)
+    {
+        AuditScope.Current?.LoginRefused(root.Auth.Users.ContainsKey(name) ? name : "");
+        return KvError.InvalidAuthToken;
     }
 }

@@ -5,6 +5,8 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Config;
 using Kv.Gateway.Tests.Services;
+using Kv.Gateway.Tests.Ui;
+using Kv.Testing.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
@@ -85,7 +87,95 @@ public sealed class AuditTrailTests : IDisposable
 
         var lines = (await File.ReadAllLinesAsync(file)).Select(static line => WithoutTimeAndPlace(JsonNode.Parse(line)!.AsObject()));
         Assert.Equal(
-            ["""{"user":"","action":"put","key-base64":"/w==","revision":2}""", """{"user":"","action":"put","path":"/v2/keys/old","status":201}"""], lines);
+            [
+                """{"user":"","action":"put","key-base64":"/w==","revision":2}""",
+                """{"user":"","action":"put","path":"/v2/keys/old","status":201,"changes":["""
+                    + """{"action":"put","key":"\u0000v2/old"},{"action":"put","key":"\u0000v2!"}],"revision":3}""",
+            ],
+            lines);
+    }
+
+    [Fact]
+    public async Task Locks_revocations_failed_logins_and_the_web_ui_are_recorded_with_their_keys()
+    {
+        var file = Path.Combine(_folder, "audit.log");
+        await using (var node = new AuthHost("kv.auth.bcrypt-cost = 4", $"--audit-log-path={file}"))
+        {
+            await node.InitializeAsync();
+            await Assert.ThrowsAsync<RpcException>(() => node.LoginAsync("early", Secret));                      // auth is off
+            var alice = await node.AddUserAsync("alice", "a/");
+            await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { ID = 0x1f, TTL = 100 }, alice);
+            await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { ID = 0x2f, TTL = 100 }, alice);
+            using var page = new UiClient(node.Endpoint, alice);
+            await page.AskAsync("v3/lock/lock", """{"name":"YS9t","lease":31}""");
+            await page.AskAsync("v3/election/campaign", """{"name":"YS9l","lease":31,"value":"U0VDUkVU"}""");
+            await node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 0x1f }, alice);
+            await node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 0x2f }, alice);
+            await Assert.ThrowsAsync<RpcException>(() => node.LoginAsync("alice\"\n{", Secret));
+            await Assert.ThrowsAsync<RpcException>(() => node.LoginAsync(new string('x', 255) + "😀😀", Secret));
+        }
+
+        var lines = Read(file);
+        Assert.DoesNotContain(lines, static line => (string?)line["name"] == "early");
+        Assert.Equal(
+            [
+                "alice lock a/m [put a/m/1f] 2", "alice campaign a/e [put a/e/1f] 3", "alice lease-revoke [delete-range a/e/1f, delete-range a/m/1f] 4",
+                "alice lease-revoke", "authenticate alice\"\n{", $"authenticate {new string('x', 255)}",
+            ],
+            lines[^6..].Select(Summary));
+        Assert.Equal("etcdserver: authentication failed, invalid user ID or password", (string?)lines[^1]["error"]);
+    }
+
+    [Fact]
+    public async Task Consuls_changes_are_recorded_with_user_keys_and_service()
+    {
+        var (file, url) = (Path.Combine(_folder, "audit.log"), $"http://127.0.0.1:{FreePorts.Next()}");
+        using var consul = new HttpClient { BaseAddress = new Uri(url), Timeout = ServiceHost.Patience };
+        string session;
+        await using (var node = new AuthHost(
+            "kv.auth.bcrypt-cost = 4", $"--audit-log-path={file}", "--enable-consul", $"--listen-consul-urls={url}", "--listen-consul-dns="))
+        {
+            await node.InitializeAsync();
+            await node.AddUserAsync("alice", "consul/");
+            await node.AddUserAsync("none", "other/");
+            await SendAsync("PUT", "kv/a?token=alice:alice", Secret);
+            await SendAsync("PUT", "kv/a?cas=0&token=alice:alice", Secret);
+            await SendAsync("GET", "kv/a?token=alice:alice");
+            await SendAsync("PUT", "txn?token=alice:alice", """[{"KV":{"Verb":"set","Key":"b","Value":"U0VDUkVU"}}]""");
+            await SendAsync("PUT", "agent/service/register?token=alice:alice", """{"Name":"web","ID":"w1","Check":{"TTL":"1h"}}""");
+            await SendAsync("GET", $"agent/check/pass/service:w1?token=alice:alice&note={Secret}");
+            await SendAsync("GET", $"agent/check/pass/service:w1?token=alice:alice&note={Secret}");             // a heartbeat, which changes nothing
+            await SendAsync("GET", "agent/service/deregister/w1?token=unknown");
+            await SendAsync("GET", "agent/service/deregister/w1?token=alice:alice");
+            session = (string)JsonNode.Parse(await SendAsync("PUT", "session/create?token=alice:alice", """{"Checks":[],"LockDelay":"0s"}"""))!["ID"]!;
+            await SendAsync("PUT", $"kv/c?acquire={session}&token=alice:alice");
+            await SendAsync("PUT", $"session/destroy/{session}?token=alice:alice");
+            await SendAsync("PUT", "kv/a?token=none:none", Secret);
+            await SendAsync("GET", $"kv/a?token=alice:{Secret}");
+            await SendAsync("GET", $"kv/a?token={Secret}:{Secret}");
+        }
+
+        var lines = Read(file).SkipWhile(static line => line["path"] is null).ToList();
+        Assert.Equal(
+            [
+                "alice put /v1/kv/a 200", "alice put /v1/kv/a 200", "alice put /v1/txn 200", "alice put /v1/agent/service/register 200 web",
+                "alice get /v1/agent/check/pass/service:w1 200 web", "get /v1/agent/service/deregister/w1 403",
+                "alice get /v1/agent/service/deregister/w1 200 web", "alice put /v1/session/create 200", "alice put /v1/kv/c 200",
+                $"alice put /v1/session/destroy/{session} 200", "none put /v1/kv/a 403", "authenticate alice", "authenticate",
+            ],
+            lines.Select(static line => Summary(line).Split(" [")[0]));
+        Assert.Contains("put consul/kv/a", Summary(lines[0]), StringComparison.Ordinal);
+        Assert.Null(lines[1]["changes"]);
+        Assert.Contains("put consul/kv/b", Summary(lines[2]), StringComparison.Ordinal);
+        Assert.Contains("delete-range consul/service/web/default/w1/", Summary(lines[6]), StringComparison.Ordinal);
+        Assert.Contains("delete-range consul/lock/c", Summary(lines[9]), StringComparison.Ordinal);
+
+        async Task<string> SendAsync(string method, string path, string body = "")
+        {
+            using var request = new HttpRequestMessage(new HttpMethod(method), $"/v1/{path}") { Content = new StringContent(body) };
+            using var response = await consul.SendAsync(request);
+            return await response.Content.ReadAsStringAsync();
+        }
     }
 
     [Fact]
@@ -97,6 +187,24 @@ public sealed class AuditTrailTests : IDisposable
             $"the audit log cannot be written: open sink \"{_folder}/missing/audit.log\": open {_folder}/missing/audit.log: "
                 + "no such file or directory (choose another file with --audit-log-path)",
             refused.Message);
+    }
+
+    /// <summary>Reads a log, which must contain no value, password or token.</summary>
+    private static List<JsonObject> Read(string file)
+    {
+        Assert.DoesNotMatch($"{Secret}|U0VDUkVU|alice:alice", File.ReadAllText(file));
+        return [.. File.ReadAllLines(file).Select(static line => JsonNode.Parse(line)!.AsObject())];
+    }
+
+    private static string Summary(JsonObject line)
+    {
+        var changes = line["changes"]?.AsArray().Select(static change => $"{change!["action"]} {change["key"]}");
+        object?[] parts =
+        [
+            line["user"], line["action"], line["name"], line["path"], line["status"], line["services"]?.AsArray().Single(),
+            changes is null ? null : $"[{string.Join(", ", changes)}]", line["revision"],
+        ];
+        return string.Join(' ', parts.Select(static part => $"{part}").Where(static part => part.Length > 0));
     }
 
     private static TxnRequest Txn(params RequestOp[] operations) => new() { Success = { operations }, Failure = { Put("a/never") } };
