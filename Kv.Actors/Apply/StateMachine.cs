@@ -245,19 +245,21 @@ internal sealed class StateMachine
     /// <param name="meta">The snapshot's last entry, and the membership as of that entry.</param>
     /// <param name="executor">Reads records ahead while earlier ones are loaded; null to do one after the other.</param>
     /// <param name="file">The source's file if the values stay in it; null to copy them into memory.</param>
+    /// <param name="keysAreLoaded">Whether the store has its keys and <see cref="MvccStore.EndRestore"/> was called; only the other buckets are read.</param>
     /// <exception cref="InvalidDataException">A record is malformed.</exception>
-    internal StoreRoot Restore(IBucketSource source, SnapshotMeta meta, BackgroundExecutor? executor = null, ValuesInFile? file = null)
+    internal StoreRoot Restore(
+        IBucketSource source, SnapshotMeta meta, BackgroundExecutor? executor = null, ValuesInFile? file = null, bool keysAreLoaded = false)
     {
         ArgumentNullException.ThrowIfNull(meta);
-        var metadata = EtcdSchema.Read(source, Store, executor, file);
+        var metadata = keysAreLoaded ? EtcdSchema.ReadMetadata(source) : EtcdSchema.Read(source, Store, executor, file);
         foreach (var lease in metadata.Leases)
         {
             _leases.Load(lease);
         }
 
-        foreach (var kv in metadata.Leases.Count == 0 ? [] : Store.Root.Range(new RangeQuery(KeyRange.All)).Value!.Kvs)
+        foreach (var kv in metadata.Leases.Count == 0 ? [] : Store.Root.LeasedKeys())
         {
-            if (!kv.Lease.IsNone && _leases.Contains(kv.Lease))
+            if (_leases.Contains(kv.Lease))
             {
                 _leases.Attach(kv.Lease, kv.Key);
             }

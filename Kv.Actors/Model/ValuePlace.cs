@@ -1,8 +1,8 @@
 namespace Kv.Actors.Model;
 
 /// <summary>The location of a value's bytes.</summary>
-/// <param name="Holder">An array of bytes, or the <see cref="ValueFile.Holder"/> of a file.</param>
-/// <param name="Offset">Where the value begins in it.</param>
+/// <param name="Holder">An array of bytes, or a window of a file (<see cref="ValueFile.PlaceOf"/>).</param>
+/// <param name="Offset">Where the value begins in the array or the file.</param>
 /// <param name="Length">Bytes of the value.</param>
 /// <param name="Checksum">CRC-32C of the value, for one in a file.</param>
 internal readonly record struct ValuePlace(object Holder, long Offset, int Length, uint Checksum = 0);
@@ -10,18 +10,32 @@ internal readonly record struct ValuePlace(object Holder, long Offset, int Lengt
 /// <summary>A file that holds values, which are read on demand. Safe for any number of readers.</summary>
 internal abstract class ValueFile
 {
-    /// <summary>Creates it.</summary>
-    protected ValueFile() => Holder[0] = this;
+    private const int WindowBits = 30;
 
-    /// <summary>The file, in an array of one.</summary>
-    /// <remarks>
-    /// A pinned array is in the old generation from the start. With a young object, the next collection would have to scan a million old versions that have
-    /// begun to refer to it, which pauses the process for a quarter of a second.
-    /// </remarks>
-    internal ValueFile[] Holder { get; } = GC.AllocateArray<ValueFile>(1, pinned: true);
+    private readonly Lock _lock = new();
+    private volatile ValueFile[][] _windows = [];
 
     /// <summary>The path by which the file was opened; it may be gone by now.</summary>
     internal abstract string Path { get; }
+
+    /// <summary>Offset in the file at which a window begins.</summary>
+    internal static long StartOf(ValueFile[] window) => (long)(window.Length - 1) << WindowBits;
+
+    /// <summary>Returns the place of a value in this file. Thread-safe.</summary>
+    /// <remarks>
+    /// Its holder stands for the window of 1 GiB in which the value begins, so that a version needs only 32 bits for the offset. Window n is an array of n + 1
+    /// elements, the first of which is the file. It is an array because a pinned array is in the old generation from the start. With a young object, the next
+    /// collection would have to scan a million old versions that have begun to refer to it, which pauses the process for a quarter of a second.
+    /// </remarks>
+    /// <param name="offset">Where the value begins in the file.</param>
+    /// <param name="length">Bytes of the value.</param>
+    /// <param name="checksum">Its CRC-32C.</param>
+    internal ValuePlace PlaceOf(long offset, int length, uint checksum)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offset);
+        var (windows, number) = (_windows, checked((int)(offset >> WindowBits)));
+        return new ValuePlace(number < windows.Length ? windows[number] : AddWindows(number), offset, length, checksum);
+    }
 
     /// <summary>Reads a value that fills <paramref name="target"/>.</summary>
     /// <param name="target">Receives the value.</param>
@@ -29,6 +43,21 @@ internal abstract class ValueFile
     /// <param name="checksum">Its CRC-32C.</param>
     /// <exception cref="IOException">The disk fails, or the checksum does not match.</exception>
     internal abstract void Read(Span<byte> target, long offset, uint checksum);
+
+    private ValueFile[] AddWindows(int last)
+    {
+        lock (_lock)
+        {
+            while (_windows.Length <= last)
+            {
+                var window = GC.AllocateArray<ValueFile>(_windows.Length + 1, pinned: true);
+                window[0] = this;
+                _windows = [.. _windows, window];
+            }
+
+            return _windows[last];
+        }
+    }
 }
 
 /// <summary>Keeps the values of records that are being loaded.</summary>

@@ -12,5 +12,5 @@ internal sealed class ValuesInFile(ValueFile values) : IValueKeeper
     /// <inheritdoc/>
     public ValuePlace Keep(ReadOnlySpan<byte> message, int at, int length) => length == 0
         ? new ValuePlace(Array.Empty<byte>(), 0, 0)
-        : new ValuePlace(values.Holder, MessageOffset + at, length, Crc32C.Compute(message.Slice(at, length)));
+        : values.PlaceOf(MessageOffset + at, length, Crc32C.Compute(message.Slice(at, length)));
 }

@@ -65,6 +65,18 @@ internal sealed class KeyHistory
         return index < 0 ? null : _versions[index];
     }
 
+    /// <summary>Finds the version with exactly this revision.</summary>
+    internal KeyVersion? Find(Revision revision)
+    {
+        var index = IndexAt(revision.Main);
+        while (index >= 0 && _versions[index].Revision > revision)
+        {
+            index--;
+        }
+
+        return index >= 0 && _versions[index].Revision == revision ? _versions[index] : null;
+    }
+
     /// <summary>Appends a version and returns the new history. Call this on the newest history of a key only, as all share one array.</summary>
     internal KeyHistory With(KeyVersion version)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Kv.Actors.Model;
 
 namespace Kv.Actors.Mvcc;
@@ -7,8 +8,9 @@ public sealed class MvccRoot : IKvReader
 {
     private readonly KeyNode _tree;
 
-    internal MvccRoot(KeyNode tree, History history, long current, long compact, long finishedCompact, MvccStats stats)
+    internal MvccRoot(KeyNode tree, History history, long current, long compact, long finishedCompact, MvccStats stats, RemovalLog removals)
     {
+        Removals = removals;
         _tree = tree;
         History = history;
         CurrentRevision = current;
@@ -34,6 +36,12 @@ public sealed class MvccRoot : IKvReader
 
     /// <summary>The changes in revision order, from the compact revision on.</summary>
     public History History { get; }
+
+    /// <summary>The records that compactions have removed from the store. Roots share the log until the store's content is replaced.</summary>
+    internal RemovalLog Removals { get; }
+
+    /// <summary>The end position of <see cref="Removals"/> as of this root.</summary>
+    internal long RemovalCount { get; init; }
 
     /// <inheritdoc/>
     public KeyVersion? Get(ReadOnlySpan<byte> key) =>
@@ -139,9 +147,60 @@ public sealed class MvccRoot : IKvReader
         }
     }
 
+    /// <summary>Collects the stored records with a revision above <paramref name="after"/>, in revision order.</summary>
+    /// <remarks>
+    /// Stored records are those that <see cref="Stats"/> counts, including those that an unfinished compaction has yet to remove. O(result) unless
+    /// <paramref name="after"/> is below the compact revision, which takes a scan of all keys and a sort.
+    /// </remarks>
+    internal IReadOnlyList<KeyVersion> StoredAfter(Revision after)
+    {
+        var history = History;
+        var scans = after.Main < CompactRevision;
+        var start = history.IndexOf(scans ? CompactRevision + 1 : after.Main);
+        var records = new List<KeyVersion>(after == default ? (int)Stats.Records : history.Count - start);
+        if (scans)
+        {
+            AddStoredUpToCompaction(after, records);
+            RevisionOrder.Sort(CollectionsMarshal.AsSpan(records));
+        }
+
+        for (var i = start; i < history.Count; i++)
+        {
+            // A transaction may change a key twice, and a compaction at its revision removes the first change.
+            var change = history[i];
+            if (change.Revision > after && (change.ModRevision > CompactRevision || FindRecord(change.Key, change.Revision) is not null))
+            {
+                records.Add(change);
+            }
+        }
+
+        return records;
+    }
+
+    /// <summary>Finds a stored record (see <see cref="StoredAfter"/>); null if there is none. O(log n).</summary>
+    internal KeyVersion? FindRecord(ReadOnlySpan<byte> key, Revision revision) => KeyTree.Find(_tree, key) switch
+    {
+        KeyVersion only when only.Revision == revision => only,
+        KeyHistory versions => versions.Find(revision),
+        _ => null,
+    };
+
+    /// <summary>Enumerates the live keys that have a lease, in key order. O(keys).</summary>
+    internal IEnumerable<KeyVersion> LeasedKeys()
+    {
+        var cursor = new KeyCursor(_tree, KeyRange.All);
+        while (cursor.MoveNext())
+        {
+            if (KeySlot.Newest(cursor.Slot) is { Lease.IsNone: false } leased)
+            {
+                yield return leased;
+            }
+        }
+    }
+
     /// <summary>Collects the records at or below the compact revision that outlive the compaction, in revision order.</summary>
     /// <param name="liveAt">If given, only the puts that are still their key's state at this revision.</param>
-    internal KeyVersion[] CompactedRecords(long? liveAt = null)
+    internal List<KeyVersion> CompactedRecords(long? liveAt = null)
     {
         if (CompactRevision <= 0)
         {
@@ -160,9 +219,8 @@ public sealed class MvccRoot : IKvReader
             }
         }
 
-        var records = kept.ToArray();
-        Array.Sort(records, static (a, b) => a.Revision.CompareTo(b.Revision));
-        return records;
+        RevisionOrder.Sort(CollectionsMarshal.AsSpan(kept));
+        return kept;
     }
 
     /// <summary>Whether any key is live at a revision; stops at the first.</summary>
@@ -178,5 +236,24 @@ public sealed class MvccRoot : IKvReader
         }
 
         return false;
+    }
+
+    private void AddStoredUpToCompaction(Revision after, List<KeyVersion> records)
+    {
+        var cursor = new KeyCursor(_tree, KeyRange.All);
+        while (cursor.MoveNext())
+        {
+            if (cursor.Slot is KeyHistory versions)
+            {
+                for (var i = versions.IndexAt(CompactRevision); i >= 0 && versions[i].Revision > after; i--)
+                {
+                    records.Add(versions[i]);
+                }
+            }
+            else if (KeySlot.At(cursor.Slot, CompactRevision) is { } only && only.Revision > after)
+            {
+                records.Add(only);
+            }
+        }
     }
 }

@@ -7,7 +7,15 @@ public sealed partial class MvccStore
     /// <summary>Default number of records examined in one step: about a millisecond.</summary>
     public const int DefaultCompactBudget = 1000;
 
+    /// <summary>The removal log may always have this many entries, and in a large store one for every <see cref="RecordBytesPerRemoval"/>.</summary>
+    internal const int MinRetainedRemovals = 65_536;
+
+    private const int RecordBytesPerRemoval = 64;
+
     private readonly Queue<CompactJob> _jobs = new();
+    private RemovalLog _removals = new();
+    private long _removalCount;
+    private bool _hasNewRemovals;
 
     /// <summary>Whether a compaction is unfinished.</summary>
     public bool IsCompacting => _jobs.Count > 0;
@@ -97,7 +105,7 @@ public sealed partial class MvccStore
         _changed = true;
         if (slot is KeyVersion only)
         {
-            Count(only, -1);
+            NoteRemoval(only);
             _tree.Remove();
             return 1;
         }
@@ -105,7 +113,7 @@ public sealed partial class MvccStore
         var history = (KeyHistory)slot;
         for (var i = 0; i < superseded; i++)
         {
-            Count(history[i], -1);
+            NoteRemoval(history[i]);
         }
 
         if (history.Without(superseded) is { } left)
@@ -118,6 +126,25 @@ public sealed partial class MvccStore
         }
 
         return superseded;
+    }
+
+    private void NoteRemoval(KeyVersion record)
+    {
+        Count(record, -1);
+        _removals.Add(new RemovedRecord(record.ModRevision, record.Sub, KvWire.BoltBytes(record)));
+        _removalCount++;
+        _hasNewRemovals = true;
+    }
+
+    /// <summary>Empties a removal log that has grown too long. Its reader then writes a full checkpoint, which is cheap compared to that many changes.</summary>
+    private void BoundRemovals()
+    {
+        if (_hasNewRemovals && _removals.Retained > Math.Max(MinRetainedRemovals, _recordBytes / RecordBytesPerRemoval))
+        {
+            _removals.DropBefore(_removalCount);
+        }
+
+        _hasNewRemovals = false;
     }
 
     /// <summary>Counts the oldest versions that a compaction at <paramref name="revision"/> removes.</summary>

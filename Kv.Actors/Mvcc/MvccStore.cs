@@ -86,6 +86,7 @@ public sealed partial class MvccStore
         if (_changed)
         {
             _changed = false;
+            BoundRemovals();
             _root = Snapshot();
             _tree.Seal();
         }
@@ -119,6 +120,7 @@ public sealed partial class MvccStore
         _tree = new KeyTree();
         _history = new HistoryLog();
         _jobs.Clear();
+        (_removals, _removalCount, _hasNewRemovals) = (new RemovalLog(), 0, false);
         (_records, _recordBytes, _eventBytes, _current) = (0, 0, 0, 0);
         IsRestoring = true;
     }
@@ -211,7 +213,8 @@ public sealed partial class MvccStore
         return Publish();
     }
 
-    private MvccRoot Snapshot() => new(_tree.Root, _history.View, _current, _compact, _finishedCompact, Stats) { IsPartial = _isPartial };
+    private MvccRoot Snapshot() =>
+        new(_tree.Root, _history.View, _current, _compact, _finishedCompact, Stats, _removals) { IsPartial = _isPartial, RemovalCount = _removalCount };
 
     /// <summary>Adds a put to tree and history. Returns the live version it replaces.</summary>
     private KeyVersion? Put(byte[] key, ReadOnlyMemory<byte> value, Revision mod, LeaseId lease)

@@ -86,7 +86,7 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
                     }
 
                     copy.AsSpan().Overlaps(value, out var at);
-                    changes[next++].MoveValue(new ValuePlace(file.Holder, position.Offset + WalRecord.HeaderBytes + at, value.Length, Crc32C.Compute(value)));
+                    changes[next++].MoveValue(file.PlaceOf(position.Offset + WalRecord.HeaderBytes + at, value.Length, Crc32C.Compute(value)));
                 }
             }
         }

@@ -226,7 +226,7 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
                 throw new DamagedFileException(path, written.ValueOffset, $"record {record.Revision} is not what was written");
             }
 
-            record.MoveValue(new ValuePlace(values.Holder, written.ValueOffset + at, record.ValueLength, checksum));
+            record.MoveValue(values.PlaceOf(written.ValueOffset + at, record.ValueLength, checksum));
         }
     }
 

@@ -27,7 +27,7 @@ public sealed class AnswerMemoryTests
 
         foreach (var kv in _machine.Publish(3, 1).Kv.Range(new(KeyRange.All)).Value!.Kvs)
         {
-            kv.MoveValue(new ValuePlace(_file.Holder, 0, kv.ValueLength, 0));
+            kv.MoveValue(_file.PlaceOf(0, kv.ValueLength, 0));
         }
     }
 

@@ -50,7 +50,7 @@ public sealed class KeySliceTests
             var (a, b) = (members[0].Store.Publish(), members[1].Store.Publish());
             foreach (var live in Live(b).Where(_ => random.Chance(2)))
             {
-                live.MoveValue(new ValuePlace(new UnreadFile().Holder, 0, live.ValueLength, Crc32C.Compute(live.ReadValue().Span)));
+                live.MoveValue(new UnreadFile().PlaceOf(0, live.ValueLength, Crc32C.Compute(live.ReadValue().Span)));
             }
 
             var maxKeys = random.Random.Next(1, 6);

@@ -43,7 +43,7 @@ public sealed class ValueOrderTests
         public KeyVersion Add(string key, string value, bool isInFile)
         {
             var bytes = Encoding.UTF8.GetBytes(value);
-            var place = isInFile ? new ValuePlace(Holder, _bytes.Count, bytes.Length) : new ValuePlace(bytes, 0, bytes.Length);
+            var place = isInFile ? PlaceOf(_bytes.Count, bytes.Length, 0) : new ValuePlace(bytes, 0, bytes.Length);
             _bytes.AddRange(bytes);
             return new KeyVersion(Encoding.UTF8.GetBytes(key), place, new Revision(2, 0), 2, 1, LeaseId.None);
         }

@@ -138,7 +138,7 @@ public sealed class WatchWireTests
     public void Events_that_exceed_the_message_size_are_split_without_reading_their_values()
     {
         const int MiB = 1024 * 1024;
-        var place = new ValuePlace(new NoFile().Holder, 0, MiB, 0);
+        var place = new NoFile().PlaceOf(0, MiB, 0);
         var puts = Enumerable.Range(0, 3000).Select(i => new KeyVersion(BitConverter.GetBytes(i), place, new Revision(2, i), 2, 1, LeaseId.None)).ToArray();
         var batch = new EventBatch([.. puts.Select(static put => KeyVersion.Tombstone(put.Key, new Revision(3, put.Sub)))]);
         batch.LookUpPrevious(new FakeHistory([.. puts], 3, 0));
