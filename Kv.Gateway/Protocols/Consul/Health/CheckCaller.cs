@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Adapters.Consul.Catalog;
@@ -18,12 +20,12 @@ namespace Kv.Gateway.Consul.Health;
 /// </remarks>
 internal sealed class CheckCaller : ICheckCaller, IDisposable
 {
-    private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _defaultTimeout = TimeSpan.FromSeconds(10), _maxTimeout = TimeSpan.FromDays(1);
 
     private readonly CallableAddresses _callable;
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _resolve;
     private readonly TimeProvider _clock;
-    private readonly HttpMessageInvoker _strict, _lenient;
+    private readonly HttpMessageInvoker _plain;
 
     /// <param name="callable">The addresses that may be called.</param>
     /// <param name="clock">The clock for timeouts.</param>
@@ -32,33 +34,15 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
     {
         (_callable, _clock) = (callable, clock);
         _resolve = resolve ?? System.Net.Dns.GetHostAddressesAsync;
-        (_strict, _lenient) = (new HttpMessageInvoker(Handler(skipVerify: false)), new HttpMessageInvoker(Handler(skipVerify: true)));
+        _plain = new HttpMessageInvoker(Handler(ConnectAsync));
     }
 
     /// <inheritdoc/>
     public async Task<CallResult> CallAsync(CheckDefinition check, CancellationToken cancel)
     {
-        var timeout = check.Timeout is { } given && given > TimeSpan.Zero ? given : _defaultTimeout;
-        using var late = new CancellationTokenSource(timeout, _clock);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        try
-        {
-            return await (check.Type switch
-            {
-                CheckDefinition.HttpType => CallHttpAsync(check, end.Token),
-                CheckDefinition.GrpcType => CallGrpcAsync(check, end.Token),
-                _ => CallTcpAsync(check.Target!, end.Token),
-            }).ConfigureAwait(false);
-        }
-        catch (Exception) when (late.IsCancellationRequested && !cancel.IsCancellationRequested)
-        {
-            return new CallResult(CheckDefinition.Critical, $"{check.Target} did not answer within {GoDuration.Format(timeout)}", IsLate: true);
-        }
-        catch (Exception failed) when (failed is HttpRequestException or IOException or SocketException or RpcException
-            or FormatException or InvalidOperationException or ArgumentException or NotSupportedException)
-        {
-            return new CallResult(CheckDefinition.Critical, Short($"{check.Target}: {Reason(failed)}"));
-        }
+        var result = await CallOnceAsync(check, cancel).ConfigureAwait(false);
+        var max = check.MaxOutputBytes is > 0 and < CallResult.MaxOutputBytes ? check.MaxOutputBytes : CallResult.MaxOutputBytes;
+        return result.Output.Length <= max ? result : result with { Output = result.Output[..(char.IsHighSurrogate(result.Output[max - 1]) ? max - 1 : max)] };
     }
 
     /// <summary>Connects to a host, if its address may be called.</summary>
@@ -69,7 +53,7 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(addresses, port, cancel).ConfigureAwait(false);
+            await socket.ConnectAsync([.. addresses.SelectMany(Destinations)], port, cancel).ConfigureAwait(false);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch
@@ -80,61 +64,89 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose()
+    public void Dispose() => _plain.Dispose();
+
+    /// <summary>As in Go, an unspecified address means this machine.</summary>
+    private IEnumerable<IPAddress> Destinations(IPAddress address) => address.Equals(IPAddress.Any) ? [IPAddress.Loopback]
+        : address.Equals(IPAddress.IPv6Any) ? Array.FindAll([IPAddress.IPv6Loopback, IPAddress.Loopback], _callable.Allows)
+        : [address];
+
+    private async Task<CallResult> CallOnceAsync(CheckDefinition check, CancellationToken cancel)
     {
-        _strict.Dispose();
-        _lenient.Dispose();
+        var timeout = check.Timeout is { } given && given > TimeSpan.Zero ? given : _defaultTimeout;
+        using var late = new CancellationTokenSource(timeout < _maxTimeout ? timeout : _maxTimeout, _clock);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            return await (check.Type switch
+            {
+                CheckDefinition.HttpType => CallHttpAsync(check, end.Token),
+                CheckDefinition.GrpcType => CallGrpcAsync(check, end.Token),
+                _ => CallTcpAsync(check, end.Token),
+            }).ConfigureAwait(false);
+        }
+        catch (Exception) when (late.IsCancellationRequested && !cancel.IsCancellationRequested)
+        {
+            return new CallResult(
+                CheckDefinition.Critical, $"{CheckUrl.Redact(check.Target!)} did not answer within {GoDuration.Format(timeout)}", IsLate: true);
+        }
+        catch (Exception failed) when (failed is HttpRequestException or IOException or SocketException or RpcException or AuthenticationException
+            or FormatException or InvalidOperationException or ArgumentException or NotSupportedException)
+        {
+            return new CallResult(CheckDefinition.Critical, $"{CheckUrl.Redact(check.Target!)}: {Reason(failed)}");
+        }
     }
 
-    /// <summary>Splits <c>host:port</c>.</summary>
-    /// <exception cref="FormatException">The target has another form.</exception>
-    public static (string Host, int Port) Split(string target) =>
-        PlainAddress.TryRead(target, out var address) && address.Port > 0 && !target.Contains("://", StringComparison.Ordinal)
-            ? (address.Host, address.Port) : throw new FormatException("it must be host:port");
-
-    private async Task<CallResult> CallTcpAsync(string target, CancellationToken cancel)
+    private async Task<CallResult> CallTcpAsync(CheckDefinition check, CancellationToken cancel)
     {
-        var (host, port) = Split(target);
-        await (await ConnectAsync(host, port, cancel).ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
-        return new CallResult(CheckDefinition.Passing, $"TCP connect {target}: Success");
+        var (host, port) = CheckUrl.SplitHostPort(check.Target!);
+        var stream = await (check.UseTls ? ConnectTlsAsync(check, host, port, null, cancel) : ConnectAsync(host, port, cancel)).ConfigureAwait(false);
+        await stream.DisposeAsync().ConfigureAwait(false);
+        return new CallResult(CheckDefinition.Passing, $"{(check.UseTls ? "TCP+TLS" : "TCP")} connect {check.Target}: Success");
     }
 
     private async Task<CallResult> CallHttpAsync(CheckDefinition check, CancellationToken cancel)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(check.Method ?? "GET"), check.Target);
-        if (check.Body is not null)
+        for (var request = HttpCheckRequest.Of(check); ;)
         {
-            request.Content = new StringContent(check.Body);
-            request.Content.Headers.ContentType = null;
-        }
-
-        foreach (var (name, values) in check.Header ?? [])
-        {
-            if (!request.Headers.TryAddWithoutValidation(name, values))
+            // The TLS settings belong to the check, so its connections must not be in a shared pool.
+            using var secure = !request.Url.IsSecure ? null : new HttpMessageInvoker(
+                Handler((host, port, end) => ConnectTlsAsync(check, host, port, [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11], end)));
+            using var message = request.ToMessage();
+            using var response = await (secure ?? _plain).SendAsync(message, cancel).ConfigureAwait(false);
+            var code = (int)response.StatusCode;
+            if (request.Follow(code, response.Headers.NonValidated.TryGetValues("Location", out var location) ? location.FirstOrDefault() : null) is { } next)
             {
-                (request.Content ??= new ByteArrayContent([])).Headers.TryAddWithoutValidation(name, values);
+                request = next;
+                continue;
             }
-        }
 
-        if (!request.Headers.Contains("User-Agent"))
+            var output = await ReadOutputAsync(response, cancel).ConfigureAwait(false);
+            return new CallResult(
+                code is >= 200 and < 300 ? CheckDefinition.Passing : code == 429 ? CheckDefinition.Warning : CheckDefinition.Critical,
+                $"HTTP {check.Method ?? "GET"} {CheckUrl.Redact(check.Target!)}: {code} {response.ReasonPhrase} Output: {output}",
+                IsLate: cancel.IsCancellationRequested);
+        }
+    }
+
+    /// <summary>Reads the start of a body. As in Consul, only the status decides the check, even if the body is cut short or never ends.</summary>
+    private static async Task<string> ReadOutputAsync(HttpResponseMessage response, CancellationToken cancel)
+    {
+        var (output, length) = (new byte[CallResult.MaxOutputBytes], 0);
+        try
         {
-            request.Headers.TryAddWithoutValidation("User-Agent", "Consul Health Check");
-        }
+            using var body = await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
+            while (length < output.Length && await body.ReadAsync(output.AsMemory(length), cancel).ConfigureAwait(false) is > 0 and var read)
+            {
+                length += read;
+            }
 
-        if (!request.Headers.Contains("Accept"))
+            return Encoding.UTF8.GetString(output, 0, length);
+        }
+        catch (Exception failed) when (failed is IOException or InvalidDataException or HttpRequestException or OperationCanceledException)
         {
-            request.Headers.TryAddWithoutValidation("Accept", "text/plain, text/*, */*");
+            return Encoding.UTF8.GetString(output, 0, length);
         }
-
-        request.Headers.ConnectionClose = true;
-        using var response = await (check.SkipVerify ? _lenient : _strict).SendAsync(request, cancel).ConfigureAwait(false);
-        var output = new byte[CallResult.MaxOutputBytes];
-        using var body = await response.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
-        var length = await body.ReadAtLeastAsync(output, output.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
-        var code = (int)response.StatusCode;
-        return new CallResult(
-            code is >= 200 and < 300 ? CheckDefinition.Passing : code == 429 ? CheckDefinition.Warning : CheckDefinition.Critical,
-            Short($"HTTP {request.Method} {check.Target}: {code} {response.ReasonPhrase} Output: {System.Text.Encoding.UTF8.GetString(output, 0, length)}"));
     }
 
     /// <summary>Calls the gRPC health service for <c>host:port/service</c>.</summary>
@@ -142,34 +154,58 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
     {
         var target = check.Target!;
         var slash = target.IndexOf('/', StringComparison.Ordinal);
-        var (host, service) = slash < 0 ? (target, "") : (target[..slash], target[(slash + 1)..]);
-        Split(host);
+        var (host, port) = CheckUrl.SplitHostPort(slash < 0 ? target : target[..slash]);
+        var handler = Handler((_, _, end) =>
+            check.UseTls ? ConnectTlsAsync(check, host, port, [SslApplicationProtocol.Http2], end) : ConnectAsync(host, port, end));
         using var channel = GrpcChannel.ForAddress(
-            $"{(check.UseTls ? "https" : "http")}://{host}", new GrpcChannelOptions { HttpHandler = Handler(check.SkipVerify), DisposeHttpClient = true });
+            $"{(check.UseTls ? "https" : "http")}://{PlainAddress.Format(host, port)}",
+            new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
         var answer = await new Protos.GrpcHealthV1.Health.HealthClient(channel)
-            .CheckAsync(new HealthCheckRequest { Service = service }, cancellationToken: cancel).ConfigureAwait(false);
+            .CheckAsync(new HealthCheckRequest { Service = slash < 0 ? "" : target[(slash + 1)..] }, cancellationToken: cancel).ConfigureAwait(false);
         return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving
             ? new CallResult(CheckDefinition.Passing, $"gRPC check {target}: success")
             : new CallResult(CheckDefinition.Critical, $"gRPC {target} serving status: {answer.Status}");
     }
 
-#pragma warning disable CA5359 // a check's author asks for it with TLSSkipVerify: what matters is whether the service answers
-    private SocketsHttpHandler Handler(bool skipVerify) => new()
+    /// <summary>Connects with TLS. As in Go, the certificate must match the target or <c>TLSServerName</c>; .NET would use the header <c>Host</c>.</summary>
+    private async ValueTask<Stream> ConnectTlsAsync(
+        CheckDefinition check, string host, int port, List<SslApplicationProtocol>? protocols, CancellationToken cancel)
     {
-        ConnectCallback = (context, cancel) => ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancel),
+        var options = ServerCertificate.TrustSystem(
+            new SslClientAuthenticationOptions { TargetHost = check.ServerName ?? host.Trim('[', ']'), ApplicationProtocols = protocols });
+        if (check.SkipVerify)
+        {
+#pragma warning disable CA5359 // a check's author asks for it with TLSSkipVerify: what matters is whether the service answers
+            options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
+#pragma warning restore CA5359
+        }
+
+        var stream = new SslStream(await ConnectAsync(host, port, cancel).ConfigureAwait(false));
+        try
+        {
+            await stream.AuthenticateAsClientAsync(options, cancel).ConfigureAwait(false);
+            return stream;
+        }
+        catch
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private static SocketsHttpHandler Handler(Func<string, int, CancellationToken, ValueTask<Stream>> connect) => new()
+    {
+        ConnectCallback = (context, cancel) => connect(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancel),
+        AllowAutoRedirect = false,
+        AutomaticDecompression = DecompressionMethods.GZip,
+        RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8,
         UseProxy = false,
         UseCookies = false,
         ActivityHeadersPropagator = null,
-        SslOptions = skipVerify
-            ? new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, _) => true }
-            : ServerCertificate.TrustSystem(new SslClientAuthenticationOptions()),
     };
-#pragma warning restore CA5359
 
     /// <summary>Returns the innermost message, because the outer exceptions only say that a request failed.</summary>
     private static string Reason(Exception failed) => failed is RpcException { Status.DebugException: { } inner } ? Reason(inner)
         : failed.InnerException is { } cause ? Reason(cause)
         : failed.Message;
-
-    private static string Short(string output) => output.Length <= CallResult.MaxOutputBytes ? output : output[..CallResult.MaxOutputBytes];
 }
