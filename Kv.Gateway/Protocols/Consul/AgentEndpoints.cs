@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Text.Json;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Health;
@@ -9,7 +10,9 @@ using Kv.Gateway.Consul.Requests;
 namespace Kv.Gateway.Consul;
 
 /// <summary>Serves <c>/v1/agent/self</c>, <c>/v1/status</c> and the list of datacenters. The agent is this member.</summary>
-internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
+/// <param name="store">The member's data.</param>
+/// <param name="dnsAddress">Returns the address of the DNS server, or null if there is none.</param>
+internal sealed class AgentEndpoints(ConsulStore store, Func<IPEndPoint?> dnsAddress) : IConsulEndpoints
 {
     /// <inheritdoc/>
     public void AddTo(ConsulRoutes routes)
@@ -50,14 +53,20 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
     private async Task<ConsulAnswer> MembersAsync(ConsulRequest request)
     {
         var state = await store.FindStateAsync(request).ConfigureAwait(false);
-        var catalog = new ServiceCatalog(state.Kv);
-        return ConsulAnswer.Json(json =>
+        if (request["segment"] is not (null or "" or "_all"))
+        {
+            throw ConsulRefusal.BadRequest("Invalid query parameter: \"segment\" - Network segments are a Consul Enterprise feature");
+        }
+
+        // In the WAN pool, the name of a member includes its datacenter.
+        var (catalog, suffix) = (new ServiceCatalog(state.Kv), request["wan"] is { Length: > 0 } ? $".{store.Settings.Datacenter}" : "");
+        return ConsulAnswer.Filtered(json =>
         {
             json.WriteStartArray();
             foreach (var member in state.Root.Members.All)
             {
                 json.WriteStartObject();
-                WriteMember(json, member.Name, AddressOf(member), member.Id, isRunning: catalog.Node(member.Name)?.IsRunningMember != false);
+                WriteMember(json, member.Name + suffix, AddressOf(member), member.Id, isRunning: catalog.Node(member.Name)?.IsRunningMember != false);
                 json.WriteEndObject();
             }
 
@@ -76,6 +85,7 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
             json.WriteStartObject();
             json.WriteStartObject("Config");
             json.WriteString("Datacenter", store.Settings.Datacenter);
+            json.WriteString("PrimaryDatacenter", store.Settings.Datacenter);
             json.WriteString("NodeName", node.Settings.Name);
             json.WriteString("NodeID", MemberNode.IdOf(status.Self));
             json.WriteString("Revision", "");
@@ -84,6 +94,7 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
             json.WriteEndObject();
             json.WriteStartObject("DebugConfig");
             json.WriteString("Datacenter", store.Settings.Datacenter);
+            WriteListeners(json);
             json.WriteNumber("KVMaxValueSize", store.Settings.MaxValueBytes);
             json.WriteString("NodeName", node.Settings.Name);
             json.WriteBoolean("ServerMode", true);
@@ -114,6 +125,25 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
         });
     }
 
+    /// <summary>Writes the settings by which Nomad detects DNS and the service mesh. The port -1 means that a listener is off.</summary>
+    private void WriteListeners(Utf8JsonWriter json)
+    {
+        var dns = dnsAddress();
+        json.WriteBoolean("ConnectEnabled", false);
+        json.WriteStartArray("DNSAddrs");
+        if (dns is not null)
+        {
+            json.WriteStringValue($"tcp://{dns}");
+            json.WriteStringValue($"udp://{dns}");
+        }
+
+        json.WriteEndArray();
+        json.WriteString("DNSDomain", store.Settings.DnsDomain + ".");
+        json.WriteNumber("DNSPort", dns?.Port ?? -1);
+        json.WriteNumber("GRPCPort", -1);
+        json.WriteNumber("GRPCTLSPort", -1);
+    }
+
     /// <summary>Writes the fields of a member.</summary>
     private void WriteMember(Utf8JsonWriter json, string name, string address, NodeId id, bool isRunning = true)
     {
@@ -127,6 +157,7 @@ internal sealed class AgentEndpoints(ConsulStore store) : IConsulEndpoints
         json.WriteString("dc", store.Settings.Datacenter);
         json.WriteString("id", MemberNode.IdOf(id));
         json.WriteString("role", "consul");
+        json.WriteString("segment", "");
         json.WriteEndObject();
         json.WriteNumber("Status", isRunning ? 1 : 4);           // alive, failed
         foreach (var version in (string[])["ProtocolMin", "ProtocolMax", "ProtocolCur", "DelegateMin", "DelegateMax", "DelegateCur"])

@@ -1,10 +1,10 @@
+using Kv.Actors.Model;
 using Kv.Gateway.Config;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http;
-using Kv.Gateway.Http2;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Consul;
@@ -12,9 +12,6 @@ namespace Kv.Gateway.Consul;
 /// <summary>Consul's HTTP API: lists all endpoints, routes each request and sends the response.</summary>
 internal sealed class ConsulApi : IAsyncDisposable
 {
-    private static readonly ConsulAnswer _noRoom = ConsulAnswer.Text(
-        StatusCodes.Status429TooManyRequests, "the memory for answers that clients have not read is used up (kv.limits.response-bytes): try again later");
-
     private readonly ConsulStore _store;
     private readonly ILogger _log;
     private readonly DnsEndpoints? _dns;
@@ -28,7 +25,7 @@ internal sealed class ConsulApi : IAsyncDisposable
         _dns = options.DnsAddress is { } dns ? new DnsEndpoints(store, dns, log) : null;
         IConsulEndpoints[] groups =
         [
-            new AgentEndpoints(store),
+            new AgentEndpoints(store, () => _dns?.Address),
             new KvEndpoints(store),
             new TxnEndpoints(store),
             new SessionEndpoints(store),
@@ -139,15 +136,51 @@ internal sealed class ConsulApi : IAsyncDisposable
 
         try
         {
-            var request = new ConsulRequest(http, target, route.Path.Length);
+            // A list of keys is as large as the stored data. Other responses repeat data, so they can be far larger.
+            var request = new ConsulRequest(http, target, route.Path.Length)
+            {
+                MaxResponseBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes,
+            };
+            await AdmitAsync(request).ConfigureAwait(false);
             var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
 
             // Only reads can be refused for lack of memory, because a write has already taken effect.
-            return HttpMethods.IsGet(method) && http.Features.Get<ClientMemory>()?.HasRoomFor(answer.Body.Length) == false ? _noRoom : answer;
+            return HttpMethods.IsGet(method) && request.Memory?.HasRoomFor(answer.Content.Length) == false ? ResponseBudget.NoRoom.Answer : answer;
         }
         catch (ConsulRefusal refused)
         {
             return refused.Answer;
+        }
+    }
+
+    /// <summary>Checks the parameters of a request, and authenticates its sender before a body is read or a filter is compiled.</summary>
+    /// <exception cref="ConsulRefusal">The request is refused.</exception>
+    private async ValueTask AdmitAsync(ConsulRequest request)
+    {
+        QueryParameters.Check(request);
+        if (request.Route == "/v1/catalog/datacenters")
+        {
+            return;                                            // the list is the same in every datacenter
+        }
+
+        var caller = _store.CallerOf(request);
+        if (HttpMethods.IsPut(request.Method) || request["filter"] is { Length: > 0 })
+        {
+            // The local state is enough to admit a caller, because the endpoint checks permissions. To refuse one, it must be current.
+            var local = _store.Node.PublishedState.Current;
+            if (await caller.FindAccessAsync(local).ConfigureAwait(false) is { Ok: false } refused)
+            {
+                var current = await _store.Node.Reads.LinearizableAsync(caller.Aborted).ConfigureAwait(false);
+                var error = !current.Ok ? current.Error
+                    : ReferenceEquals(current.Value.Auth, local.Auth) ? refused.Error
+                    : (await caller.FindAccessAsync(current.Value).ConfigureAwait(false)).Error;
+                if (error != KvError.None)
+                {
+                    throw ConsulRefusal.Of(error);
+                }
+            }
+
+            request.ParseFilter();                             // a blocking query reports an invalid filter before it waits
         }
     }
 }

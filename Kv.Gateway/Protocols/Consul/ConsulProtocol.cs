@@ -26,6 +26,10 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
         foreach (var url in options.ListenUrls)
         {
             log.ServingConsul(url.HostPort);
+            if (!url.IsTls && context.Options.ClientTls.IsMutual)
+            {
+                log.ConsulWithoutCertificates(url.HostPort);
+            }
         }
     }
 

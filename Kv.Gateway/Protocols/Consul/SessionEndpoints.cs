@@ -55,7 +55,7 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
         ReadLockDelay(json.Find("LockDelay")),
         json.Text("Behavior") is { Length: > 0 } behavior ? behavior : Session.Releases,
         json.Text("TTL"),
-        json.Has("NodeChecks") ? json.Texts("NodeChecks") : json.Has("Checks") ? json.Texts("Checks") : [CheckDefinition.Member],
+        json.Has("NodeChecks") || json.Has("Checks") ? [.. json.Texts("NodeChecks").Union(json.Texts("Checks"))] : [CheckDefinition.Member],
         [.. json.List("ServiceChecks").Select(static check => check.Text("ID"))]);
 
     /// <summary>Reads a lock-delay: a string such as <c>15s</c>, or a number, which means seconds below 1000 and nanoseconds otherwise.</summary>

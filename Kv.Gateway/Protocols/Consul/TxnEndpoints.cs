@@ -9,7 +9,10 @@ namespace Kv.Gateway.Consul;
 /// <summary>Serves <c>/v1/txn</c>: several operations on keys that take effect together or not at all.</summary>
 internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
 {
-    private const int MaxOperations = 64;
+    private const int MaxOperations = 128;
+
+    /// <summary>The results may take this fraction of the memory for responses, because a small transaction can read the same keys many times.</summary>
+    private const int PartOfResponseMemory = 8;
 
     private static readonly SearchValues<char> _base64 = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=");
 
@@ -24,12 +27,20 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
             throw ConsulRefusal.TooLarge($"Transaction contains too many operations ({operations.Count} > {MaxOperations})");
         }
 
-        var txn = new KvRequest(operations, IsTransaction: true);
+        // The memory is reserved while the transaction is planned, because its response cannot be refused after the commit.
+        var maxBytes = Math.Max(store.Node.Settings.MaxResponseBytes / PartOfResponseMemory, 2L * store.Settings.MaxValueBytes);
+        using var budget = new ResponseBudget(request.Memory, maxBytes);
+        var txn = new KvRequest(operations, IsTransaction: true) { AdmitsResults = budget.TryGrowTo };
         var response = txn.HasWrites
             ? (await store.Adapter.Keys.WriteAsync(store.CallerOf(request), txn).ConfigureAwait(false)).OrRefuse()
             : txn.ApplyTo(new KvTxn(await store.FindStateAsync(request).ConfigureAwait(false)));
+        if (response.Failures is [{ Error: var error }] && error == KvRequest.ResultsTooLarge)
+        {
+            throw budget.Refusal!;
+        }
+
         var status = response.Succeeded ? StatusCodes.Status200OK : StatusCodes.Status409Conflict;
-        return ConsulAnswer.Json(json => Write(json, response, isRead: !txn.HasWrites), status) with { HasLeaderOnly = !txn.HasWrites };
+        return ConsulAnswer.Json(json => Write(json, response, isRead: !txn.HasWrites), status).Rendered(request) with { HasLeaderOnly = !txn.HasWrites };
     }
 
     private void Write(Utf8JsonWriter json, KvResponse response, bool isRead)
@@ -38,7 +49,7 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
         WriteList(json, "Results", response.Succeeded ? response.Results : null, result =>
         {
             json.WritePropertyName("KV");
-            result.Entry.WriteTo(json, response.Revision, result.HasValue);
+            result.Entry.WriteTo(json, result.IsMissing ? 0 : response.Revision, result.HasValue);
         });
         WriteList(json, "Errors", response.Succeeded ? null : response.Failures, failure =>
         {
@@ -85,16 +96,14 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
 
     private static KvOperation? ReadOperation(JsonElement json)
     {
-        if (json.Find("KV") is { } kv)
+        if ((json.Find("Node") ?? json.Find("Service") ?? json.Find("Check")) is not null)
         {
-            return new KvOperation(
-                kv.Text("Verb"), Encoding.UTF8.GetBytes(kv.Text("Key")), ReadValue(kv.Text("Value")),
-                kv.Unsigned("Flags"), kv.Unsigned("Index"), kv.Text("Session"));
+            throw new FormatException("operations on nodes, services and checks are not supported");
         }
 
-        return json.Has("Node") || json.Has("Service") || json.Has("Check")
-            ? throw new FormatException("operations on nodes, services and checks are not supported")
-            : null;
+        return json.Find("KV") is not { } kv ? null : new KvOperation(
+            kv.Text("Verb"), Encoding.UTF8.GetBytes(kv.Text("Key")), ReadValue(kv.Text("Value")),
+            kv.Unsigned("Flags"), kv.Unsigned("Index"), kv.Text("Session"));
     }
 
     private static byte[] ReadValue(string text)

@@ -19,7 +19,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             json.Array(Selected(catalog.Nodes(), request, static node => node), static (json, node) => json.Write(node));
         }));
         routes.Add("/v1/catalog/services", "GET", request => ReadAsync(request, [_services, _plain, _nodes], (catalog, json) =>
-            WriteServices(json, Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node)), isFiltered: false));
+            WriteServices(json, Matching(Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node), request)), filtered: null));
         routes.Add("/v1/catalog/service/", "GET", request => ReadServiceAsync(request, isHealth: false));
         routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNode(node, services)));
         routes.Add(
@@ -41,7 +41,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
 
     /// <summary>Answers a query whose response depends on some key ranges.</summary>
     private Task<ConsulAnswer> ReadAsync(
-        ConsulRequest request, IReadOnlyList<KeyRange> ranges, Action<ServiceCatalog, CatalogWriter> write, bool isFiltered = true) =>
+        ConsulRequest request, IReadOnlyList<KeyRange> ranges, Action<ServiceCatalog, CatalogWriter> write, string? filtered = "") =>
         store.ReadAsync(request, ranges, state =>
         {
             if (!CatalogAccess.CanRead(state, ranges))
@@ -50,20 +50,15 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             }
 
             var (catalog, datacenter) = (new ServiceCatalog(state.Kv), store.Settings.Datacenter);
-            return isFiltered
-                ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter)))
+            return filtered is not null
+                ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter)), filtered)
                 : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter)));
         });
 
     private Task<ConsulAnswer> ReadServiceAsync(ConsulRequest request, bool isHealth)
     {
         var (name, tags) = (Named(request, "Missing service name"), request.All("tag").Where(static tag => tag.Length > 0).ToList());
-        var onlyPassing = isHealth && request["passing"] switch
-        {
-            null or "false" or "0" => false,
-            "" or "true" or "1" => true,
-            _ => throw ConsulRefusal.BadRequest("Invalid value for ?passing"),
-        };
+        var onlyPassing = request.Flag("passing");
         return ReadAsync(request, ServiceRanges(name, isHealth), (catalog, json) =>
         {
             var instances = Selected(catalog.Place(catalog.Service(name)), request, static placed => placed.Node)
@@ -76,7 +71,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
     private Task<ConsulAnswer> ReadNodeAsync(ConsulRequest request, Action<CatalogWriter, NodeEntry?, IEnumerable<ServiceEntry>> write)
     {
         var name = Named(request, "Missing node name");
-        return ReadAsync(request, NodeRanges(name), (catalog, json) => write(json, catalog.Node(name), catalog.OfNode(name)), isFiltered: false);
+        return ReadAsync(request, NodeRanges(name), (catalog, json) => write(json, catalog.Node(name), catalog.OfNode(name)), filtered: "Services");
     }
 
     private Task<ConsulAnswer> ReadChecksAsync(
@@ -100,17 +95,24 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         owners.SelectMany(static owner => owner.Checks.Select(check => (owner, check)))
             .OrderBy(static found => found.owner.Node, StringComparer.Ordinal).ThenBy(static found => found.check.Definition.Id, StringComparer.Ordinal);
 
-    /// <summary>Filters by node metadata, as in <c>?node-meta=rack:7</c>.</summary>
-    private static IEnumerable<T> Selected<T>(IEnumerable<T> items, ConsulRequest request, Func<T, NodeEntry?> nodeOf)
+    /// <summary>Applies the parameter <c>filter</c> to instances in the form that <c>/v1/catalog/service</c> has.</summary>
+    private IEnumerable<Placed> Matching(IEnumerable<Placed> instances, ConsulRequest request) => request.ParseFilter() is { } filter
+        ? instances.Where(placed => filter.Matches(json => new CatalogWriter(json, store.Settings.Datacenter).Write(placed)))
+        : instances;
+
+    /// <summary>Filters by node metadata, as in <c>?node-meta=rack:7</c>, and puts the items on the node in <c>?near</c> first.</summary>
+    private IEnumerable<T> Selected<T>(IEnumerable<T> items, ConsulRequest request, Func<T, NodeEntry?> nodeOf)
     {
-        foreach (var wanted in request.All("node-meta"))
+        foreach (var wanted in request.All("node-meta").Where(static wanted => wanted.Length > 0))
         {
             var colon = wanted.IndexOf(':', StringComparison.Ordinal);
             var (key, value) = colon < 0 ? (wanted, "") : (wanted[..colon], wanted[(colon + 1)..]);
             items = items.Where(item => nodeOf(item)?.Record.Meta?.TryGetValue(key, out var found) == true && found == value);
         }
 
-        return items;
+        // Members measure no round-trip times, so the other nodes keep their order.
+        var near = request["near"] is "_agent" ? store.Node.Settings.Name : request["near"];
+        return near is { Length: > 0 } ? items.OrderBy(item => !near.Equals(nodeOf(item)?.Node, StringComparison.OrdinalIgnoreCase)) : items;
     }
 
     /// <summary>Returns the keys that a query for a service depends on: its instances and their nodes.</summary>
@@ -162,6 +164,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
     private static void WriteServices(CatalogWriter json, IEnumerable<Placed> services)
     {
         var tags = new SortedDictionary<string, List<string>>(StringComparer.Ordinal);
+        var seen = new HashSet<(string Service, string Tag)>();
         foreach (var service in services.Select(static placed => placed.Service.Record))
         {
             if (!tags.TryGetValue(service.Name, out var known))
@@ -169,7 +172,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
                 tags.Add(service.Name, known = []);
             }
 
-            known.AddRange((service.Tags ?? []).Where(tag => !known.Contains(tag)));
+            known.AddRange((service.Tags ?? []).Where(tag => seen.Add((service.Name, tag))));
         }
 
         json.WriteTags(tags);

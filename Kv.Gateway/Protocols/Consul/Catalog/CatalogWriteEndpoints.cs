@@ -55,24 +55,23 @@ internal sealed class CatalogWriteEndpoints(ConsulStore store) : IConsulEndpoint
 
         var node = new NodeRecord(
             name, address, json.Text("ID") is { Length: > 0 } id ? id : null, RegistrationReader.Pairs(json, "TaggedAddresses"),
-            RegistrationReader.Meta(json, "NodeMeta", "Invalid node metadata"));
+            RegistrationReader.Meta(json, "NodeMeta", "Invalid node metadata"), Locality: RegistrationReader.Locality(json));
         var service = json.Find("Service") is { } given ? RegistrationReader.CatalogService(given, name) : null;
-        var checks = json.List("Checks").ToList();
-        if (json.Find("Check") is { } single)
-        {
-            checks.Add(single);
-        }
-
-        return new CatalogRegistration(node, keepsNode, service, [.. checks.Select(ReadCheck)]);
+        return new CatalogRegistration(node, keepsNode, service, [.. CheckReader.ChecksIn(json).Select(check => ReadCheck(check, name))]);
     }
 
-    private ReportedCheck ReadCheck(JsonElement json)
+    private ReportedCheck ReadCheck(JsonElement json, string node)
     {
+        if (json.TextOrNull("Node") is { } other && !other.Equals(node, StringComparison.OrdinalIgnoreCase))
+        {
+            throw ConsulRefusal.Error($"check node \"{other}\" does not match node \"{node}\"");
+        }
+
         var (name, id, status) = (json.Text("Name"), json.Text("CheckID"), json.Text("Status"));
         return new ReportedCheck(
             new CheckDefinition(
                 id.Length > 0 ? id : name.Length > 0 ? name : throw ConsulRefusal.Error("Must provide a CheckID or a Name"),
-                name, "", json.Text("Notes") is { Length: > 0 } notes ? notes : null),
+                name, json.Text("Type"), json.TextOrNull("Notes"), External: CheckReader.External(json)),
             new CheckState(status switch
             {
                 "" => CheckDefinition.Critical,

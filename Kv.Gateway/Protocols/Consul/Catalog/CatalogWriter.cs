@@ -95,6 +95,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteStartObject();
         WriteNodeFields(node);
         WriteTexts("Meta", node.Record.Meta);
+        WriteLocality("Locality", node.Record.Locality);
         WriteIndexes(node.Created, node.Modified);
         json.WriteEndObject();
     }
@@ -116,6 +117,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         WriteTexts("ServiceMeta", service.Meta ?? []);
         json.WriteNumber("ServicePort", service.Port);
         json.WriteBoolean("ServiceEnableTagOverride", service.EnableTagOverride);
+        WriteOptional("Service", service);
         WriteMesh("ServiceProxy", "ServiceConnect");
         WriteIndexes(placed.Service.Created, placed.Service.Modified);
         json.WriteEndObject();
@@ -153,6 +155,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteNumber("Port", service.Port);
         WriteWeights("Weights", service.Weights);
         json.WriteBoolean("EnableTagOverride", service.EnableTagOverride);
+        WriteOptional("", service);
         WriteMesh("Proxy", "Connect");
         WriteIndexes(entry.Created, entry.Modified);
         json.WriteEndObject();
@@ -174,6 +177,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         WriteAddresses("TaggedAddresses", service.TaggedAddresses);
         WriteWeights("Weights", service.Weights);
         json.WriteBoolean("EnableTagOverride", service.EnableTagOverride);
+        WriteOptional("", service);
         if (hash is not null)
         {
             json.WriteString("ContentHash", hash);
@@ -191,6 +195,11 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         WriteCheckFields(check, owner);
         json.WriteString("Type", check.Definition.Type);
         json.WriteStartObject("Definition");
+        if (check.Definition.External is { } external)
+        {
+            ExternalCheckWriter.WriteFields(json, external);
+        }
+
         json.WriteEndObject();
         WriteIndexes(isAgent ? 0 : check.Created, isAgent ? 0 : check.Modified);
         json.WriteEndObject();
@@ -260,6 +269,46 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteString("ServiceID", service?.Id ?? "");
         json.WriteString("ServiceName", service?.Name ?? "");
         WriteTexts("ServiceTags", service?.Tags);
+    }
+
+    /// <summary>Writes the fields of an instance that later versions of Consul have added, if they are set.</summary>
+    private void WriteOptional(string prefix, ServiceRecord service)
+    {
+        if (service.SocketPath is { } socket)
+        {
+            json.WriteString(prefix + "SocketPath", socket);
+        }
+
+        if (service.Ports is { } ports)
+        {
+            json.WriteStartArray(prefix + "Ports");
+            foreach (var (name, port) in ports)
+            {
+                json.WriteStartObject();
+                json.WriteString("Name", name);
+                json.WriteNumber("Port", port.Port);
+                json.WriteBoolean("Default", port.IsDefault);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        }
+
+        if (service.Locality is { } locality)
+        {
+            WriteLocality(prefix + "Locality", locality);
+        }
+    }
+
+    private void WriteLocality(string name, Locality? locality)
+    {
+        if (locality is not null)
+        {
+            json.WriteStartObject(name);
+            json.WriteString("Region", locality.Region ?? "");
+            json.WriteString("Zone", locality.Zone ?? "");
+            json.WriteEndObject();
+        }
     }
 
     private void WriteTexts(string name, string[]? texts)

@@ -10,6 +10,9 @@ internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, ILogge
 {
     private DnsServer? _server;
 
+    /// <summary>The bound address; null if the server does not run.</summary>
+    public IPEndPoint? Address { get; private set; }
+
     /// <summary>Starts listening.</summary>
     /// <exception cref="IOException">The address is in use, and its port is not the default.</exception>
     public void Start()
@@ -24,7 +27,8 @@ internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, ILogge
         try
         {
             _server.Start();
-            log.ServingDns(_server.Address.ToString());
+            Address = _server.Address;
+            log.ServingDns(Address.ToString());
         }
         catch (IOException taken) when (address is { Port: ConsulOptions.FirstDnsPort })
         {

@@ -65,9 +65,22 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     private async Task<ConsulAnswer> ReadOneAsync(ConsulRequest request)
     {
         var agent = await FindCatalogAsync(request).ConfigureAwait(false);
-        return agent.FindService(request.Rest) is { } entry
-            ? ConsulAnswer.Json(json => new CatalogWriter(json, store.Settings.Datacenter).WriteAgent(entry, $"{entry.Modified:x16}"))
-            : ConsulAnswer.Text(StatusCodes.Status404NotFound, $"unknown service ID: {request.Rest}");
+        if (agent.FindService(request.Rest) is { } known && request["hash"] == HashOf(known))
+        {
+            await store.ReadAsync(request.BlockingAfter(known.Modified), [KeyRange.One(CatalogKeys.Bytes(known.Key))], static _ => ConsulAnswer.Empty)
+                .ConfigureAwait(false);
+            agent = await FindCatalogAsync(request).ConfigureAwait(false);
+        }
+
+        if (agent.FindService(request.Rest) is not { } entry)
+        {
+            return ConsulAnswer.Text(StatusCodes.Status404NotFound, $"unknown service ID: {request.Rest}");
+        }
+
+        request.Http.Response.Headers["X-Consul-ContentHash"] = HashOf(entry);
+        return ConsulAnswer.Json(json => new CatalogWriter(json, store.Settings.Datacenter).WriteAgent(entry, HashOf(entry)));
+
+        static string HashOf(ServiceEntry entry) => $"{entry.Modified:x16}";
     }
 
     private async Task<ConsulAnswer> RegisterAsync(ConsulRequest request)
@@ -80,7 +93,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
         }
 
         var state = await store.FindStateAsync(request).ConfigureAwait(false);
-        var replacesChecks = request["replace-existing-checks"] is not (null or "false" or "0");
+        var replacesChecks = request.Flag("replace-existing-checks");
         return await Agent.RegisterAsync(store.CallerOf(request), state, service, replacesChecks).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
     }
 
@@ -114,7 +127,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     private async Task<ConsulAnswer> RegisterCheckAsync(ConsulRequest request)
     {
         var (check, service) = await request.ReadJsonAsync(
-            Undecodable, MaxBodyBytes, static json => (RegistrationReader.Check(json, null, null, out var service), service)).ConfigureAwait(false);
+            Undecodable, MaxBodyBytes, static json => (CheckReader.Read(json, null, null, out var service), service)).ConfigureAwait(false);
         RefuseTarget(check);
         _ = await store.FindStateAsync(request).ConfigureAwait(false);         // only an authenticated user may have a lease granted
         return await Agent.RegisterCheckAsync(store.CallerOf(request), check, service).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
@@ -170,7 +183,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
             _ => StatusCodes.Status503ServiceUnavailable,
         };
         request.Http.Response.Headers["X-Consul-Reason"] = status ?? Uri.EscapeDataString(missing).Replace("%20", " ", StringComparison.Ordinal);
-        return request["format"] == "text"
+        return request["format"] == "text" || (!request.Has("format") && request.Http.Request.Headers.Accept == "text/plain")
             ? ConsulAnswer.Text(code, status ?? missing) with { ContentType = "text/plain" }
             : ConsulAnswer.Json(json => write(new CatalogWriter(json, store.Settings.Datacenter)), code);
     }

@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Kv.Gateway.Http;
+using Kv.Gateway.Http2;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -19,10 +20,11 @@ internal sealed record ConsulAnswer
     private static readonly JsonWriterOptions _pretty = new() { Encoder = _encoder, SkipValidation = true, Indented = true, IndentSize = 4, NewLine = "\n" };
 
     private readonly Action<Utf8JsonWriter>? _write;
-    private readonly bool _isFiltered;
 
-    private ConsulAnswer(int status, Action<Utf8JsonWriter>? write = null, bool isFiltered = false) =>
-        (Status, _write, _isFiltered) = (status, write, isFiltered);
+    /// <summary>The field whose items the filter selects; empty for the whole response, and null if the response takes no filter.</summary>
+    private readonly string? _filtered;
+
+    private ConsulAnswer(int status, Action<Utf8JsonWriter>? write = null, string? filtered = null) => (Status, _write, _filtered) = (status, write, filtered);
 
     /// <summary>200 without a body.</summary>
     public static ConsulAnswer Empty { get; } = new(StatusCodes.Status200OK);
@@ -43,7 +45,14 @@ internal sealed record ConsulAnswer
     public string? ContentType { get; init; }
 
     /// <summary>The body, once it is rendered.</summary>
-    public ReadOnlyMemory<byte> Body { get; init; }
+    public ReadOnlySequence<byte> Content { get; init; }
+
+    /// <summary><see cref="Content"/> in one piece. Reading it copies a large body.</summary>
+    public ReadOnlyMemory<byte> Body
+    {
+        get => Content.IsSingleSegment ? Content.First : Content.ToArray();
+        init => Content = new ReadOnlySequence<byte>(value);
+    }
 
     /// <summary>The value of <c>X-Consul-Index</c>; 0 omits all query headers.</summary>
     public long Index { get; init; }
@@ -55,7 +64,9 @@ internal sealed record ConsulAnswer
     public static ConsulAnswer Json(Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) => new(status, write);
 
     /// <summary>A JSON response that the parameter <c>filter</c> applies to: an array, or an object whose values are the items.</summary>
-    public static ConsulAnswer Filtered(Action<Utf8JsonWriter> write) => new(StatusCodes.Status200OK, write, isFiltered: true);
+    /// <param name="write">Writes all items.</param>
+    /// <param name="field">The field of the response that has the items; empty for the response itself.</param>
+    public static ConsulAnswer Filtered(Action<Utf8JsonWriter> write, string field = "") => new(StatusCodes.Status200OK, write, field);
 
     /// <summary>A plain-text response.</summary>
     public static ConsulAnswer Text(int status, string text) => new(status) { ContentType = TextResponses.Text, Body = Encoding.UTF8.GetBytes(text) };
@@ -64,7 +75,7 @@ internal sealed record ConsulAnswer
     public static ConsulAnswer Raw(ReadOnlyMemory<byte> value) => new(StatusCodes.Status200OK) { ContentType = TextResponses.Text, Body = value };
 
     /// <summary>Serializes the JSON with the request's filter and indentation.</summary>
-    /// <exception cref="ConsulRefusal">The filter is invalid.</exception>
+    /// <exception cref="ConsulRefusal">The filter is invalid, or there is no memory for the response to a GET.</exception>
     public ConsulAnswer Rendered(ConsulRequest request)
     {
         if (_write is null)
@@ -73,19 +84,22 @@ internal sealed record ConsulAnswer
         }
 
         var write = _write;
-        if (_isFiltered && request.Filter is { } filter)
+
+        // Only reads can be refused for lack of memory, because a write has already taken effect.
+        using var budget = HttpMethods.IsGet(request.Method) ? new ResponseBudget(request.Memory, request.MaxResponseBytes) : null;
+        if (_filtered is { } field && request.ParseFilter() is { } filter)
         {
-            var all = Bytes(_write, _compact);
-            write = json => filter.Copy(all, json);
+            var all = Bytes(_write, _compact, budget).Finish();
+            write = json => filter.Copy(all, json, field);
         }
 
-        var body = Bytes(write, request.IsPretty ? _pretty : _compact);
+        var body = Bytes(write, request.IsPretty ? _pretty : _compact, budget);
         if (request.IsPretty)
         {
             body.Write("\n"u8);
         }
 
-        return new ConsulAnswer(Status) { ContentType = Json8, Body = body.WrittenMemory, Index = Index, HasLeaderOnly = HasLeaderOnly };
+        return new ConsulAnswer(Status) { ContentType = Json8, Content = body.Finish(), Index = Index, HasLeaderOnly = HasLeaderOnly };
     }
 
     /// <summary>Sends a rendered response.</summary>
@@ -113,13 +127,33 @@ internal sealed record ConsulAnswer
             }
         }
 
-        response.ContentLength = Body.Length;
-        return Body.IsEmpty ? Task.CompletedTask : JsonBody.SendCountedAsync(http, Body, isOnly: true);
+        response.ContentLength = Content.Length;
+        return Content.IsEmpty ? Task.CompletedTask
+            : Content.IsSingleSegment ? JsonBody.SendCountedAsync(http, Content.First, isOnly: true)
+            : SendSegmentsAsync(http);
     }
 
-    private static ArrayBufferWriter<byte> Bytes(Action<Utf8JsonWriter> write, in JsonWriterOptions format)
+    /// <summary>Sends one segment at a time, so that the transport does not copy the whole body. All of it counts as held until the end.</summary>
+    private async Task SendSegmentsAsync(HttpContext http)
     {
-        var bytes = new ArrayBufferWriter<byte>();
+        var memory = http.Features.Get<ClientMemory>();
+        memory?.Hold(Content.Length);
+        try
+        {
+            foreach (var segment in Content)
+            {
+                await JsonBody.SendCountedAsync(http, segment, isOnly: false).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            memory?.Hold(-Content.Length);
+        }
+    }
+
+    private static ResponseBuffer Bytes(Action<Utf8JsonWriter> write, in JsonWriterOptions format, ResponseBudget? budget)
+    {
+        var bytes = new ResponseBuffer(budget);
         using var json = new Utf8JsonWriter(bytes, format);
         write(json);
         json.Flush();

@@ -1,7 +1,5 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 
 namespace Kv.Gateway.Consul.Requests;
 
@@ -14,8 +12,6 @@ namespace Kv.Gateway.Consul.Requests;
 /// </remarks>
 internal sealed class ConsulFilter
 {
-    private static readonly TimeSpan _longestMatch = TimeSpan.FromMilliseconds(100);
-
     private readonly Func<JsonElement, bool> _test;
 
     private ConsulFilter(Func<JsonElement, bool> test) => _test = test;
@@ -37,27 +33,47 @@ internal sealed class ConsulFilter
     /// <summary>Whether an item is selected.</summary>
     public bool Matches(JsonElement item) => _test(item);
 
-    /// <summary>Copies the selected items of an array or an object.</summary>
-    public void Copy(ArrayBufferWriter<byte> all, Utf8JsonWriter json)
+    /// <summary>Whether the item that a function writes is selected.</summary>
+    public bool Matches(Action<Utf8JsonWriter> write)
     {
-        var reader = new Utf8JsonReader(all.WrittenSpan);
-        var items = JsonElement.ParseValue(ref reader);
-        if (items.ValueKind == JsonValueKind.Array)
+        var item = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(item))
         {
-            json.WriteStartArray();
-            foreach (var item in items.EnumerateArray().Where(Matches))
-            {
-                item.WriteTo(json);
-            }
+            write(json);
+        }
 
-            json.WriteEndArray();
+        using var parsed = JsonDocument.Parse(item.WrittenMemory);
+        return Matches(parsed.RootElement);
+    }
+
+    /// <summary>Copies a response with only the selected items.</summary>
+    /// <param name="all">The whole response.</param>
+    /// <param name="json">Receives the copy.</param>
+    /// <param name="field">The field of the response that has the items; empty for the response itself.</param>
+    public void Copy(ReadOnlySequence<byte> all, Utf8JsonWriter json, string field)
+    {
+        var reader = new Utf8JsonReader(all);
+        reader.Read();
+        if (field.Length == 0 || reader.TokenType != JsonTokenType.StartObject)
+        {
+            CopyItems(ref reader, json);
             return;
         }
 
         json.WriteStartObject();
-        foreach (var item in items.EnumerateObject().Where(item => Matches(item.Value)))
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            item.WriteTo(json);
+            var name = reader.GetString()!;
+            json.WritePropertyName(name);
+            reader.Read();
+            if (name == field)
+            {
+                CopyItems(ref reader, json);
+            }
+            else
+            {
+                JsonElement.ParseValue(ref reader).WriteTo(json);
+            }
         }
 
         json.WriteEndObject();
@@ -74,9 +90,38 @@ internal sealed class ConsulFilter
             "==" => field => TextOf(field) == value,
             "contains" => field => Contains(field, value),
             "is empty" => IsEmpty,
-            _ => PatternOf(value) is var pattern ? field => TextOf(field) is { } text && IsMatch(pattern, text) : throw new FormatException(operation),
+            _ => Matching(new GoPattern(value)),
         };
         return item => Any(item, path, test) ?? operation == "is empty";
+    }
+
+    /// <summary>Copies the selected items of an array or an object. It parses one item at a time.</summary>
+    private void CopyItems(ref Utf8JsonReader reader, Utf8JsonWriter json)
+    {
+        var isArray = reader.TokenType == JsonTokenType.StartArray;
+        if (reader.TokenType == JsonTokenType.Null)
+        {
+            json.WriteNullValue();
+            return;
+        }
+
+        (isArray ? json.WriteStartArray : (Action)json.WriteStartObject)();
+        while (reader.Read() && reader.TokenType is not (JsonTokenType.EndArray or JsonTokenType.EndObject))
+        {
+            var name = isArray ? null : reader.GetString();
+            using var item = JsonDocument.ParseValue(ref reader);      // at a property's name, it parses the value
+            if (Matches(item.RootElement))
+            {
+                if (name is not null)
+                {
+                    json.WritePropertyName(name);
+                }
+
+                item.WriteTo(json);
+            }
+        }
+
+        (isArray ? json.WriteEndArray : (Action)json.WriteEndObject)();
     }
 
     /// <summary>Tests a field, looking into each element of the arrays on its path. Returns null if the field is missing.</summary>
@@ -127,27 +172,5 @@ internal sealed class ConsulFilter
         _ => false,
     };
 
-    private static Regex PatternOf(string value)
-    {
-        try
-        {
-            return new Regex(value, RegexOptions.CultureInvariant, _longestMatch);
-        }
-        catch (ArgumentException wrong)
-        {
-            throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"Failed to compile regular expression \"{value}\": {wrong.Message}"), wrong);
-        }
-    }
-
-    private static bool IsMatch(Regex pattern, string text)
-    {
-        try
-        {
-            return pattern.IsMatch(text);
-        }
-        catch (RegexMatchTimeoutException)
-        {
-            throw ConsulRefusal.BadRequest($"the regular expression \"{pattern}\" takes too long");
-        }
-    }
+    private static Func<JsonElement, bool> Matching(GoPattern pattern) => field => TextOf(field) is { } text && pattern.IsMatch(text);
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using Kv.Gateway.Config;
 
@@ -5,8 +6,8 @@ namespace Kv.Gateway.Consul.Requests;
 
 /// <summary>Reads the JSON of requests as Go does.</summary>
 /// <remarks>
-/// Field names are case-insensitive. Unknown fields and any text after the first value are ignored. Null stands for a field's default value, or for an
-/// empty object. Errors are <see cref="FormatException"/>s with Go's messages.
+/// Field names are case-insensitive. Any text after the first value is ignored. Null stands for a field's default value, or for an empty object.
+/// Errors are <see cref="FormatException"/>s with Go's messages. <see cref="BodyFields"/> deals with unknown fields.
 /// </remarks>
 internal static class ConsulJson
 {
@@ -53,6 +54,43 @@ internal static class ConsulJson
     /// <summary>Reads a string; empty if it is missing.</summary>
     public static string Text(this JsonElement json, string name) => json.Find(name) is not { } value ? "" : AsText(value, name);
 
+    /// <summary>Reads a string; null if it is missing or empty.</summary>
+    public static string? TextOrNull(this JsonElement json, string name) => json.Text(name) is { Length: > 0 } text ? text : null;
+
+    /// <summary>Whether a value is the zero value of its Go type, or an object that has only such values.</summary>
+    public static bool IsEmpty(this JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.EnumerateObject().All(static field => field.Value.IsEmpty()),
+        JsonValueKind.Array => value.GetArrayLength() == 0,
+        JsonValueKind.String => value.ValueEquals("") || value.ValueEquals("0s"),
+        JsonValueKind.Number => value.TryGetInt64(out var number) && number == 0,
+        var kind => kind != JsonValueKind.True,
+    };
+
+    /// <summary>Removes the underscores from the field names of an object, because some clients send them in snake case.</summary>
+    public static JsonElement WithoutUnderscores(this JsonElement json)
+    {
+        if (json.ValueKind != JsonValueKind.Object || !json.EnumerateObject().Any(static field => field.Name.Contains('_')))
+        {
+            return json;
+        }
+
+        var text = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(text))
+        {
+            writer.WriteStartObject();
+            foreach (var field in json.EnumerateObject())
+            {
+                writer.WritePropertyName(field.Name.Replace("_", "", StringComparison.Ordinal));
+                field.Value.WriteTo(writer);
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return Parse(text.WrittenSpan);
+    }
+
     /// <summary>Reads a boolean; false if it is missing.</summary>
     public static bool Flag(this JsonElement json, string name) =>
         json.Find(name) is { } value && value.ValueKind switch
@@ -93,16 +131,25 @@ internal static class ConsulJson
     /// <summary>Reads an array of strings; empty if it is missing.</summary>
     public static string[] Texts(this JsonElement json, string name) => [.. json.List(name).Select(value => AsText(value, name))];
 
+    /// <summary>Converts the value of a field to an array of strings.</summary>
+    public static string[] AsTexts(this JsonElement value, string name) => value.ValueKind switch
+    {
+        JsonValueKind.Array => [.. value.EnumerateArray().Select(item => AsText(item, name))],
+        JsonValueKind.Null => [],
+        _ => throw Mismatch(value, name, "[]string"),
+    };
+
+    /// <summary>Reads the entries of a map, whose keys are case-sensitive; empty if it is missing. The Go type is for the error text.</summary>
+    public static IEnumerable<JsonProperty> Map(this JsonElement json, string name, string type) =>
+        json.Find(name) is not { } value ? [] : value.ValueKind == JsonValueKind.Object ? value.EnumerateObject() : throw Mismatch(value, name, type);
+
     /// <summary>Reads an object with string values; empty if it is missing.</summary>
     public static SortedDictionary<string, string> TextMap(this JsonElement json, string name)
     {
         var map = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        if (json.Find(name) is { } value)
+        foreach (var field in json.Map(name, "map[string]string"))
         {
-            foreach (var field in (value.ValueKind == JsonValueKind.Object ? value : throw Mismatch(value, name, "map[string]string")).EnumerateObject())
-            {
-                map[field.Name] = AsText(field.Value, name);
-            }
+            map[field.Name] = AsText(field.Value, name);
         }
 
         return map;

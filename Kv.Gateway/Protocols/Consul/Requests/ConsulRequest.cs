@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Kv.Gateway.Config;
+using Kv.Gateway.Http2;
 using Kv.Gateway.Tls;
 
 namespace Kv.Gateway.Consul.Requests;
@@ -10,6 +11,9 @@ namespace Kv.Gateway.Consul.Requests;
 /// <summary>A request, with the parameters that all endpoints share.</summary>
 internal sealed class ConsulRequest
 {
+    /// <summary>The response header that lists the parameters and fields that had no effect.</summary>
+    public const string IgnoredHeader = "X-KvActors-Ignored";
+
     /// <summary>The default and the maximum wait of a blocking query.</summary>
     private static readonly TimeSpan _defaultWait = TimeSpan.FromMinutes(5), _maxWait = TimeSpan.FromMinutes(10);
 
@@ -18,6 +22,7 @@ internal sealed class ConsulRequest
 
     private readonly RequestTarget _target;
     private readonly int _routeLength;
+    private ConsulFilter? _filter;
 
     /// <summary>Parses the shared parameters.</summary>
     /// <param name="target">Its path and parameters.</param>
@@ -27,16 +32,20 @@ internal sealed class ConsulRequest
     {
         (Http, _target, _routeLength) = (http, target, routeLength);
         (IsStale, IsConsistent, IsPretty) = (Has("stale"), Has("consistent"), Has("pretty"));
+        var isBounded = false;
         if (this["max_stale"] is { Length: > 0 } age)
         {
-            IsStale |= GoDuration.TryParse(age, out var oldest) ? oldest > TimeSpan.Zero : throw ConsulRefusal.BadRequest($"Invalid max_stale value \"{age}\"");
+            isBounded = GoDuration.TryParse(age, out var oldest)
+                ? oldest > TimeSpan.Zero
+                : throw ConsulRefusal.BadRequest($"Invalid max_stale value \"{age}\"");
         }
 
-        if (IsConsistent && (IsStale || Has("cached")))
+        if (IsConsistent && (IsStale || isBounded || Has("cached")))
         {
-            throw ConsulRefusal.BadRequest($"Cannot specify ?{(IsStale ? "stale" : "cached")} with ?consistent, conflicting semantics.");
+            throw ConsulRefusal.BadRequest($"Cannot specify ?{(IsStale || isBounded ? "stale" : "cached")} with ?consistent, conflicting semantics.");
         }
 
+        IsStale &= !isBounded;                                 // a member does not know the age of its state, but a linearizable read meets any bound
         if (this["wait"] is { Length: > 0 } wait)
         {
             Wait = !GoDuration.TryParse(wait, out var time) ? throw ConsulRefusal.BadRequest("Invalid wait time") : time > TimeSpan.Zero ? time : Wait;
@@ -49,11 +58,6 @@ internal sealed class ConsulRequest
                 ? (long)Math.Min(number, long.MaxValue)
                 : throw ConsulRefusal.BadRequest("Invalid index");
         }
-
-        if (this["filter"] is { Length: > 0 } filter)
-        {
-            Filter = ConsulFilter.Parse(filter);
-        }
     }
 
     /// <summary>The request.</summary>
@@ -62,6 +66,15 @@ internal sealed class ConsulRequest
     /// <summary>GET, PUT, POST or DELETE.</summary>
     public string Method => Http.Request.Method;
 
+    /// <summary>The path of the route, such as <c>/v1/kv/</c>.</summary>
+    public string Route => field ??= _target.Path[.._routeLength];
+
+    /// <summary>All parameters in their order.</summary>
+    public IReadOnlyList<KeyValuePair<string, string>> Parameters => _target.Parameters;
+
+    /// <summary>The size limit of the response to a GET.</summary>
+    public long MaxResponseBytes { get; init; } = long.MaxValue;
+
     /// <summary>The decoded part of the path after the route.</summary>
     public string Rest => Encoding.UTF8.GetString(RestBytes);
 
@@ -69,7 +82,7 @@ internal sealed class ConsulRequest
     public ReadOnlySpan<byte> RestBytes => _target.PathBytes.AsSpan(_routeLength);
 
     /// <summary>A blocking query returns when its index exceeds this value; 0 for a query that does not block.</summary>
-    public long Index { get; }
+    public long Index { get; private init; }
 
     /// <summary>The maximum wait of a blocking query.</summary>
     public TimeSpan Wait { get; } = _defaultWait;
@@ -83,11 +96,11 @@ internal sealed class ConsulRequest
     /// <summary>Whether JSON is indented.</summary>
     public bool IsPretty { get; }
 
-    /// <summary>The parameter <c>filter</c>; null if there is none.</summary>
-    public ConsulFilter? Filter { get; }
+    /// <summary>The account for the memory of the client's responses; null if the transport has none.</summary>
+    public ClientMemory? Memory => Http.Features.Get<ClientMemory>();
 
     /// <summary>The requested datacenter; null for the local one.</summary>
-    public string? Datacenter => this["dc"] is { Length: > 0 } name ? name : null;
+    public string? Datacenter => this["dc"] is { Length: > 0 } name ? name : this["datacenter"] is { Length: > 0 } other ? other : null;
 
     /// <summary>The caller's token; empty if there is none.</summary>
     public string Token
@@ -137,6 +150,33 @@ internal sealed class ConsulRequest
 
     /// <summary>Whether a parameter was given.</summary>
     public bool Has(string name) => this[name] is not null;
+
+    /// <summary>Parses the parameter <c>filter</c> once; null if there is none. This can be costly, so authenticate the caller first.</summary>
+    /// <exception cref="ConsulRefusal">The filter is invalid.</exception>
+    public ConsulFilter? ParseFilter() => _filter ??= this["filter"] is { Length: > 0 } filter ? ConsulFilter.Parse(filter) : null;
+
+    /// <summary>Returns this request as a blocking query that waits for an index above the given one.</summary>
+    public ConsulRequest BlockingAfter(long index) => new(Http, _target, _routeLength) { Index = index };
+
+    /// <summary>Names a parameter or a field that has no effect, here as in Consul, in a header of the response.</summary>
+    public void ReportIgnored(string name)
+    {
+        const int maxNames = 16, maxLength = 64;
+        var (headers, escaped) = (Http.Response.Headers, Uri.EscapeDataString(name[..Math.Min(name.Length, maxLength)]));
+        if (headers[IgnoredHeader] is { Count: < maxNames } names && !names.Contains(escaped))
+        {
+            headers.Append(IgnoredHeader, escaped);
+        }
+    }
+
+    /// <summary>Parses a boolean parameter as Go does. Without a value it is true, and if it is absent it is false.</summary>
+    /// <exception cref="ConsulRefusal">The value is not a boolean.</exception>
+    public bool Flag(string name) => this[name] switch
+    {
+        "" or "1" or "t" or "T" or "true" or "True" or "TRUE" => true,
+        null or "0" or "f" or "F" or "false" or "False" or "FALSE" => false,
+        _ => throw ConsulRefusal.BadRequest($"Invalid value for ?{name}"),
+    };
 
     /// <summary>All values of a parameter.</summary>
     public IEnumerable<string> All(string name) => _target.Parameters.Where(pair => pair.Key == name).Select(static pair => pair.Value);
@@ -211,7 +251,7 @@ internal sealed class ConsulRequest
         }
     }
 
-    /// <summary>Reads a JSON body.</summary>
+    /// <summary>Reads a JSON body, whose fields <see cref="BodyFields"/> must list.</summary>
     /// <typeparam name="T">The parsed value.</typeparam>
     /// <param name="failure">The prefix of the error text, such as <c>Request decode failed</c>.</param>
     /// <param name="maxBytes">Size limit.</param>
@@ -228,7 +268,9 @@ internal sealed class ConsulRequest
 
         try
         {
-            return read(ConsulJson.Parse(body.Span));
+            var json = ConsulJson.Parse(body.Span);
+            BodyFields.Check(this, json);
+            return read(json);
         }
         catch (FormatException wrong)
         {

@@ -8,7 +8,7 @@ namespace Kv.Gateway.Consul.Requests;
 ///  or       and { "or" and }
 ///  and      not { "and" not }
 ///  not      "not" not | "(" or ")" | field operator value | field "is" ["not"] "empty" | value ["not"] "in" field
-///  field    word { "." word | "[" "text" "]" }
+///  field    word { "." word | "[" "text" "]" } | "/json/pointer"
 ///  value    word | number | "text" | `text`
 /// </code></remarks>
 internal sealed class FilterParser(string text)
@@ -16,7 +16,11 @@ internal sealed class FilterParser(string text)
     /// <summary>Limit of nested parentheses and negations, which protects the stack.</summary>
     private const int MaxDepth = 100;
 
+    /// <summary>Limit of regular expressions, which are costly to compile.</summary>
+    private const int MaxPatterns = 64;
+
     private int _at;
+    private int _patterns;
     private int _depth;
 
     /// <summary>Parses the whole text.</summary>
@@ -86,8 +90,9 @@ internal sealed class FilterParser(string text)
         Skip();
         var begin = _at;
         var isText = _at < text.Length && text[_at] is '"' or '`';
-        var path = isText ? [Text()] : Field();
-        var first = isText ? path[0] : text[begin.._at];
+        var quoted = isText ? Text() : null;
+        var path = quoted is null ? Field() : PathOf(quoted);
+        var first = quoted ?? text[begin.._at];
         if (TryWord("in"))
         {
             return ConsulFilter.Compare(Field(), "contains", first);
@@ -116,14 +121,26 @@ internal sealed class FilterParser(string text)
         }
 
         return TryWord("contains") ? Negated(ConsulFilter.Compare(path, "contains", Value()), isNegated)
-            : TryWord("matches") ? Negated(ConsulFilter.Compare(path, "matches", Value()), isNegated)
+            : TryWord("matches") ? Negated(ConsulFilter.Compare(path, "matches", Pattern()), isNegated)
             : throw Unexpected();
     }
 
     private static Func<JsonElement, bool> Negated(Func<JsonElement, bool> test, bool isNegated = true) => isNegated ? item => !test(item) : test;
 
+    /// <summary>Splits a JSON pointer (RFC 6901). Any other text names one field.</summary>
+    private static string[] PathOf(string quoted) => !quoted.StartsWith('/') ? [quoted]
+        : [.. quoted[1..].Split('/').Select(static part => part.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))];
+
+    private string Pattern() => ++_patterns <= MaxPatterns ? Value() : throw new FormatException($"more than {MaxPatterns} regular expressions");
+
     private string[] Field()
     {
+        Skip();
+        if (_at < text.Length && text[_at] == '"')
+        {
+            return PathOf(Text());
+        }
+
         var path = new List<string> { Word() };
         while (_at < text.Length)
         {

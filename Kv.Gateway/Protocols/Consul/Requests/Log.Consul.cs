@@ -7,6 +7,11 @@ public static partial class Log
     public static void ServingConsul(this ILogger log, string address) =>
         Write(log, LogLevel.Information, 100, "serving Consul's API", [("address", address)]);
 
+    /// <summary>Warns that a listener of Consul's API has no TLS although the other client listeners demand certificates.</summary>
+    public static void ConsulWithoutCertificates(this ILogger log, string address) => Write(
+        log, LogLevel.Warning, 109,
+        "Consul's API accepts clients without a certificate: --client-cert-auth applies only to https URLs in --listen-consul-urls", [("address", address)]);
+
     /// <summary>Logs the address of Consul's DNS.</summary>
     public static void ServingDns(this ILogger log, string address) =>
         Write(log, LogLevel.Information, 106, "serving Consul's DNS", [("address", address)]);

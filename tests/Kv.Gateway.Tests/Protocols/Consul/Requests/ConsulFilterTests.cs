@@ -24,6 +24,8 @@ public class ConsulFilterTests
     [InlineData("Empty is empty and Tags is not empty", true)]
     [InlineData("Missing is empty and Missing != x and not Missing == x", true)]
     [InlineData("Service matches `^w.b$` and Service not matches x", true)]
+    [InlineData("Service matches `^(?P<all>[[:alpha:]]+)$` and Port not matches `[[:alpha:][:punct:]]`", true)]
+    [InlineData("\"/Meta/a.b\" == c and v1 in \"/Tags\"", true)]
     [InlineData("Checks.Status == critical", true)]
     [InlineData("Checks.Status == warning", false)]
     public void An_expression_selects_by_fields(string text, bool isSelected) => Assert.Equal(isSelected, ConsulFilter.Parse(text).Matches(_item));
@@ -36,10 +38,21 @@ public class ConsulFilterTests
     [InlineData("Service == web)")]
     [InlineData("Service == \"web")]
     [InlineData("Service matches `(`")]
+    [InlineData("Service matches `(a)\\1`")]
+    [InlineData("Service matches `(a{1000}){1000}`")]
     [InlineData("and")]
     public void What_is_no_expression_is_refused(string text) =>
         Assert.StartsWith(
             "Failed to create boolean expression evaluator: ", Assert.Throws<ConsulRefusal>(() => ConsulFilter.Parse(text)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_pattern_that_would_backtrack_takes_linear_time() => Assert.False(
+        ConsulFilter.Parse("ID matches `^([a-z0-9]+-?)+$`").Matches(json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("ID", new string('a', 200) + "_");
+            json.WriteEndObject();
+        }));
 
     [Fact]
     public void Deep_nesting_is_refused_before_it_fills_the_stack() =>
