@@ -17,7 +17,14 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
     /// <summary>Limit of the cache, which a client could otherwise fill with random names.</summary>
     private const int MaxKept = 10_000;
 
+    /// <summary>The index for reverse lookups is kept this many times as long as it took to build, which bounds its share of the time.</summary>
+    private const int ReverseIndexLife = 20;
+
     private volatile Known _known = new(-1);
+    private volatile ReverseIndex? _reverse;
+
+    /// <summary>The clock for the age of the index for reverse lookups.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>Whether the member has the cluster's data. Without the data, existing names would be reported as unknown.</summary>
     public Func<bool> HasData { get; init; } = static () => true;
@@ -56,6 +63,29 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
     public DnsNode? Node(string node) => Open().Catalog.Node(node) is { } entry ? Read(entry) : null;
 
     /// <inheritdoc/>
+    public byte[]? NameAt(IPAddress address)
+    {
+        var ((known, catalog), index, began) = (Open(), _reverse, Clock.GetTimestamp());
+        if (index is null || (index.Revision != known.Revision && began >= index.KeptUntil))
+        {
+            var names = new Dictionary<IPAddress, string>();
+            foreach (var (text, name) in catalog.Nodes().Where(static node => node.Node != ServiceCatalog.PlainNode)
+                .Select(node => ((string?)node.Record.Address, $"{node.Node}.node.{datacenter}"))
+                .Concat(catalog.Services().Select(static service => (service.Record.Address, $"{service.Record.Name}.service"))))
+            {
+                if (IPAddress.TryParse(text, out var parsed))
+                {
+                    names.TryAdd(parsed, name);
+                }
+            }
+
+            _reverse = index = new ReverseIndex(known.Revision, began + (ReverseIndexLife * (Clock.GetTimestamp() - began)), names);
+        }
+
+        return index.Names.TryGetValue(address, out var found) ? DnsWriter.Encode($"{found.ToLowerInvariant()}.{zone}") : null;
+    }
+
+    /// <inheritdoc/>
     public IReadOnlyList<DnsNode> Servers() => [.. Open().Catalog.Nodes().Where(static node => node.IsRunningMember).Select(Read)];
 
     private (Known Known, ServiceCatalog Catalog) Open()
@@ -76,7 +106,13 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         var (address, host) = Address(service.Address ?? node.Address);
         return new DnsInstance(
             service.Tags ?? [], address, host, host ?? (service.Address is null ? NameOf(node) : null) ?? NameOf(address!), service.Port,
-            placed.Status == CheckDefinition.Passing ? weights.Passing : weights.Warning);
+            placed.Status == CheckDefinition.Passing ? weights.Passing : weights.Warning)
+        {
+            SecondAddress = SecondAddress(address, tag =>
+                service.Address is null ? node.TaggedAddresses?.GetValueOrDefault(tag) : service.TaggedAddresses?.GetValueOrDefault(tag)?.Address),
+            Ports = service.Ports?.DistinctBy(static port => port.Key.ToLowerInvariant())
+                .ToDictionary(static port => port.Key.ToLowerInvariant(), static port => port.Value.Port),
+        };
     }
 
     private DnsNode Read(NodeEntry entry)
@@ -84,8 +120,15 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         var (address, host) = Address(entry.Record.Address);
         return new DnsNode(
             NameOf(entry.Record) ?? (address is null ? host! : NameOf(address)), address, host,
-            [.. (entry.Record.Meta ?? []).Select(static pair => TextOf(pair.Key, pair.Value))]);
+            [.. (entry.Record.Meta ?? []).Select(static pair => TextOf(pair.Key, pair.Value))])
+        {
+            SecondAddress = SecondAddress(address, tag => entry.Record.TaggedAddresses?.GetValueOrDefault(tag)),
+        };
     }
+
+    /// <summary>Finds the tagged address of the other IP version, which a host with both versions registers.</summary>
+    private static byte[]? SecondAddress(byte[]? first, Func<string, string?> tagged) =>
+        first is not null && IPAddress.TryParse(tagged(first.Length == 4 ? "lan_ipv6" : "lan_ipv4"), out var second) ? second.GetAddressBytes() : null;
 
     /// <returns>An address or a host name. A text that is neither becomes the name <c>invalid</c> (RFC 6761).</returns>
     private static (byte[]? Address, byte[]? Host) Address(string text) =>
@@ -101,6 +144,8 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         name.StartsWith("rfc1035-", StringComparison.OrdinalIgnoreCase) ? value
             : $"{name.Replace("`", "``", StringComparison.Ordinal).Replace("=", "`=", StringComparison.Ordinal)}="
                 + $"{value.Replace("`", "``", StringComparison.Ordinal)}";
+
+    private sealed record ReverseIndex(long Revision, long KeptUntil, Dictionary<IPAddress, string> Names);
 
     private sealed class Known(long revision)
     {

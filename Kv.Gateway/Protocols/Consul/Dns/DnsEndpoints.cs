@@ -20,7 +20,7 @@ internal sealed class DnsEndpoints(ConsulStore store, IPEndPoint address, ILogge
         var settings = store.Settings;
         var names = new CatalogNames(() =>
             store.Node.PublishedState.Current, settings.DnsDomain, settings.Datacenter, settings.DnsUser)
-        { HasData = () => store.Node.HasCurrentData };
+        { HasData = () => store.Node.HasCurrentData, Clock = store.Clock };
         var forwarder = settings.DnsForwarders.Count == 0 ? null : new DnsForwarder(settings.DnsForwarders, store.Clock);
         _server = new DnsServer(
             address, new DnsResponder(names, settings.DnsDomain, settings.Datacenter, forwarder is not null, store.Clock), forwarder, store.Clock, log);

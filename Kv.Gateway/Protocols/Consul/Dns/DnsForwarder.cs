@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 
 namespace Kv.Gateway.Consul.Dns;
 
@@ -40,6 +41,19 @@ internal sealed class DnsForwarder(IReadOnlyList<IPEndPoint> servers, TimeProvid
 
         var failure = new byte[DnsQuery.HeaderBytes + packet.Length + 16];
         return failure[..DnsResponder.Fail(packet, failure)];
+    }
+
+    /// <summary>Adds the addresses of a host name outside the zone to a response. Without an answer from the servers, it stays as it is.</summary>
+    /// <param name="packet">The client's query.</param>
+    /// <param name="alias">The response that ends with the host name.</param>
+    /// <param name="isTcp">Whether the query arrived over TCP.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public async Task<byte[]> CompleteAsync(byte[] packet, ExternalAlias alias, bool isTcp, CancellationToken cancel)
+    {
+        DnsQuery.Read(packet, out var query);
+        var id = (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1);
+        var upstream = await AskAsync(alias.CreateQuery(id, query.Type), isTcp, cancel).ConfigureAwait(false);
+        return alias.Complete(upstream, query.Type, query.MaxResponseBytes(isTcp));
     }
 
     private async Task<byte[]?> AskAsync(IPEndPoint server, byte[] packet, bool isTcp, CancellationToken cancel)

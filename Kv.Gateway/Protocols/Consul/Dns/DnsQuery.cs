@@ -26,6 +26,9 @@ internal readonly record struct DnsQuery(ushort Id, string Name, DnsType Type, u
     /// <summary>The maximum length of an encoded name in bytes.</summary>
     private const int MaxNameBytes = 255;
 
+    /// <summary>Returns the size limit of the response. Over UDP it is 512 bytes, unless the client advertises more.</summary>
+    public int MaxResponseBytes(bool isTcp) => isTcp ? ushort.MaxValue : Math.Clamp(UdpBytes ?? 0, 512, 65_000);
+
     /// <summary>Whether a packet has a header and is not a response. Answering responses could make two servers loop forever.</summary>
     public static bool IsQuery(ReadOnlySpan<byte> packet) => packet.Length >= HeaderBytes && (packet[2] & 0x80) == 0;
 
@@ -104,7 +107,7 @@ internal readonly record struct DnsQuery(ushort Id, string Name, DnsType Type, u
     }
 
     /// <summary>Skips the name of a record, which ends with its first pointer.</summary>
-    private static bool TrySkipName(ReadOnlySpan<byte> packet, ref int at)
+    public static bool TrySkipName(ReadOnlySpan<byte> packet, ref int at)
     {
         while (at < packet.Length)
         {

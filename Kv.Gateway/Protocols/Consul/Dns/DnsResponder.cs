@@ -3,12 +3,7 @@ using Kv.Actors.Model;
 namespace Kv.Gateway.Consul.Dns;
 
 /// <summary>Builds the responses to DNS queries for services and nodes. It performs no I/O.</summary>
-/// <remarks><code>
-///  [TAG.]NAME.service[.DC].consul     the instances that are passing or warning
-///  _NAME._TAG.service[.DC].consul     the same; _tcp stands for any tag (RFC 2782)
-///  NODE.node[.DC].consul              a node
-///  0a000005.addr[.DC].consul          10.0.0.5: the name of an address, for SRV records
-/// </code></remarks>
+/// <remarks><see cref="ZoneNames"/> lists the names.</remarks>
 /// <param name="names">Resolves services and nodes.</param>
 /// <param name="zone">The zone, such as <c>consul</c>.</param>
 /// <param name="datacenter">The only datacenter that names may have.</param>
@@ -19,9 +14,10 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
     /// <summary>The result for a query that must be forwarded.</summary>
     public const int Forward = -1;
 
-    /// <summary>The size limit of a UDP response, unless the client advertises another.</summary>
-    private const int UsualUdpBytes = 512, LargestUdpBytes = 65_000;
+    /// <summary>The limit of CNAME records in a chain, which ends loops.</summary>
+    private const int MaxAliases = 4;
 
+    private readonly ZoneNames _names = new(names, zone, datacenter);
     private readonly byte[] _zone = DnsWriter.Encode(zone) ?? throw new InvalidDataException($"\"{zone}\" is no DNS name");
     private long _asked = clock.GetTimestamp();
 
@@ -30,23 +26,32 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
     /// <param name="answer">Where the answer is written; 64 KiB are always enough.</param>
     /// <param name="isTcp">Whether the answer may have 64 KiB.</param>
     /// <returns>Bytes of the answer; 0 for none; or <see cref="Forward"/>.</returns>
-    public int Answer(ReadOnlySpan<byte> packet, Span<byte> answer, bool isTcp)
+    public int Answer(ReadOnlySpan<byte> packet, Span<byte> answer, bool isTcp) => Answer(packet, answer, isTcp, out _);
+
+    /// <summary>Answers a packet, and returns the offset of a name outside the zone whose addresses the answer lacks, or 0.</summary>
+    public int Answer(ReadOnlySpan<byte> packet, Span<byte> answer, bool isTcp, out int external)
     {
+        external = 0;
         if (!DnsQuery.IsQuery(packet))
         {
             return 0;
         }
 
         var error = DnsQuery.Read(packet, out var query);
-        var limit = isTcp ? ushort.MaxValue : Math.Clamp(query.UdpBytes ?? 0, UsualUdpBytes, LargestUdpBytes);
-        var writer = new DnsWriter(answer, packet, query, limit);
+        var writer = new DnsWriter(answer, packet, query, query.MaxResponseBytes(isTcp));
         if (error != DnsResult.Success)
         {
             return writer.Finish(error, isAuthoritative: false, isForwarding);
         }
 
         var name = query.Name.ToLowerInvariant();
-        if (query.Class != 1 || !(name == zone || (name.EndsWith(zone, StringComparison.Ordinal) && name[^(zone.Length + 1)] == '.')))
+        if (query is { Class: 1, Type: DnsType.Ptr } && ZoneNames.ReverseAddress(name) is { } address && names.IsReadable && names.NameAt(address) is { } found)
+        {
+            writer.Name(DnsSection.Answer, DnsType.Ptr, DnsWriter.Question, found);
+            return writer.Finish(DnsResult.Success, isAuthoritative: true, isForwarding);
+        }
+
+        if (query.Class != 1 || !_names.Contains(name))
         {
             return isForwarding ? Forward : writer.Finish(DnsResult.Refused, isAuthoritative: false, canRecurse: false);
         }
@@ -56,21 +61,33 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
             return writer.Finish(DnsResult.Refused, isAuthoritative: false, isForwarding);
         }
 
-        var result = DnsResult.Success;
         if (query.Type is DnsType.Soa or DnsType.Ns)
         {
             WriteZone(ref writer, query.Type, query.End - 4 - _zone.Length);        // the zone's name ends the question's
+            return writer.Finish(DnsResult.Success, isAuthoritative: true, isForwarding);
+        }
+
+        var (instances, node) = _names.Find(name);
+        if (query.Type == DnsType.Srv)
+        {
+            WriteSrv(ref writer, instances, Shuffled(instances.Count));
         }
         else
         {
-            result = Write(ref writer, query.Type, name == zone ? [] : name[..^(zone.Length + 1)].Split('.'));
-            if (writer.Answers == 0 && !writer.IsTruncated)
-            {
-                writer.Soa(DnsSection.Authority, _zone, Serial);
-            }
+            external = WriteAddresses(ref writer, query.Type, instances, node);
         }
 
-        return writer.Finish(result, isAuthoritative: true, isForwarding);
+        foreach (var text in query.Type is DnsType.Txt or DnsType.Any ? node?.Texts ?? [] : [])
+        {
+            writer.Text(DnsSection.Answer, DnsWriter.Question, text);
+        }
+
+        if (writer.Answers == 0 && !writer.IsTruncated)
+        {
+            writer.Soa(DnsSection.Authority, _zone, Serial);
+        }
+
+        return writer.Finish(instances.Count > 0 || node is not null ? DnsResult.Success : DnsResult.NoSuchName, isAuthoritative: true, isForwarding);
     }
 
     /// <summary>Writes a failure response to a packet.</summary>
@@ -82,67 +99,81 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
 
     private uint Serial => (uint)clock.GetUtcNow().ToUnixTimeSeconds();
 
-    private DnsResult Write(ref DnsWriter writer, DnsType type, string[] labels)
+    /// <summary>Writes the addresses of instances or of a node. If there is only a host name, it writes a CNAME and follows it within the zone.</summary>
+    /// <returns>The offset of a name outside the zone whose addresses were asked for; 0 for none.</returns>
+    private int WriteAddresses(ref DnsWriter writer, DnsType type, IReadOnlyList<DnsInstance> instances, DnsNode? node)
     {
-        var kind = Array.FindLastIndex(labels, static label => label is "service" or "node" or "addr");
-        if (kind < 1 || labels.Length - kind > 2 || (labels.Length - kind == 2 && labels[^1] != datacenter))
+        for (var (owner, aliases) = (DnsWriter.Question, 0); type is DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname; aliases++)
         {
-            return DnsResult.NoSuchName;
+            var (addresses, host) = Select(type, instances, node);
+            foreach (var address in addresses)
+            {
+                if (!writer.Address(DnsSection.Answer, owner, address))
+                {
+                    break;
+                }
+            }
+
+            if (addresses.Count > 0 || host is null || aliases == MaxAliases)
+            {
+                break;
+            }
+
+            owner = writer.Name(DnsSection.Answer, DnsType.Cname, owner, host);
+            var name = ZoneNames.Decode(host);
+            if (owner == 0 || type == DnsType.Cname || !_names.Contains(name))
+            {
+                return type is DnsType.A or DnsType.Aaaa ? owner : 0;
+            }
+
+            (instances, node) = _names.Find(name);
         }
 
-        var parts = labels.AsSpan(0, kind);
-        return labels[kind] switch
-        {
-            "service" => WriteService(ref writer, type, parts),
-            "node" => names.Node(string.Join('.', parts!)) is { } node ? WriteNode(ref writer, type, node) : DnsResult.NoSuchName,
-            _ => WriteAddress(ref writer, type, parts),
-        };
+        return 0;
     }
 
-    private DnsResult WriteService(ref DnsWriter writer, DnsType type, ReadOnlySpan<string> parts)
+    /// <summary>Returns the distinct addresses of a type in random order, and one host name, because a name has one alias at most.</summary>
+    private (List<byte[]> Addresses, byte[]? Host) Select(DnsType type, IReadOnlyList<DnsInstance> instances, DnsNode? node)
     {
-        var (service, tag) = parts is [['_', .. var name], ['_', .. var protocol]]
-            ? (name, protocol == "tcp" ? "" : protocol)
-            : (parts[^1], string.Join('.', parts[..^1]!));
-        var instances = names.Service(service);
-        if (tag.Length > 0)
+        var (addresses, host) = (new List<byte[]>(instances.Count), node?.HostName);
+        var seen = new HashSet<ReadOnlyMemory<byte>>(instances.Count, ByteComparer.Instance);
+        Add(node?.Address, node?.SecondAddress);
+        foreach (var at in Shuffled(instances.Count))
         {
-            instances = [.. instances.Where(instance => instance.Tags.Contains(tag, StringComparer.OrdinalIgnoreCase))];
+            Add(instances[at].Address, instances[at].SecondAddress);
+            host ??= instances[at].HostName;
         }
 
-        if (instances.Count == 0)
-        {
-            return DnsResult.NoSuchName;
-        }
+        return (addresses, host);
 
-        var order = Shuffled(instances.Count);
-        if (type == DnsType.Srv)
+        void Add(byte[]? first, byte[]? second)
         {
-            WriteSrv(ref writer, instances, order);
-            return DnsResult.Success;
-        }
-
-        var written = new HashSet<ReadOnlyMemory<byte>>(order.Length, ByteComparer.Instance);
-        foreach (var at in order)
-        {
-            if (instances[at].Address is { } address && IsWanted(type, address) && written.Add(address)
-                && !writer.Address(DnsSection.Answer, DnsWriter.Question, address))
+            var address = first is not null && IsWanted(type, first) ? first : second;
+            if (address is not null && IsWanted(type, address) && seen.Add(address))
             {
-                return DnsResult.Success;
+                addresses.Add(address);
             }
         }
-
-        if (writer.Answers == 0 && type is DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname
-            && Array.Find(order, at => instances[at].HostName is not null) is var named
-            && instances[named].HostName is { } host)
-        {
-            writer.Name(DnsSection.Answer, DnsType.Cname, DnsWriter.Question, host);       // a name has one alias at most
-        }
-
-        return DnsResult.Success;
     }
 
-    private static void WriteSrv(ref DnsWriter writer, IReadOnlyList<DnsInstance> instances, int[] order)
+    /// <summary>Returns an address of a host name in the zone, for the additional section; null if there is none.</summary>
+    private byte[]? FindAddress(byte[]? host)
+    {
+        for (var aliases = 0; aliases < MaxAliases && host is not null && ZoneNames.Decode(host) is var name && _names.Contains(name); aliases++)
+        {
+            var (instances, node) = _names.Find(name);
+            if ((node?.Address ?? instances.FirstOrDefault(static instance => instance.Address is not null)?.Address) is { } address)
+            {
+                return address;
+            }
+
+            host = node?.HostName ?? (instances.Count > 0 ? instances[0].HostName : null);
+        }
+
+        return null;
+    }
+
+    private void WriteSrv(ref DnsWriter writer, IReadOnlyList<DnsInstance> instances, int[] order)
     {
         var targets = new List<(int At, byte[] Address)>(order.Length);
         var written = new HashSet<DnsInstance>(order.Length, SameEndpoint.Instance);
@@ -154,13 +185,14 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
                 continue;
             }
 
-            var target = writer.Srv(instance.Port, instance.Weight, instance.Target, instance.Address);
+            var address = instance.Address ?? FindAddress(instance.HostName);
+            var target = writer.Srv(instance.Port, instance.Weight, instance.Target, address);
             if (target == 0)
             {
                 break;
             }
 
-            if (instance.Address is { } address)
+            if (address is not null)
             {
                 targets.Add((target, address));
             }
@@ -170,44 +202,6 @@ internal sealed class DnsResponder(IDnsNames names, string zone, string datacent
         {
             writer.Address(DnsSection.Additional, at, address);
         }
-    }
-
-    private static DnsResult WriteNode(ref DnsWriter writer, DnsType type, DnsNode node)
-    {
-        if (node.Address is { } address && IsWanted(type, address))
-        {
-            writer.Address(DnsSection.Answer, DnsWriter.Question, address);
-        }
-        else if (node.HostName is { } host && type is DnsType.A or DnsType.Aaaa or DnsType.Any or DnsType.Cname)
-        {
-            writer.Name(DnsSection.Answer, DnsType.Cname, DnsWriter.Question, host);
-        }
-
-        if (type is DnsType.Txt or DnsType.Any)
-        {
-            foreach (var text in node.Texts)
-            {
-                writer.Text(DnsSection.Answer, DnsWriter.Question, text);
-            }
-        }
-
-        return DnsResult.Success;
-    }
-
-    private static DnsResult WriteAddress(ref DnsWriter writer, DnsType type, ReadOnlySpan<string> parts)
-    {
-        if (parts is not [{ Length: 8 or 32 } hex] || !hex.All(char.IsAsciiHexDigit))
-        {
-            return DnsResult.NoSuchName;
-        }
-
-        var address = Convert.FromHexString(hex);
-        if (IsWanted(type, address))
-        {
-            writer.Address(DnsSection.Answer, DnsWriter.Question, address);
-        }
-
-        return DnsResult.Success;
     }
 
     /// <summary>Writes up to three name servers of the zone, and the SOA record for a SOA query.</summary>

@@ -38,6 +38,16 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
             _tcp.Bind(local);
             _tcp.Listen();
             _udp = DualStack.CreateSocket(local, SocketType.Dgram, ProtocolType.Udp);
+            if (ReplySource.IsNeeded(local.Address))
+            {
+                // Packets that arrive before the first read need their destination too.
+                _udp.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.PacketInformation, true);
+                if (local.AddressFamily == AddressFamily.InterNetworkV6)
+                {
+                    _udp.SetSocketOption(SocketOptionLevel.IPv6, SocketOptionName.PacketInformation, true);
+                }
+            }
+
             _udp.Bind(_tcp.LocalEndPoint!);
         }
         catch (SocketException taken)
@@ -64,20 +74,31 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     {
         var (packet, answer) =
             (GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true), GC.AllocateUninitializedArray<byte>(ushort.MaxValue, pinned: true));
-        var client = new SocketAddress(socket.AddressFamily);
+        var (client, local) = (new SocketAddress(socket.AddressFamily), (IPEndPoint)socket.LocalEndPoint!);
+        var setsSource = ReplySource.IsNeeded(local.Address);
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                var received = await socket.ReceiveFromAsync(packet, SocketFlags.None, client, CancellationToken.None).ConfigureAwait(false);
-                var length = Answer(packet.AsSpan(0, received), answer, isTcp: false);
-                if (length > 0)
+                var (received, source) = (0, (IPAddress?)null);
+                if (setsSource)
                 {
-                    socket.SendTo(answer.AsSpan(0, length), SocketFlags.None, client);
+                    var message = await socket.ReceiveMessageFromAsync(packet, SocketFlags.None, local, CancellationToken.None).ConfigureAwait(false);
+                    (received, client, source) = (message.ReceivedBytes, message.RemoteEndPoint.Serialize(), message.PacketInformation.Address);
                 }
-                else if (length == DnsResponder.Forward)
+                else
                 {
-                    _ = ForwardAsync(socket, packet.AsMemory(0, received).ToArray(), Copy(client));
+                    received = await socket.ReceiveFromAsync(packet, SocketFlags.None, client, CancellationToken.None).ConfigureAwait(false);
+                }
+
+                var length = Answer(packet.AsSpan(0, received), answer, isTcp: false, out var alias);
+                if (length == DnsResponder.Forward || alias is not null)
+                {
+                    _ = ForwardAsync(socket, packet[..received], alias, Copy(client), source);
+                }
+                else if (length > 0)
+                {
+                    ReplySource.Send(socket, answer.AsSpan(0, length), client, source);
                 }
             }
             catch (ObjectDisposedException) when (_stopping.IsCancellationRequested)
@@ -95,18 +116,21 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         }
     }
 
-    private async Task ForwardAsync(Socket socket, byte[] packet, SocketAddress client)
+    private async Task ForwardAsync(Socket socket, byte[] packet, ExternalAlias? alias, SocketAddress client, IPAddress? source)
     {
         try
         {
-            var answer = await forwarder!.AskAsync(packet, isTcp: false, _stopping.Token).ConfigureAwait(false);
-            socket.SendTo(answer, SocketFlags.None, client);
+            var answer = await AskForwarderAsync(packet, alias, isTcp: false, _stopping.Token).ConfigureAwait(false);
+            ReplySource.Send(socket, answer, client, source);
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException or OperationCanceledException)
         {
             log.DnsPacketFailed(gone.Message);
         }
     }
+
+    private Task<byte[]> AskForwarderAsync(byte[] packet, ExternalAlias? alias, bool isTcp, CancellationToken cancel) =>
+        alias is null ? forwarder!.AskAsync(packet, isTcp, cancel) : forwarder!.CompleteAsync(packet, alias, isTcp, cancel);
 
     private async Task AcceptAsync(Socket socket)
     {
@@ -159,10 +183,10 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
                 }
 
                 answer = answer.Length == 0 ? new byte[2 + ushort.MaxValue] : answer;
-                var written = Answer(packet, answer.AsSpan(2), isTcp: true);
-                if (written == DnsResponder.Forward)
+                var written = Answer(packet, answer.AsSpan(2), isTcp: true, out var alias);
+                if (written == DnsResponder.Forward || alias is not null)
                 {
-                    var other = await forwarder!.AskAsync(packet, isTcp: true, end.Token).ConfigureAwait(false);
+                    var other = await AskForwarderAsync(packet, alias, isTcp: true, end.Token).ConfigureAwait(false);
                     other.CopyTo(answer, 2);
                     written = other.Length;
                 }
@@ -190,11 +214,15 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     }
 
     /// <summary>Answers a packet. An error affects only this packet: it gets a failure response if the store cannot be read, and otherwise none.</summary>
-    private int Answer(ReadOnlySpan<byte> packet, Span<byte> answer, bool isTcp)
+    /// <remarks>The alias is set if the forwarder must complete the answer.</remarks>
+    private int Answer(ReadOnlySpan<byte> packet, Span<byte> answer, bool isTcp, out ExternalAlias? alias)
     {
+        alias = null;
         try
         {
-            return responder.Answer(packet, answer, isTcp);
+            var length = responder.Answer(packet, answer, isTcp, out var external);
+            alias = external > 0 && forwarder is not null ? new ExternalAlias(answer[..length].ToArray(), external) : null;
+            return length;
         }
         catch (Exception failed) when (failed is not OutOfMemoryException)
         {

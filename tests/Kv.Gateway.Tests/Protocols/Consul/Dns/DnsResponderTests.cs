@@ -72,7 +72,7 @@ public sealed class DnsResponderTests
         string[] names =
         [
             "web.service.consul", "many.service.consul", "n1.node.consul", "consul", "0a000001.addr.consul",
-            "x.consul", "_a._b.service.consul", "named.service.consul",
+            "x.consul", "_a._b.service.consul", "named.service.consul", "chain.service.consul", "loop.service.consul", "9.0.0.10.in-addr.arpa",
         ];
         for (var run = 0; run < (TestLength.IsLong ? 2_000_000 : 50_000); run++)
         {
@@ -94,6 +94,30 @@ public sealed class DnsResponderTests
             Assert.InRange(length, 12, isTcp ? ushort.MaxValue : 65_000);
             Assert.Equal(length, DnsWalk.End(_answer.AsSpan(0, length)));
         }
+    }
+
+    /// <summary>The forwarder's response is untrusted. Whatever it has, the completed response is well-formed and within its limit.</summary>
+    [Fact]
+    public void Any_response_of_a_forwarder_completes_an_alias_in_form()
+    {
+        var (random, completed) = (new Prng(31), 0);
+        var upstream = _answer[.._responder.Answer(Query("many.service.consul", 1), _answer, isTcp: false)];
+        for (var run = 0; run < (TestLength.IsLong ? 500_000 : 10_000); run++)
+        {
+            var length = _responder.Answer(Query("named.service.consul", 1, random.NextBool(0.5)), _answer, isTcp: false, out var external);
+            var damaged = upstream[..(random.NextBool(0.3) ? random.NextInt(upstream.Length) + 1 : upstream.Length)];
+            for (var changes = random.NextInt(5); changes > 0; changes--)
+            {
+                damaged[random.NextInt(Math.Min(damaged.Length, 80))] = (byte)random.NextULong();
+            }
+
+            var whole = new ExternalAlias(_answer[..length], external).Complete(damaged, DnsType.A, 512);
+            Assert.InRange(whole.Length, length, 512);
+            Assert.Equal(whole.Length, DnsWalk.End(whole));
+            completed += whole.Length > length ? 1 : 0;
+        }
+
+        Assert.True(completed > 1000, $"{completed} responses got addresses");
     }
 
     private int? Result(byte[] packet) => _responder.Answer(packet, _answer, isTcp: false) is > 0 ? _answer[3] & 15 : null;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using DnsClient;
 using DnsClient.Protocol;
 using Kv.Gateway.Consul.Dns;
@@ -99,6 +100,55 @@ public sealed class DnsServerTests : IAsyncLifetime
         await using var alone = Server(new FixedNames(), new DnsForwarder([], TimeProvider.System), "other");
         alone.Start();
         Assert.Equal(DnsHeaderResponseCode.ServerFailure, (await Client(alone).QueryAsync("web.service.consul", QueryType.A)).Header.ResponseCode);
+    }
+
+    [Fact]
+    public async Task An_alias_in_the_zone_comes_with_its_address()
+    {
+        var client = Client(_server);
+        var chain = await client.QueryAsync("chain.service.consul", QueryType.A);
+        Assert.Equal(["alias.service.consul.", "N1.node.consul."], chain.Answers.CnameRecords().Select(static record => record.CanonicalName.Value));
+        var address = Assert.Single(chain.Answers.ARecords());
+        Assert.Equal(("N1.node.consul.", "10.0.0.9"), (address.DomainName.Value, $"{address.Address}"));
+        Assert.Equal("10.0.0.9", $"{Assert.Single((await client.QueryAsync("alias.service.consul", QueryType.SRV)).Additionals.ARecords()).Address}");
+        Assert.Single((await client.QueryAsync("chain.service.consul", QueryType.CNAME)).Answers);
+        Assert.InRange((await client.QueryAsync("loop.service.consul", QueryType.A)).Answers.Count, 1, 4);
+        Assert.Empty((await client.QueryAsync("loop.service.consul", QueryType.SRV)).Additionals.ARecords());
+    }
+
+    [Fact]
+    public async Task An_alias_in_another_zone_is_resolved_by_the_forwarders()
+    {
+        await using var other = Server(new FixedNames(), forwarder: null, "other");
+        other.Start();
+        await using var front = Server(new FixedNames(), new DnsForwarder([other.Address], TimeProvider.System));
+        front.Start();
+        var answers = (await Client(front).QueryAsync("outside.service.consul", QueryType.A)).Answers;
+        Assert.Equal(
+            ["web.service.other. 10.0.0.1", "web.service.other. 10.0.0.2"],
+            answers.ARecords().Select(static record => $"{record.DomainName} {record.Address}").Order());
+        Assert.Single((await Client(front).QueryAsync("outside.service.consul", QueryType.AAAA)).Answers.AaaaRecords());
+        Assert.Equal(500, (await Client(front).QueryAsync("crowd.service.consul", QueryType.A)).Answers.ARecords().Count());
+        Assert.Single((await Client(front).QueryAsync("named.service.consul", QueryType.A)).Answers);      // the forwarder refuses this name
+    }
+
+    /// <summary>A connected socket receives only from the address that it has asked, as a resolver does.</summary>
+    [Theory]
+    [InlineData("web.service.consul")]
+    [InlineData("forwarded.example")]
+    public async Task A_server_on_all_addresses_answers_from_the_address_that_was_asked(string name)
+    {
+        var responder = new DnsResponder(new FixedNames(), "consul", "dc1", isForwarding: true, TimeProvider.System);
+        await using var server = new DnsServer(
+            new IPEndPoint(IPAddress.Any, 0), responder, new DnsForwarder([], TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+        server.Start();
+        foreach (var address in OperatingSystem.IsLinux() ? (string[])["127.0.0.2", "127.0.0.3", "127.0.0.1"] : ["127.0.0.1"])
+        {
+            using var client = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
+            client.Connect(IPAddress.Parse(address), server.Address.Port);
+            await client.SendAsync((byte[])[7, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, .. DnsWriter.Encode(name)!, 0, 1, 0, 1]);
+            Assert.Equal([7, 7], (await client.ReceiveAsync().WaitAsync(ServiceHost.Patience)).Buffer[..2]);
+        }
     }
 
     private static DnsServer Server(IDnsNames names, DnsForwarder? forwarder, string zone = "consul") =>
