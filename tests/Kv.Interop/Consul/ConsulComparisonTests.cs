@@ -68,7 +68,17 @@ public sealed class ConsulComparisonTests
             + "{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"t1\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"set\",\"Key\":\"\",\"Value\":\"aGk=\"}}]",
         "PUT /v1/txn [{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"\"}}]", "GET /v1/kv/?keys",
-        $"PUT /v1/txn [{string.Join(',', Enumerable.Repeat("{\"KV\":{\"Verb\":\"set\",\"Key\":\"z\",\"Value\":\"MQ==\"}}", 65))}]",
+        Sets(64), "GET /v1/kv/none?unknown=1",
+    ];
+
+    /// <summary>Calls that follow a later version of Consul, or that Consul answers although it ignores a part: its status, then this service's.</summary>
+    private static readonly (string Call, int Consul, int Here)[] _differingCalls =
+    [
+        (Sets(65), 413, 200),
+        (Sets(129), 413, 413),
+        ("PUT /v1/txn [{\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"none\"}}]", 409, 200),
+        ("GET /v1/kv/z?partition=b", 200, 400),
+        ("GET /v1/kv/z?filter=Key==z", 200, 400),
     ];
 
     /// <summary>
@@ -120,6 +130,12 @@ public sealed class ConsulComparisonTests
         "PUT /v1/catalog/deregister {\"Node\":\"ext\",\"ServiceID\":\"db\"}", "GET /v1/catalog/node/ext", "GET /v1/catalog/node-services/ext",
         "PUT /v1/catalog/deregister {\"Node\":\"ext\"}", "GET /v1/catalog/node/ext",
         "PUT /v1/catalog/deregister {\"Node\":\"none\"}", "PUT /v1/catalog/deregister {}",
+        "PUT /v1/agent/service/register {\"Name\":\"bare\",\"Check\":{}}", "GET /v1/agent/checks",
+        "PUT /v1/catalog/register {\"Node\":\"go\",\"Address\":\"192.0.2.11\",\"Service\":{\"Service\":\"go\",\"Weights\":{\"Passing\":0,\"Warning\":0}},"
+            + "\"Check\":{\"Name\":\"up\",\"ServiceID\":\"go\",\"Type\":\"http\",\"Definition\":{\"HTTP\":\"http://127.0.0.1:1/\",\"Method\":\"PUT\","
+            + "\"Header\":{\"A\":[\"b\"]},\"TLSSkipVerify\":true,\"Interval\":\"90s\",\"Timeout\":\"1s\"}}}",
+        "GET /v1/health/service/go", "GET /v1/catalog/node/go?filter=Service==go", "GET /v1/catalog/node/go?filter=Service==other",
+        "GET /v1/catalog/service/go?near=go", "GET /v1/health/service/go?passing=T", "GET /v1/health/service/go?passing=x",
     ];
 
     [InteropFact("consul")]
@@ -130,6 +146,12 @@ public sealed class ConsulComparisonTests
         var differences = await CompareAsync(consul.Address, service.Address, _calls)
             + await CompareAsync(consul.Address, service.Address, _serviceCalls, tellsIndexes: false);
         Assert.True(differences.Length == 0, differences);
+        using var theirs = new RecordedSide(consul.Address);
+        using var ours = new RecordedSide(service.Address);
+        foreach (var (call, expected, actual) in _differingCalls)
+        {
+            Assert.Equal((call, $"{expected}", $"{actual}"), (call, (await theirs.SendAsync(call))[..3], (await ours.SendAsync(call))[..3]));
+        }
     }
 
     /// <summary>Two sessions make random changes to a few keys. A failure prints the calls so far.</summary>
@@ -146,6 +168,9 @@ public sealed class ConsulComparisonTests
 
         Assert.True(differences.Length == 0, differences);
     }
+
+    private static string Sets(int count) =>
+        $"PUT /v1/txn [{string.Join(',', Enumerable.Repeat("{\"KV\":{\"Verb\":\"set\",\"Key\":\"z\",\"Value\":\"MQ==\"}}", count))}]";
 
     private static IEnumerable<string> RandomCalls(Random random, int count)
     {
