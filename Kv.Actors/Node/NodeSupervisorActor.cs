@@ -126,6 +126,7 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
             TickInterval = settings.HeartbeatInterval,
             RequestTimeout = settings.RequestTimeout,
             CatchUpEntries = (ulong)settings.CatchUpEntries,
+            CatchUpBytes = settings.CatchUpBytes,
             MaxWaitingForLeader = settings.MaxWaitingProposals,
             SnapshotLogRetentionBytes = settings.SnapshotLogRetentionBytes,
             MarkInterval = settings.RollbackMarkInterval,

@@ -43,7 +43,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             setup.Incarnations.Current, setup.Limits.MaxReadRounds, (waiters, answer) => ReadAnswerBatch.Queue(waiters, answer, setup.Shared.Executor));
         _leaderless = new LeaderlessProposals(setup.Limits.MaxWaitingForLeader);
         _forwards = new ForwardWindow(setup.Config.MaxInflightBytes, setup.Member.Waiting.Contains);
-        _retention = new LogRetention(setup.Limits.CatchUpEntries, setup.Limits.SnapshotLogRetentionBytes);
+        _retention = new LogRetention(setup.Limits.CatchUpEntries, setup.Limits.CatchUpBytes, setup.Limits.SnapshotLogRetentionBytes);
         _schedule = new CheckpointScheduler(setup.Limits.Checkpoints);
         _firstElection = new FirstElection(setup.InitialElectionTickAdvance, setup.Config.ElectionTicks, setup.Limits.TickInterval);
         _slowLeader = new SlowLeaderDetector(setup.Limits.SlowLeaderTimeout);

@@ -85,6 +85,9 @@ internal sealed record RaftLimits
     /// <summary>Applied entries kept in memory for followers that lag.</summary>
     public required ulong CatchUpEntries { get; init; }
 
+    /// <summary>Bytes of applied entries beyond which fewer than <see cref="CatchUpEntries"/> are kept.</summary>
+    public required long CatchUpBytes { get; init; }
+
     /// <summary>The maximum number of proposals that wait while no leader is known; more are refused.</summary>
     public required int MaxWaitingForLeader { get; init; }
 

@@ -169,6 +169,9 @@ public sealed record KvSettings
     /// <summary>Number of applied entries kept in memory for followers that lag.</summary>
     public required long CatchUpEntries { get; init; }
 
+    /// <summary>Bytes of applied entries beyond which fewer than <see cref="CatchUpEntries"/> are kept.</summary>
+    internal long CatchUpBytes { get; init; }
+
     /// <summary>Whether members without usable data are readmitted without an operator.</summary>
     public bool ManagesMembers { get; init; }
 
@@ -302,6 +305,7 @@ public sealed record KvSettings
             RollbackMarkInterval = Positive(config, "kv.raft.rollback-mark-interval"),
             DataDirWait = NotNegative(config, "kv.data-dir-wait"),
             CatchUpEntries = AtLeast(config, "kv.raft.catch-up-entries", 1),
+            CatchUpBytes = Bytes(config, "kv.raft.catch-up-bytes", 1),
             Corruption = new CorruptionChecks
             {
                 AtStart = Switch(config, "kv.corruption.initial-check"),

@@ -438,6 +438,7 @@ public sealed partial class RaftActorTests : PatientTestKit
             TickInterval = _tick,
             RequestTimeout = TimeSpan.FromSeconds(7),
             CatchUpEntries = 100,
+            CatchUpBytes = 64 << 20,
             MaxWaitingForLeader = maxWaiting,
             SnapshotLogRetentionBytes = 1 << 20,
             MaxReadRounds = maxReadRounds,

@@ -24,6 +24,7 @@ public class KvSettingsTests
     [InlineData("kv.raft.checkpoint-log-to-state = -1", "kv.raft.checkpoint-log-to-state")]
     [InlineData("kv.raft.checkpoint-max-entries = 0", "kv.raft.checkpoint-max-entries")]
     [InlineData("kv.raft.catch-up-entries = 0", "kv.raft.catch-up-entries")]
+    [InlineData("kv.raft.catch-up-bytes = 0", "kv.raft.catch-up-bytes")]
     [InlineData("kv.raft.rollback-mark-interval = 0s", "kv.raft.rollback-mark-interval")]
     [InlineData("kv.raft.snapshot-count = -5", "kv.raft.snapshot-count")]
     [InlineData("kv.limits.max-request-bytes = 0", "kv.limits.max-request-bytes")]
