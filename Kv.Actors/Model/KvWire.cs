@@ -35,20 +35,28 @@ internal static class KvWire
     public static int WriteKeyValue(Span<byte> target, KeyVersion kv, bool keysOnly = false)
     {
         ArgumentNullException.ThrowIfNull(kv);
-        var at = WriteBytes(target, 0, 0x0a, kv.Key);
-        at = WriteInt64(target, at, 0x10, kv.CreateRevision);
-        at = WriteInt64(target, at, 0x18, kv.ModRevision);
-        at = WriteInt64(target, at, 0x20, kv.Version);
+        var at = WriteBeforeValue(target, kv, keysOnly);
         if (!keysOnly && kv.ValueLength > 0)
         {
-            target[at] = 0x2a;
-            at = WriteVarint(target, at + 1, (ulong)kv.ValueLength);
             kv.CopyValueTo(target[at..]);
             at += kv.ValueLength;
         }
 
-        return WriteInt64(target, at, 0x30, kv.Lease.Value);
+        return WriteAfterValue(target, at, kv);
     }
+
+    /// <summary>Writes the part of a KeyValue message that precedes the bytes of the value. Returns its size.</summary>
+    public static int WriteBeforeValue(Span<byte> target, KeyVersion kv, bool keysOnly = false)
+    {
+        var at = WriteBytes(target, 0, 0x0a, kv.Key);
+        at = WriteInt64(target, at, 0x10, kv.CreateRevision);
+        at = WriteInt64(target, at, 0x18, kv.ModRevision);
+        at = WriteInt64(target, at, 0x20, kv.Version);
+        return keysOnly ? at : WriteInt64(target, at, 0x2a, kv.ValueLength);
+    }
+
+    /// <summary>Writes the part of a KeyValue message that follows the bytes of the value. Returns the offset of the message's end.</summary>
+    public static int WriteAfterValue(Span<byte> target, int at, KeyVersion kv) => WriteInt64(target, at, 0x30, kv.Lease.Value);
 
     /// <summary>Offset of the value in the message that <see cref="WriteKeyValue"/> writes.</summary>
     public static int ValueOffset(KeyVersion kv) => KeyValueSize(kv) - Int64Size(kv.Lease.Value) - kv.ValueLength;

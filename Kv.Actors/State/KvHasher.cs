@@ -17,7 +17,8 @@ public static class KvHasher
     /// <remarks>
     /// CRC-32C over the bucket name <c>key</c>, then over the key and value of each record in revision order. Three kinds of record are excluded: those that a
     /// compaction removes or will remove; puts that it keeps but that are not their key's state at the hashed revision, unless no key is live at that revision;
-    /// and tombstones exactly at the compact revision. The hash does not depend on a compaction's progress.
+    /// and tombstones exactly at the compact revision. The hash does not depend on a compaction's progress. Values in files are not read: their stored
+    /// checksums give the same result.
     /// </remarks>
     /// <param name="root">The state.</param>
     /// <param name="revision">0 for the newest.</param>
@@ -93,14 +94,21 @@ public static class KvHasher
 
     private static uint Feed(uint crc, KeyVersion record, ref byte[] buffer)
     {
-        var size = KvWire.BoltBytes(record);
+        var isInFile = record.ValueLength > 0 && record.InFile is not null;
+        var size = KvWire.BoltBytes(record) - (isInFile ? record.ValueLength : 0);
         if (buffer.Length < size)
         {
             buffer = new byte[Math.Max(size, buffer.Length * 2)];
         }
 
         var key = KvWire.WriteRecordKey(buffer, record);
-        var value = KvWire.WriteRecordValue(buffer.AsSpan(key), record);
-        return Crc32C.Append(crc, buffer.AsSpan(0, key + value));
+        if (!isInFile)
+        {
+            return Crc32C.Append(crc, buffer.AsSpan(0, key + KvWire.WriteRecordValue(buffer.AsSpan(key), record)));
+        }
+
+        crc = Crc32C.Append(crc, buffer.AsSpan(0, key + KvWire.WriteBeforeValue(buffer.AsSpan(key), record)));
+        crc = Crc32CCombiner.Append(crc, record.ValueChecksum(), record.ValueLength);
+        return Crc32C.Append(crc, buffer.AsSpan(0, KvWire.WriteAfterValue(buffer, 0, record)));
     }
 }
