@@ -3,11 +3,21 @@ using System.Runtime.CompilerServices;
 namespace Kv.Actors.Model;
 
 /// <summary>One change of one key: the value after a put, or a tombstone. Immutable, shared by store, history and watchers.</summary>
-/// <remarks>It is also the event of that change: a watch's PUT or DELETE carries exactly these fields. Source: docs/reference/semantics/kv.md §1.</remarks>
+/// <remarks>
+/// It is also the event of that change: a watch's PUT or DELETE carries exactly these fields. Source: docs/reference/semantics/kv.md §1.
+/// <para/>
+/// Versions take most of the memory of a large store, so the object is kept to 64 bytes. A lease, and numbers that do not fit into 32 bits, go into a second
+/// object.
+/// </remarks>
 public sealed class KeyVersion
 {
+    private const int IsWide = -1;
+
+    private readonly int _version;                             // or IsWide
+    private readonly uint _sinceCreate;                        // ModRevision - CreateRevision
+    private object _key;                                       // the key's bytes; a WideFields if the version is IsWide
     private object? _holder;                                   // null while the value is being moved
-    private long _offset;
+    private int _offset;                                       // in the holder: an array, or a window of a file
     private uint _checksum;
 
     /// <summary>Creates the version that a put makes.</summary>
@@ -25,17 +35,22 @@ public sealed class KeyVersion
     /// <summary>Creates the version that a put makes, with a value that may lie in a file.</summary>
     internal KeyVersion(byte[] key, in ValuePlace value, Revision mod, long createRevision, long version, LeaseId lease)
     {
-        Key = key;
-        (_holder, _offset, ValueLength, _checksum) = value;
+        (_holder, _offset, ValueLength, _checksum) = (value.Holder, OffsetInHolder(value), value.Length, value.Checksum);
         ModRevision = mod.Main;
         Sub = mod.Sub;
-        CreateRevision = createRevision;
-        Version = version;
-        Lease = lease;
+        var sinceCreate = (ulong)(mod.Main - createRevision);
+        if (lease.IsNone && (version == 0 ? createRevision == 0 : version is > 0 and <= int.MaxValue && sinceCreate <= uint.MaxValue))
+        {
+            (_key, _version, _sinceCreate) = (key, (int)version, (uint)sinceCreate);
+        }
+        else
+        {
+            (_key, _version) = (new WideFields(createRevision, version, lease) { Key = key }, IsWide);
+        }
     }
 
     /// <summary>The key's bytes, which must not be modified.</summary>
-    public byte[] Key { get; }
+    public byte[] Key => _version == IsWide ? Wide.Key : Unsafe.As<byte[]>(_key);
 
     /// <summary>Bytes of the value; 0 for a tombstone.</summary>
     public int ValueLength { get; }
@@ -44,13 +59,13 @@ public sealed class KeyVersion
     public long ModRevision { get; }
 
     /// <summary>Main revision of the put that began this generation; 0 for a tombstone.</summary>
-    public long CreateRevision { get; }
+    public long CreateRevision => _version > 0 ? ModRevision - _sinceCreate : _version == 0 ? 0 : Wide.CreateRevision;
 
     /// <summary>Puts in this generation; 0 for a tombstone.</summary>
-    public long Version { get; }
+    public long Version => _version == IsWide ? Wide.Version : _version;
 
     /// <summary>The attached lease; none for a tombstone.</summary>
-    public LeaseId Lease { get; }
+    public LeaseId Lease => _version == IsWide ? Wide.Lease : LeaseId.None;
 
     /// <summary>Position of the change inside its transaction.</summary>
     public int Sub { get; }
@@ -64,7 +79,7 @@ public sealed class KeyVersion
     /// <summary>The main and sub revision together.</summary>
     public Revision Revision => new(ModRevision, Sub);
 
-    /// <summary>The value's current holder, as <see cref="ValuePlace"/> describes it, and the value's offset in it.</summary>
+    /// <summary>The value's current holder, as <see cref="ValuePlace"/> describes it, and the value's offset in the array or the file.</summary>
     /// <remarks>
     /// The holder is read before and after the offset. If it is unchanged, the value did not move in between, because a value never returns to an earlier
     /// holder.
@@ -79,7 +94,7 @@ public sealed class KeyVersion
                 var offset = Volatile.Read(ref _offset);
                 if (holder is not null && ReferenceEquals(holder, Volatile.Read(ref _holder)))
                 {
-                    return (holder, offset);
+                    return (holder, StartOf(holder) + offset);
                 }
             }
         }
@@ -90,6 +105,8 @@ public sealed class KeyVersion
 
     /// <summary>The CRC-32C of the value; known if the value is or was in a file.</summary>
     internal uint Checksum => _checksum;
+
+    private WideFields Wide => Unsafe.As<WideFields>(_key);
 
     /// <summary>Returns the CRC-32C of the value, without reading a file.</summary>
     internal uint ValueChecksum() => Place is var (holder, offset) && holder.GetType() == typeof(byte[])
@@ -133,8 +150,9 @@ public sealed class KeyVersion
     /// <summary>Moves the value to another location that holds the same bytes. One thread at a time; readers are not affected.</summary>
     internal void MoveValue(in ValuePlace to)
     {
+        var offset = OffsetInHolder(to);
         Volatile.Write(ref _holder, null);
-        Volatile.Write(ref _offset, to.Offset);
+        Volatile.Write(ref _offset, offset);
         if (to.Holder is ValueFile[])
         {
             _checksum = to.Checksum;
@@ -143,6 +161,34 @@ public sealed class KeyVersion
         Volatile.Write(ref _holder, to.Holder);
     }
 
+    /// <summary>Replaces the key's array by another one with the same bytes, so that the versions of a key share one. Readers are not affected.</summary>
+    internal void ShareKey(byte[] key)
+    {
+        if (_version == IsWide)
+        {
+            Wide.Key = key;
+        }
+        else
+        {
+            _key = key;
+        }
+    }
+
     /// <summary>Creates a tombstone: key and revision only.</summary>
     public static KeyVersion Tombstone(byte[] key, Revision mod) => new(key, ArraySegment<byte>.Empty, mod, 0, 0, LeaseId.None);
+
+    private static long StartOf(object holder) => holder.GetType() == typeof(byte[]) ? 0 : ValueFile.StartOf(Unsafe.As<ValueFile[]>(holder));
+
+    private static int OffsetInHolder(in ValuePlace place) => checked((int)(place.Offset - StartOf(place.Holder)));
+
+    private sealed class WideFields(long createRevision, long version, LeaseId lease)
+    {
+        public required byte[] Key { get; set; }
+
+        public long CreateRevision => createRevision;
+
+        public long Version => version;
+
+        public LeaseId Lease => lease;
+    }
 }

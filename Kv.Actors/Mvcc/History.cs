@@ -12,10 +12,12 @@ public readonly struct History
     internal const int ChunkBits = 10;
     internal const int ChunkLength = 1 << ChunkBits;
     private readonly KeyVersion[][] _chunks;
+    private readonly int _start;                               // in the first chunk
 
-    internal History(KeyVersion[][] chunks, int count)
+    internal History(KeyVersion[][] chunks, int start, int count)
     {
         _chunks = chunks;
+        _start = start;
         Count = count;
     }
 
@@ -23,7 +25,7 @@ public readonly struct History
     public int Count { get; }
 
     /// <summary>The change at a position, 0 being the oldest held.</summary>
-    public KeyVersion this[int index] => _chunks[index >> ChunkBits][index & (ChunkLength - 1)];
+    public KeyVersion this[int index] => _chunks[(_start + index) >> ChunkBits][(_start + index) & (ChunkLength - 1)];
 
     /// <summary>Position of the first change with a main revision of at least <paramref name="main"/>; <see cref="Count"/> if there is none.</summary>
     public int IndexOf(long main)
@@ -128,18 +130,22 @@ public readonly struct HistorySlice : IReadOnlyList<KeyVersion>
     }
 }
 
-/// <summary>The writer's side of the history: appends changes, and drops whole chunks below a compaction.</summary>
+/// <summary>The writer's side of the history: appends changes, and drops those below a compaction. Views taken earlier keep them.</summary>
 internal sealed class HistoryLog
 {
     private KeyVersion[][] _chunks = new KeyVersion[4][];
-    private int _count;
+    private int _start;
+    private int _end;
 
-    internal History View => new(_chunks, _count);
+    internal History View => new(_chunks, _start, _end - _start);
+
+    /// <summary>Revision of the last change that was added, even if it was dropped since; zero without any.</summary>
+    internal Revision Last { get; private set; }
 
     internal void Add(KeyVersion change)
     {
-        var chunk = _count >> History.ChunkBits;
-        var offset = _count & (History.ChunkLength - 1);
+        var chunk = _end >> History.ChunkBits;
+        var offset = _end & (History.ChunkLength - 1);
         if (offset == 0)
         {
             if (chunk == _chunks.Length)
@@ -153,22 +159,33 @@ internal sealed class HistoryLog
         }
 
         _chunks[chunk][offset] = change;
-        _count++;
+        _end++;
+        Last = change.Revision;
     }
 
-    /// <summary>Drops the chunks that lie wholly below <paramref name="main"/>. Views taken earlier keep them.</summary>
-    internal void DropBelow(long main)
+    /// <summary>Drops the chunks that lie wholly below <paramref name="main"/>.</summary>
+    internal void DropChunksBelow(long main) => DropBefore((_start + View.IndexOf(main)) & ~(History.ChunkLength - 1));
+
+    /// <summary>Drops every change below <paramref name="main"/>, and keeps no reference to any of them.</summary>
+    internal void DropBelow(long main) => DropBefore(_start + View.IndexOf(main));
+
+    private void DropBefore(int position)
     {
-        var drop = View.IndexOf(main) >> History.ChunkBits;
-        if (drop == 0)
+        if (position <= _start)
         {
             return;
         }
 
-        var used = (_count + History.ChunkLength - 1) >> History.ChunkBits;
+        var (drop, start) = (position >> History.ChunkBits, position & (History.ChunkLength - 1));
+        var used = (_end + History.ChunkLength - 1) >> History.ChunkBits;
         var chunks = new KeyVersion[Math.Max(4, used - drop)][];
         Array.Copy(_chunks, drop, chunks, 0, used - drop);
-        _chunks = chunks;
-        _count -= drop << History.ChunkBits;
+        if (start > 0)
+        {
+            chunks[0] = new KeyVersion[History.ChunkLength];   // a copy, because earlier views still read the start of the original
+            Array.Copy(_chunks[drop], start, chunks[0], start, History.ChunkLength - start);
+        }
+
+        (_chunks, _start, _end) = (chunks, start, _end - (drop << History.ChunkBits));
     }
 }

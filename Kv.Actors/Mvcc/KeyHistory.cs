@@ -24,7 +24,8 @@ internal sealed class KeyHistory
         _count = 2;
     }
 
-    private KeyHistory(KeyVersion[] versions, int count)
+    /// <summary>Creates the history of the first <paramref name="count"/> versions of an array, which it keeps.</summary>
+    internal KeyHistory(KeyVersion[] versions, int count)
     {
         _versions = versions;
         _count = count;

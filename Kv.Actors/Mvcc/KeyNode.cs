@@ -51,6 +51,17 @@ internal abstract class KeyNode
         _prefixes = new ulong[SparePlaces];
     }
 
+    /// <summary>Creates a node whose entries are in its first places, in order. The caller fills them and calls <see cref="ResetPrefixes"/>.</summary>
+    protected KeyNode(long stamp, int count)
+    {
+        (Stamp, Count, _used) = (stamp, count, count);
+        _prefixes = new ulong[count + SparePlaces];
+        for (var i = 0; i < count; i++)
+        {
+            _order[i] = (byte)i;
+        }
+    }
+
     /// <summary>Creates a blank node, which becomes a copy later.</summary>
     protected KeyNode() => _prefixes = [];
 

@@ -39,6 +39,9 @@ internal sealed class KeyTree
     /// <summary>The current root; later changes may show in it until <see cref="Seal"/> is called.</summary>
     public KeyNode Root { get; private set; }
 
+    /// <summary>Creates a tree from nodes with the stamp 0, as <see cref="KeyTreeBuilder"/> makes them.</summary>
+    public static KeyTree Of(KeyNode root) => new() { Root = root };
+
     /// <summary>Makes everything reached from <see cref="Root"/> immutable; later changes copy.</summary>
     public void Seal() => _stamp++;
 

@@ -15,6 +15,20 @@ internal sealed class LeafNode : KeyNode
     internal LeafNode(long stamp)
         : base(stamp) => _slots = new object[SparePlaces];
 
+    /// <summary>Creates a leaf of slots in key order.</summary>
+    internal LeafNode(long stamp, ReadOnlySpan<object> slots)
+        : base(stamp, slots.Length)
+    {
+        _slots = new object[slots.Length + SparePlaces];
+        slots.CopyTo(_slots);
+        for (var i = 0; i < slots.Length; i++)
+        {
+            _dead |= KeySlot.Newest(slots[i]).IsTombstone ? 1UL << i : 0;
+        }
+
+        ResetPrefixes();
+    }
+
     /// <summary>Creates a blank leaf for <see cref="BecomeCopyOf(LeafNode, long)"/>.</summary>
     internal LeafNode() => _slots = [];
 

@@ -49,7 +49,7 @@ public sealed partial class MvccStore
         var history = _history.View;
         _jobs.Enqueue(new CompactJob(history, history.IndexOf(_compact), history.IndexOf(revision + 1), revision));
         _compact = revision;
-        _history.DropBelow(revision);
+        _history.DropChunksBelow(revision);                    // the rest stays until the job ends, for readers that keep up (ChangeReader)
         _changed = true;
         return KvError.None;
     }
@@ -77,6 +77,7 @@ public sealed partial class MvccStore
             if (job.Next == job.End)
             {
                 _jobs.Dequeue();
+                _history.DropBelow(job.Revision);
                 _finishedCompact = job.Revision;
                 _changed = true;
             }
@@ -103,20 +104,7 @@ public sealed partial class MvccStore
         _tree.Open(key);
         _tree.Unshare();
         _changed = true;
-        if (slot is KeyVersion only)
-        {
-            NoteRemoval(only);
-            _tree.Remove();
-            return 1;
-        }
-
-        var history = (KeyHistory)slot;
-        for (var i = 0; i < superseded; i++)
-        {
-            NoteRemoval(history[i]);
-        }
-
-        if (history.Without(superseded) is { } left)
+        if (RemoveOldest(slot, superseded) is { } left)
         {
             _tree.Replace(left, !KeySlot.Newest(left).IsTombstone);
         }
@@ -128,6 +116,29 @@ public sealed partial class MvccStore
         return superseded;
     }
 
+    /// <summary>Counts and logs the oldest versions of a slot as removed, and returns the slot without them; null when none is left.</summary>
+    private object? RemoveOldest(object slot, int count)
+    {
+        if (count == 0)
+        {
+            return slot;
+        }
+
+        if (slot is KeyVersion only)
+        {
+            NoteRemoval(only);
+            return null;
+        }
+
+        var history = (KeyHistory)slot;
+        for (var i = 0; i < count; i++)
+        {
+            NoteRemoval(history[i]);
+        }
+
+        return history.Without(count);
+    }
+
     private void NoteRemoval(KeyVersion record)
     {
         Count(record, -1);
@@ -136,7 +147,7 @@ public sealed partial class MvccStore
         _hasNewRemovals = true;
     }
 
-    /// <summary>Empties a removal log that has grown too long. Its reader then writes a full checkpoint, which is cheap compared to that many changes.</summary>
+    /// <summary>Empties a removal log that has grown too long. Its reader then writes a full checkpoint, which is cheap by comparison.</summary>
     private void BoundRemovals()
     {
         if (_hasNewRemovals && _removals.Retained > Math.Max(MinRetainedRemovals, _recordBytes / RecordBytesPerRemoval))

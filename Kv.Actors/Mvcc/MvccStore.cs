@@ -42,7 +42,7 @@ public sealed partial class MvccStore
     public long CompactRevision => _compact;
 
     /// <summary>Revision of the newest record, published or not; zero without any. Writer only.</summary>
-    public Revision LastRecord => _history.View is { Count: > 0 } history ? history[history.Count - 1].Revision : new Revision(0, 0);
+    public Revision LastRecord => _history.Last;
 
     /// <summary>Counts and sizes, published or not. Writer only.</summary>
     public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes };
@@ -125,7 +125,7 @@ public sealed partial class MvccStore
         IsRestoring = true;
     }
 
-    /// <summary>Adds the next record, in revision order. A record without a key only raises the revision and is not kept. O(log n).</summary>
+    /// <summary>Adds the next record, in revision order. A record without a key only raises the revision and is not kept. O(1).</summary>
     /// <exception cref="InvalidDataException">It does not come after the one before.</exception>
     public void Restore(KeyVersion record)
     {
@@ -153,7 +153,7 @@ public sealed partial class MvccStore
     /// <summary>Treats a restored checkpoint as an incomplete copy.</summary>
     public void ContinueCopy() => (_isPartial, _changed) = (true, true);
 
-    /// <summary>Adds the next record of a copy, as <see cref="Restore(KeyVersion)"/> does. Watchers are not notified.</summary>
+    /// <summary>Adds the next record of a copy, as <see cref="Restore(KeyVersion)"/> does, but in O(log n). Watchers are not notified.</summary>
     /// <exception cref="InvalidDataException">It does not come after the one before.</exception>
     public void Copy(KeyVersion record)
     {
@@ -182,35 +182,53 @@ public sealed partial class MvccStore
             return;
         }
 
-        Append(record);
+        if (!IsRestoring)
+        {
+            Append(record);
+        }
+
         _history.Add(record);
+        Count(record, 1);
     }
 
-    /// <summary>Ends a restore: drops what the compaction has removed, and publishes.</summary>
+    /// <summary>Ends a restore: builds the tree without the records that the compaction has removed, and publishes.</summary>
     /// <param name="compactRevision">Compaction recorded last, finished or not; -1 if there was none.</param>
     /// <returns>The published root. Its revision is the last record's or the compaction's, whichever is later.</returns>
     public MvccRoot EndRestore(long compactRevision)
     {
         var all = _history.View;
-        _current = Math.Max(Math.Max(1, _current), Math.Max(all.Count == 0 ? 0 : all[all.Count - 1].ModRevision, compactRevision));
+        _current = Math.Max(Math.Max(1, _current), Math.Max(LastRecord.Main, compactRevision));
         (_compact, _finishedCompact) = (compactRevision, compactRevision);
-        if (all.IndexOf(compactRevision) is var kept and > 0)
+        if (IsRestoring)
         {
-            _history = new HistoryLog();
-            for (var i = kept; i < all.Count; i++)
+            _tree = BuildTree(all, compactRevision);
+        }
+        else
+        {
+            for (var (i, end) = (0, all.IndexOf(compactRevision + 1)); i < end; i++)
             {
-                _history.Add(all[i]);
+                Trim(all[i].Key, compactRevision);
             }
         }
 
-        for (var (i, end) = (0, all.IndexOf(compactRevision + 1)); i < end; i++)
-        {
-            Trim(all[i].Key, compactRevision);
-        }
-
+        _history.DropBelow(compactRevision);
         IsRestoring = false;
         _changed = true;
         return Publish();
+    }
+
+    private KeyTree BuildTree(History records, long compactRevision)
+    {
+        var builder = new KeyTreeBuilder();
+        foreach (var slot in KeyOrder.Slots(records))
+        {
+            if (RemoveOldest(slot, Superseded(slot, compactRevision)) is { } left)
+            {
+                builder.Add(left);
+            }
+        }
+
+        return builder.Build();
     }
 
     private MvccRoot Snapshot() =>
@@ -248,19 +266,18 @@ public sealed partial class MvccStore
         Note(tombstone);
     }
 
-    /// <summary>Adds a checkpoint's record to the tree.</summary>
+    /// <summary>Adds a copied record to the tree.</summary>
     private void Append(KeyVersion record)
     {
         if (_tree.Open(record.Key) is { } slot)
         {
+            record.ShareKey(KeySlot.Key(slot));
             _tree.Replace(KeySlot.With(slot, record), !record.IsTombstone);
         }
         else
         {
             _tree.Insert(record, !record.IsTombstone);
         }
-
-        Count(record, 1);
     }
 
     private void Note(KeyVersion change)

@@ -6,7 +6,7 @@ namespace Kv.Actors.Mvcc;
 /// <summary>Sorts records by revision, through an array of numbers: comparing the records themselves would miss the CPU cache at every step.</summary>
 internal static class RevisionOrder
 {
-    /// <summary>Sorts in place. O(n log n), with 8 temporary bytes for each record; 16 if main and sub revisions together span more than 64 bits.</summary>
+    /// <summary>Sorts in place, with 8 temporary bytes for each record; 16 if main and sub revisions together span more than 64 bits.</summary>
     public static void Sort(Span<KeyVersion> records)
     {
         if (records.Length < 2)
@@ -23,15 +23,15 @@ internal static class RevisionOrder
         var subBits = 32 - BitOperations.LeadingZeroCount(subs);
         if (subBits <= BitOperations.LeadingZeroCount((ulong)(highest - lowest)))
         {
-            Sort<ulong>(records, lowest, subBits);
+            RadixSort.Sort(KeysOf<ulong>(records, lowest, subBits), records);
         }
         else
         {
-            Sort<UInt128>(records, lowest, subBits);
+            KeysOf<UInt128>(records, lowest, subBits).Sort(records);
         }
     }
 
-    private static void Sort<T>(Span<KeyVersion> records, long lowest, int subBits)
+    private static Span<T> KeysOf<T>(Span<KeyVersion> records, long lowest, int subBits)
         where T : struct, IBinaryInteger<T>
     {
         var keys = GC.AllocateUninitializedArray<T>(records.Length);
@@ -40,6 +40,6 @@ internal static class RevisionOrder
             keys[i] = (T.CreateTruncating(records[i].ModRevision - lowest) << subBits) | T.CreateTruncating(records[i].Sub);
         }
 
-        keys.AsSpan().Sort(records);
+        return keys;
     }
 }

@@ -71,15 +71,15 @@ public sealed class ValuePlacementTests
         CheckAll();
     }
 
-    /// <summary>The history still shows part of the compacted data, which must not keep a file of the whole state in use.</summary>
+    /// <summary>During a compaction the history still shows part of the compacted data, which must not keep a file of the whole state in use.</summary>
     [Fact]
     public void No_file_but_the_newest_stays_in_use()
     {
         Put(static _ => true);
         Checkpoint(0);
         Put(static _ => true);
-        Compact();
-        var compacted = Store.Root.History[0];
+        Store.Compact(Store.CurrentRevision);
+        var compacted = _machine.Publish(1, 1).Kv.History[0];
         Assert.Equal(Newest(), compacted.InFile?.Path);
         Checkpoint(0);
         Assert.Null(compacted.InFile);
