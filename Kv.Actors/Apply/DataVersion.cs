@@ -21,6 +21,9 @@ public static class DataVersion
     /// <summary>From this version on, the state has a lineage. The entry that begins a new lineage brings this version into force at once.</summary>
     internal const int HasLineage = 3;
 
+    /// <summary>From this version on, members store their checkpoints as segments (data format 2), and leaders send segments as snapshots.</summary>
+    internal const int HasSegments = 3;
+
     /// <summary>
     /// The first release that supports each version, starting with version 1. When you raise <see cref="Latest"/>, add the next release here.
     /// </summary>

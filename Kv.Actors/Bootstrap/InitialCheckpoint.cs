@@ -12,6 +12,7 @@ namespace Kv.Actors.Bootstrap;
 /// <summary>The first checkpoint of an initial member whose keys come from an etcd database or a backup.</summary>
 internal sealed class InitialCheckpoint
 {
+    private const long MaxBytesInMemory = 128 << 20;
     private readonly RaftEvent.Checkpoint _raft;
 
     private InitialCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ulong basis) => (Root, _raft, Basis) = (root, raft, basis);
@@ -29,14 +30,17 @@ internal sealed class InitialCheckpoint
     /// <param name="index">The Raft index that the member continues from.</param>
     /// <param name="term">Term of that entry.</param>
     /// <param name="lastTerm">The highest term that the member has seen.</param>
+    /// <param name="values">The database's file, from <see cref="LeaveLargeValuesIn"/>; null copies all values into memory.</param>
     /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
-    public static InitialCheckpoint Create(IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm)
+    public static InitialCheckpoint Create(
+        IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm, ValuesInFile? values = null)
     {
         var members = identity.InitialMembers;
         var machine = new StateMachine(identity.Member, quotaBytes: 0);
         machine.Restore(
             isRestored ? new WithoutMembers(source) : source,
-            new SnapshotMeta(index, term, isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value))));
+            new SnapshotMeta(index, term, isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value))),
+            file: values);
         // The number of the first term includes the database's hash, which distinguishes clusters restored from different databases.
         var firstTerm = TermHistory.NumberOf(identity.Cluster.Value, DatabaseHash.Compute(machine.Root), term);
         machine.BeginTerm(new Entry(term, 1, EntryType.TermStart, TermHistory.ToData(firstTerm)));
@@ -57,6 +61,9 @@ internal sealed class InitialCheckpoint
         var basis = Math.Max(members.Aggregate(firstTerm, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
         return new InitialCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default), basis);
     }
+
+    /// <summary>Lets the values of a large database stay in its file until <see cref="Save"/> copies them, so that they need not fit into memory.</summary>
+    public static ValuesInFile? LeaveLargeValuesIn(IDisk disk, string path, long bytes) => new ValuePlacement(disk, MaxBytesInMemory).Open(path, bytes);
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
     public void Save(IDisk disk, string directory, TimeProvider clock) =>

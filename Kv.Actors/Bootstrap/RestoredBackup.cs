@@ -60,7 +60,8 @@ internal sealed class RestoredBackup
             using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
-            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1);
+            checkpoint = InitialCheckpoint.Create(
+                source, initial, isRestored: true, index, term: 1, lastTerm: 1, InitialCheckpoint.LeaveLargeValuesIn(disk, path, reader.Bytes));
         }
         catch (DamagedFileException unreadable)
         {

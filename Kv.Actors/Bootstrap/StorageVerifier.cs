@@ -22,6 +22,7 @@ namespace Kv.Actors.Bootstrap;
 ///  names log   missing, damaged, another    any                 refused
 ///  names log   ends before a checkpoint     that one            refused: the log is an old copy
 ///  names log   begins after event N         none from N on      refused: the checkpoint before the log is lost
+///  names log   begins after event N         all damaged         refused, even if forced: no older state can be rebuilt
 /// </code></remarks>
 internal static class StorageVerifier
 {
@@ -35,8 +36,39 @@ internal static class StorageVerifier
     public static DiskFacts.OpenedLog Open(ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity)
     {
         var storage = StorageExtension.For(system);
+        var checkpoints = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id, settings.StoreFiles);
+        var log = OpenLog(system, settings, directory, identity, checkpoints);
+        VerifyCheckpoints(system, settings, checkpoints, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
+        return log;
+    }
+
+    private static void VerifyCheckpoints(ActorSystem system, KvSettings settings, ICheckpointStore checkpoints, long leastSequenceNr)
+    {
+        try
+        {
+            foreach (var warning in checkpoints.SetDamagedAside(leastSequenceNr))
+            {
+                Logging.GetLogger(system, nameof(StorageVerifier)).Warning("{0}", warning);
+            }
+        }
+        catch (DamagedFileException damage)
+        {
+            StorageExtension.For(system).TakeLog()?.Dispose();
+            var replace = RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls);
+            throw new DamagedFileException(
+                damage.File, damage.Offset,
+                $"{damage.Reason}. This member has no other copy of its content. If the other members of the cluster are serving, replace this member: "
+                + $"{replace}. Otherwise put an intact copy of the file back, or restore a backup: "
+                + RecoveryAdvice.Restore(settings.DataDir, settings.WalDir, settings.Backup.Directory), damage);
+        }
+    }
+
+    private static DiskFacts.OpenedLog OpenLog(
+        ActorSystem system, KvSettings settings, DataDirectory directory, MemberIdentity? identity, ICheckpointStore checkpoints)
+    {
+        var storage = StorageExtension.For(system);
         var config = system.Settings.Config.GetConfig("kv.persistence.journal");
-        var newest = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id).BeginVerification(storage);
+        var newest = checkpoints.BeginVerification(storage);
         try
         {
             storage.Log = WalJournal.OpenLog(system, config, identity?.Log);
@@ -69,6 +101,7 @@ internal static class StorageVerifier
                     + $"To save the part of the log that can be read: {RecoveryAdvice.Save(directory.Root, directory.WalPath)}");
             }
 
+            VerifyCheckpoints(system, settings, checkpoints, long.MaxValue);      // before the log is given up for the newest one
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");

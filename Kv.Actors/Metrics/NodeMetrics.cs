@@ -92,6 +92,21 @@ public sealed class NodeMetrics
     /// <summary>Leadership transfers that this member began because its disk was slow.</summary>
     internal Counter SlowDiskTransfers { get; }
 
+    /// <summary>Number of segments in the newest checkpoint.</summary>
+    internal Gauge Segments { get; }
+
+    /// <summary>Size of their files.</summary>
+    internal Gauge SegmentBytes { get; }
+
+    /// <summary>Bytes of the segments that were rewritten.</summary>
+    internal Counter RewrittenBytes { get; }
+
+    /// <summary>Bytes of the segments that the scrub has read.</summary>
+    internal Counter ScrubbedBytes { get; }
+
+    /// <summary>Damaged segments that the scrub has found.</summary>
+    internal Counter DamagedSegments { get; }
+
     /// <summary><c>etcd_debugging_auth_revision</c>: The current revision of auth store.</summary>
     public Gauge AuthRevision { get; }
 
@@ -324,6 +339,12 @@ public sealed class NodeMetrics
             "kvactors_slow_disk_leader_transfers_total", "Leadership transfers that this member began because its disk was much slower than the others.");
         ReplacedMembers = registry.Counter("kvactors_replaced_members_total", "Members without usable data that this member replaced while it was the leader.");
         QuotaBytes = registry.Gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.");
+
+        Segments = registry.Gauge("kvactors_segments", "Number of segment files in the newest checkpoint.");
+        SegmentBytes = registry.Gauge("kvactors_segment_bytes", "Size of the segment files in the newest checkpoint, dead records included.");
+        RewrittenBytes = registry.Counter("kvactors_segment_rewritten_bytes_total", "Bytes written to replace sparse, small or damaged segments.");
+        ScrubbedBytes = registry.Counter("kvactors_segment_scrubbed_bytes_total", "Bytes of segments that the scrub has read.");
+        DamagedSegments = registry.Counter("kvactors_segments_damaged_total", "Damaged segments that the scrub has found.");
 
         EventBytes = registry.Gauge("kvactors_events_bytes", "Size of the events and snapshots of persistent actors, in bytes.");
         EventQuotaBytes = registry.Gauge("kvactors_events_quota_bytes", "Quota of the events and snapshots of persistent actors, in bytes.");

@@ -14,7 +14,7 @@ public sealed partial class KvNode
     internal void Start()
     {
         _parts.ServePeers();
-        NodeGauges.Connect(this, StorageExtension.For(System).Disk, _directory);
+        NodeGauges.Connect(this, StorageExtension.For(System).Disk, _directory, _setup.Member.Checkpoints.Segments);
         Attach(System);
         if (_setup.Host.Akka is { } side)
         {

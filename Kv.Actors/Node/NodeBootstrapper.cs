@@ -88,7 +88,7 @@ internal sealed class NodeBootstrapper
     {
         var locked = await LockedDirectory.OpenAsync(_disk, _settings, _host).ConfigureAwait(false);
         var directory = _directory = locked.Directory;
-        var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _settings.ValueMemoryBytes);
+        var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _settings.StoreFiles);
         if (!locked.IsUnusable)
         {
             checkpoints.BeginPreload(_host.Executor);

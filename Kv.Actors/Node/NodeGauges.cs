@@ -1,4 +1,5 @@
 using System.Reflection;
+using Kv.Actors.Snapshots;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Node;
@@ -8,7 +9,7 @@ internal static class NodeGauges
 {
     /// <summary>Connects a node's gauges.</summary>
     /// <param name="directory">Has the paths of the checkpoints and the log, which may be on two disks.</param>
-    public static void Connect(KvNode node, IDisk disk, DataDirectory directory)
+    public static void Connect(KvNode node, IDisk disk, DataDirectory directory, SegmentStore segments)
     {
         var (metrics, status, published) = (node.Metrics, node.Status, node.PublishedState);
         metrics.HasLeader.From(() => status.Raft.HasLeader ? 1 : 0);
@@ -28,6 +29,9 @@ internal static class NodeGauges
             metrics.DiskSize.With(name).From(() => SpaceOf(disk, path).TotalBytes);
         }
 
+        metrics.Segments.From(() => segments.Newest.Count);
+        metrics.SegmentBytes.From(() => segments.Newest.Sum(static segment => segment.Bytes));
+        metrics.RewrittenBytes.From(() => segments.RewrittenBytes);
         metrics.QuotaBytes.Set(node.Settings.QuotaBytes);
         metrics.EventQuotaBytes.Set(node.Settings.EventQuotaBytes);
         metrics.EventBytes.From(() => published.Current.Kv.Stats.EventBytes);

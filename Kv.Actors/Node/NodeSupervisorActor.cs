@@ -14,6 +14,7 @@ using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Requests;
 using Kv.Actors.Settings;
+using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
 
@@ -169,6 +170,12 @@ internal sealed class NodeSupervisorActor : HandlerActor, IWithTimers
         setup.Proposer.Open(raft);
         var (wait, waiting, clock) = (setup.DiskWait, setup.Member.Waiting, setup.Shared.Clock);
         Context.ActorOf(ActorProps.Of(() => new DiskStallActor(wait, waiting, settings, clock)), "disk-stall");
+        if (settings.StoreFiles.ScrubBytesPerSecond > 0 && !setup.Host.IsCopy)
+        {
+            var (segments, shared) = (setup.Member.Checkpoints.Segments, setup.Shared);
+            Context.ActorOf(ActorProps.Of(() => new SegmentScrubActor(segments, shared.Executor, shared.Metrics)), "scrub");
+        }
+
         if (RuntimeBuild.LoadsCode && setup.HasExtensionRemoting)
         {
             var (published, metrics) = (setup.Member.PublishedState, setup.Shared.Metrics);

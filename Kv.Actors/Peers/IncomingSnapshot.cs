@@ -1,4 +1,3 @@
-using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Snapshots;
@@ -24,7 +23,7 @@ internal enum IncomingStage
     Closed,
 }
 
-/// <summary>A snapshot that is being received from a leader: its file, and the state that is loaded from the chunks as they arrive.</summary>
+/// <summary>A bbolt snapshot that is being received from a leader: its file, and the state that is loaded from the chunks as they arrive.</summary>
 /// <remarks>
 /// <code>
 ///                     WriteAsync        StoreAsync        whole
@@ -35,7 +34,7 @@ internal enum IncomingStage
 /// </code>
 /// Syncing and loading run concurrently with the writing of further chunks. Callers make one call at a time.
 /// </remarks>
-internal sealed class IncomingSnapshot : IDisposable
+internal sealed class IncomingSnapshot : IIncomingSnapshot
 {
     private const int MaxFailures = 3;
     private const int MaxUnloaded = 32;                        // chunks
@@ -65,19 +64,19 @@ internal sealed class IncomingSnapshot : IDisposable
         }
     }
 
-    /// <summary>The current stage.</summary>
+    /// <inheritdoc/>
     public IncomingStage Stage { get; private set; }
 
-    /// <summary>The sender's id for the snapshot.</summary>
+    /// <inheritdoc/>
     public ReadOnlyMemory<byte> Id { get; }
 
-    /// <summary>The Raft message that the snapshot belongs to. A leader of a later term may offer the same snapshot again.</summary>
+    /// <inheritdoc/>
     public RaftMessage.InstallSnapshot Message { get; set; }
 
-    /// <summary>The member that sends the snapshot.</summary>
-    public NodeId From => new(Message.From);
+    /// <inheritdoc/>
+    public bool HasSegments => false;
 
-    /// <summary>Bytes of the body received without a gap.</summary>
+    /// <inheritdoc/>
     public long Offset => _file.Offset;
 
     /// <summary>Whether chunks are being loaded into memory.</summary>

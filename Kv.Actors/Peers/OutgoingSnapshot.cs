@@ -1,6 +1,5 @@
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
-using Kv.Persistence.Checkpoint;
 
 namespace Kv.Actors.Peers;
 
@@ -39,7 +38,7 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     public OutgoingStage Stage { get; private set; }
 
     /// <summary>The file that is sent; null while there is none.</summary>
-    public SnapshotSource? Source { get; private set; }
+    public ISnapshotSource? Source { get; private set; }
 
     /// <summary>The current transfer; null while the snapshot waits.</summary>
     public SnapshotSendWindow? Transfer { get; private set; }
@@ -51,7 +50,7 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     public ulong Index => (Source?.Meta ?? Wanted.Meta).Index;
 
     /// <summary>Bytes sent, once delivered.</summary>
-    public long SentBytes => (Source?.Body.Bytes ?? 0) + SnapshotFile.TailBytes;
+    public long SentBytes => Source is null ? 0 : Source.Body.Bytes + Source.Tail.Length;
 
     /// <summary>Duration of the transfer, once delivered.</summary>
     public TimeSpan Took { get; private set; }
@@ -63,7 +62,7 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     public bool IsServedBy(SnapshotMeta meta) => meta.Index >= Wanted.Meta.Index && meta.ConfState.IsMember(Wanted.To);
 
     /// <summary>Starts sending from a file.</summary>
-    public void Begin(SnapshotSource source, SnapshotSendWindow transfer)
+    public void Begin(ISnapshotSource source, SnapshotSendWindow transfer)
     {
         Move(OutgoingStage.Waiting, OutgoingStage.Sending);
         (Source, Transfer) = (source, transfer);
@@ -74,7 +73,7 @@ internal sealed class OutgoingSnapshot(RaftMessage.InstallSnapshot wanted)
     public PeerMessage.SnapshotOffer Offer(MonotonicTime now)
     {
         OfferedAt = now;
-        return new PeerMessage.SnapshotOffer(Source!.Meta, Wanted.Term, Source.Id, Source.AboutBytes);
+        return new PeerMessage.SnapshotOffer(Source!.Meta, Wanted.Term, Source.Id, Source.AboutBytes) { HasSegments = Source.HasSegments };
     }
 
     /// <summary>Ends the transfer as delivered.</summary>

@@ -18,7 +18,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
 {
     private static readonly TimeSpan _offerAgain = TimeSpan.FromSeconds(1);
     private readonly Dictionary<ulong, OutgoingSnapshot> _snapshots = [];
-    private readonly List<SnapshotSource> _sources = [];
+    private readonly List<ISnapshotSource> _sources = [];
     private uint _ids;
     private bool _opening;
 
@@ -26,7 +26,9 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     public bool IsIdle => _snapshots.Count == 0 && _sources.Count == 0 && !_opening;
 
     /// <summary>The index from which the log must be kept, so that members that are receiving a snapshot do not need a second one; 0 for none.</summary>
-    public ulong HeldIndex => _sources.Count == 0 ? 0 : _sources.Min(static source => source.Meta.Index);
+    /// <remarks>It includes waiting transfers, because the log grows while their checkpoint is written.</remarks>
+    public ulong HeldIndex =>
+        _sources.Select(static source => source.Meta.Index).Concat(Waiting.Select(static snapshot => snapshot.Index)).DefaultIfEmpty().Min();
 
     private IEnumerable<OutgoingSnapshot> Waiting => _snapshots.Values.Where(static snapshot => snapshot.Stage == OutgoingStage.Waiting);
 
@@ -76,7 +78,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
 
     /// <summary>Adds a new file.</summary>
     /// <returns>The transfers that the file serves, which the caller offers, and the failed transfers of members that were removed in the meantime.</returns>
-    public IReadOnlyList<OutgoingSnapshot> Add(SnapshotSource source, MonotonicTime now)
+    public IReadOnlyList<OutgoingSnapshot> Add(ISnapshotSource source, MonotonicTime now)
     {
         (_opening, source.UnusedSince) = (false, now);
         _sources.Add(source);
@@ -107,7 +109,7 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
 
     /// <summary>Removes a file that could not be read or written; null for one that could not be created.</summary>
     /// <returns>The transfers that failed with it.</returns>
-    public IReadOnlyList<OutgoingSnapshot> GiveUp(SnapshotSource? source, string why, MonotonicTime now)
+    public IReadOnlyList<OutgoingSnapshot> GiveUp(ISnapshotSource? source, string why, MonotonicTime now)
     {
         _opening &= source is not null;
         if (source is not null && _sources.Remove(source))
@@ -129,6 +131,9 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
 
         switch (ack.State)
         {
+            case SnapshotState.Wanted when source.HasSegments && !ack.ReadsSegments:
+                Fail(snapshot, "the member runs an older release, which cannot read this cluster's data: update it", now);
+                break;
             case SnapshotState.Wanted:
                 snapshot.Transfer!.Acknowledge(ack.Offset, now);
                 break;
@@ -167,12 +172,12 @@ internal sealed class OutgoingSnapshots(PeerLimits limits, PeerMetrics metrics, 
     /// <summary>Closes the files.</summary>
     public void Dispose() => _sources.ForEach(static source => source.Release());
 
-    private bool IsUnneeded(SnapshotSource source, MonotonicTime now) =>
+    private bool IsUnneeded(ISnapshotSource source, MonotonicTime now) =>
         source.Body.IsWhole && SentFrom(source).Length == 0 && (source != _sources[^1] || now.Since(source.UnusedSince) >= limits.SnapshotTimeout);
 
-    private OutgoingSnapshot[] SentFrom(SnapshotSource? source) => [.. _snapshots.Values.Where(snapshot => snapshot.Source == source)];
+    private OutgoingSnapshot[] SentFrom(ISnapshotSource? source) => [.. _snapshots.Values.Where(snapshot => snapshot.Source == source)];
 
-    private void Begin(OutgoingSnapshot snapshot, SnapshotSource source, MonotonicTime now)
+    private void Begin(OutgoingSnapshot snapshot, ISnapshotSource source, MonotonicTime now)
     {
         snapshot.Begin(source, new SnapshotSendWindow(limits.SnapshotChunkBytes, (long)limits.SnapshotChunkBytes * limits.SnapshotWindowChunks, now));
         metrics.SnapshotSends.With(snapshot.Member.ToString()).Set(1);

@@ -52,7 +52,11 @@ public abstract record PeerMessage
     /// <param name="Term">The leader's term.</param>
     /// <param name="Id">The sender's unique id for the snapshot.</param>
     /// <param name="AboutBytes">Approximate size.</param>
-    public sealed record SnapshotOffer(SnapshotMeta Meta, ulong Term, ReadOnlyMemory<byte> Id, long AboutBytes = 0) : PeerMessage;
+    public sealed record SnapshotOffer(SnapshotMeta Meta, ulong Term, ReadOnlyMemory<byte> Id, long AboutBytes = 0) : PeerMessage
+    {
+        /// <summary>Whether the chunks are a manifest with its segments, rather than a bbolt file.</summary>
+        internal bool HasSegments { get; init; }
+    }
 
     /// <summary>A chunk of a snapshot, in the format of <see cref="Kv.Persistence.Checkpoint.SnapshotFile"/>.</summary>
     /// <param name="Id">The snapshot's id.</param>
@@ -66,7 +70,11 @@ public abstract record PeerMessage
     /// <param name="Offset">The number of body bytes received.</param>
     /// <param name="State">Whether more is wanted.</param>
     /// <param name="Reason">Why it is refused.</param>
-    public sealed record SnapshotAck(ReadOnlyMemory<byte> Id, long Offset, SnapshotState State, string Reason = "") : PeerMessage;
+    public sealed record SnapshotAck(ReadOnlyMemory<byte> Id, long Offset, SnapshotState State, string Reason = "") : PeerMessage
+    {
+        /// <summary>Whether the sender's release can receive segments.</summary>
+        internal bool ReadsSegments { get; init; }
+    }
 
     /// <summary>A joining member's request for the cluster's member list.</summary>
     /// <param name="PeerUrls">URLs for the answer.</param>

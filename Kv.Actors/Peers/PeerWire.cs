@@ -182,10 +182,10 @@ public static class PeerWire
                 return new PeerMessage.Removed();
             case Proto.PeerEnvelope.SnapshotOfferFieldNumber:
                 var offer = Proto.SnapshotOffer.Parser.ParseFrom(body);
-                return new PeerMessage.SnapshotOffer(MetaOf(offer), offer.Term, offer.Id.Memory, offer.AboutBytes);
+                return new PeerMessage.SnapshotOffer(MetaOf(offer), offer.Term, offer.Id.Memory, offer.AboutBytes) { HasSegments = offer.HasSegments };
             case Proto.PeerEnvelope.SnapshotAckFieldNumber:
                 var ack = Proto.SnapshotAck.Parser.ParseFrom(body);
-                return new PeerMessage.SnapshotAck(ack.Id.Memory, ack.Offset, (SnapshotState)ack.State, ack.Reason);
+                return new PeerMessage.SnapshotAck(ack.Id.Memory, ack.Offset, (SnapshotState)ack.State, ack.Reason) { ReadsSegments = ack.ReadsSegments };
             case Proto.PeerEnvelope.MemberListRequestFieldNumber:
                 var members = Proto.MemberListRequest.Parser.ParseFrom(body);
                 return new PeerMessage.MemberListRequest([.. members.PeerUrls], members.Number) { Rejoins = members.Rejoins, Name = members.Name };
@@ -236,6 +236,7 @@ public static class PeerWire
                     Term = offer.Term,
                     Id = View(offer.Id),
                     AboutBytes = offer.AboutBytes,
+                    HasSegments = offer.HasSegments,
                 };
                 break;
             case PeerMessage.SnapshotAck ack:
@@ -245,6 +246,7 @@ public static class PeerWire
                     Offset = ack.Offset,
                     State = (Proto.SnapshotState)ack.State,
                     Reason = ack.Reason,
+                    ReadsSegments = ack.ReadsSegments,
                 };
                 break;
             case PeerMessage.MemberListRequest ask:

@@ -4,20 +4,19 @@ using Kv.Actors.Messaging;
 using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
-using Kv.Persistence.Checkpoint;
 
 namespace Kv.Actors.Peers;
 
-/// <summary>Receives a leader's snapshot in chunks (<see cref="IncomingSnapshot"/>) and tells Raft when it is complete, verified and durable.</summary>
+/// <summary>Receives a leader's snapshot in chunks (<see cref="IIncomingSnapshot"/>) and tells Raft when it is complete, verified and durable.</summary>
 /// <remarks>
-/// A partly received snapshot survives a lost connection and a restart: the transfer continues when the same snapshot is offered again. While its sender
-/// is silent only the file is kept.
+/// A partly received snapshot survives a lost connection and a restart: the transfer continues when the same snapshot is offered again, or another
+/// with the same segments. While its sender is silent only the files are kept.
 /// </remarks>
 internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
 {
     private readonly PeersSetup _setup;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private IncomingSnapshot? _snapshot;
+    private IIncomingSnapshot? _snapshot;
     private MonotonicTime _started;
 
     /// <summary>Starts without a transfer.</summary>
@@ -56,11 +55,13 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
             return;                                            // from a leader that was deposed
         }
 
-        if (_snapshot?.Is(offer.Id) != true)
+        if (_snapshot is null || !_snapshot.Id.Span.SequenceEqual(offer.Id.Span))
         {
-            End(static other => other.Delete());
+            End(_snapshot?.HasSegments == true ? static other => other.Dispose() : static other => other.Delete());
             _started = Now;
-            _snapshot = await IncomingSnapshot.OpenAsync(_setup.Member.Snapshots, _setup.Shared.Executor, offer, message).ConfigureAwait(true);
+            _snapshot = offer.HasSegments
+                ? new IncomingSegmentSnapshot(_setup.Member, _setup.Shared.Executor, offer.Id, message)
+                : await IncomingSnapshot.OpenAsync(_setup.Member.Snapshots, _setup.Shared.Executor, offer, message).ConfigureAwait(true);
         }
 
         _snapshot.Message = message;
@@ -69,12 +70,14 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
 
     private async Task ArrivedAsync(PeerMessage.SnapshotChunk chunk)
     {
-        if (_snapshot is not { } snapshot || !snapshot.Is(chunk.Id))
+        if (_snapshot is not { } snapshot || !snapshot.Id.Span.SequenceEqual(chunk.Id.Span))
         {
             return;
         }
 
-        var isNext = chunk.Offset == snapshot.Offset && chunk.Data.Length > 0;
+        // After a segment that was here already, the next needed byte may be in the middle of a chunk.
+        var known = snapshot.Offset - chunk.Offset;
+        var isNext = known < chunk.Data.Length && (known == 0 || (known > 0 && snapshot.HasSegments && !chunk.IsTail));
         if (isNext && chunk.IsTail)
         {
             await StoreAsync(snapshot, chunk.Data).ConfigureAwait(true);
@@ -83,13 +86,13 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
 
         if (isNext)
         {
-            await snapshot.WriteAsync(chunk.Data).ConfigureAwait(true);
+            await snapshot.WriteAsync(chunk.Data[(int)known..]).ConfigureAwait(true);
         }
 
         AskForMore(snapshot);
     }
 
-    private async Task StoreAsync(IncomingSnapshot snapshot, ReadOnlyMemory<byte> tail)
+    private async Task StoreAsync(IIncomingSnapshot snapshot, ReadOnlyMemory<byte> tail)
     {
         var (from, index) = (snapshot.From, snapshot.Message.Meta.Index);
         if (await snapshot.StoreAsync(tail).ConfigureAwait(true) is { } arrived)
@@ -97,7 +100,7 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
             End(static stored => stored.Dispose());
             _setup.Shared.Metrics.Peers.SnapshotReceiveSuccesses.With(from.ToString()).Add();
             _setup.Shared.Metrics.Peers.SnapshotReceiveDuration.With(from.ToString()).Record(Now.Since(_started));
-            _log.Info("received and saved database snapshot: snapshot-index {0} bytes {1} from {2}", index, snapshot.Offset + SnapshotFile.TailBytes, from);
+            _log.Info("received and saved database snapshot: snapshot-index {0} bytes {1} from {2}", index, snapshot.Offset + tail.Length, from);
             Context.Parent.Tell(arrived);
             Answer(from, snapshot.Id, snapshot.Offset, SnapshotState.Stored);
             return;
@@ -128,7 +131,7 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
         }
     }
 
-    private void End(Action<IncomingSnapshot> how)
+    private void End(Action<IIncomingSnapshot> how)
     {
         if (_snapshot is { } snapshot)
         {
@@ -139,7 +142,7 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
         }
     }
 
-    private void AskForMore(IncomingSnapshot snapshot)
+    private void AskForMore(IIncomingSnapshot snapshot)
     {
         Timers.StartSingleTimer(PeerCommand.CheckTimeouts.Instance, PeerCommand.CheckTimeouts.Instance, _setup.Limits.SnapshotTimeout);
         _setup.Shared.Metrics.Peers.SnapshotReceives.With(snapshot.From.ToString()).Set(1);
@@ -147,5 +150,5 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
     }
 
     private static void Answer(NodeId to, ReadOnlyMemory<byte> id, long offset, SnapshotState state, string reason = "") =>
-        Context.Parent.Tell(new PeerCommand.Send(to, new PeerMessage.SnapshotAck(id, offset, state, reason)));
+        Context.Parent.Tell(new PeerCommand.Send(to, new PeerMessage.SnapshotAck(id, offset, state, reason) { ReadsSegments = true }));
 }

@@ -10,9 +10,9 @@ namespace Kv.Actors.Peers;
 
 /// <summary>Sends snapshots to members that lag beyond the log, as <see cref="OutgoingSnapshots"/> decides.</summary>
 /// <remarks>
-/// The published state is written to a file in the background, so that writes continue, and is sent in chunks while it is being written. The result is always
-/// reported to Raft, which sends the member nothing else until then. Raft requests another snapshot soon after a failure, so failures are reported with a
-/// delay, to avoid filling a full disk again and again.
+/// A new checkpoint is written, and its manifest and segments are sent. In data format 1, the published state is written to a bbolt file instead, and is sent
+/// while it is being written. The result is always reported to Raft, which sends the member nothing else until then. Raft requests another snapshot soon after
+/// a failure, so failures are reported with a delay, to avoid filling a full disk again and again.
 /// </remarks>
 internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
 {
@@ -30,6 +30,8 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
             (setup, new OutgoingSnapshots(setup.Limits, setup.Shared.Metrics.Peers, setup.Member.Status.Self, Incarnation.From(setup.Shared.Clock)));
         Receive<RaftMessage.InstallSnapshot>(Want);
         Receive<SourceOpened>(opened => Write(opened.Source, opened.Root));
+        Receive<CheckpointSaved>(saved => OpenCheckpoint(saved.Id));
+        Receive<CheckpointOpened>(Offer);
         ReceiveAsync<SourceGrew>(grew => GrewAsync(grew.Source));
         Receive<SourceFailed>(GiveUp);
         ReceiveAsync<PeerMessage.SnapshotAck>(AcknowledgedAsync);
@@ -61,15 +63,49 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
         OpenSource();
     }
 
-    /// <summary>Starts writing the published state to a file if it is new enough for a waiting transfer.</summary>
+    /// <summary>Starts saving the published state if it is new enough for a waiting transfer.</summary>
     private void OpenSource()
     {
-        var (snapshots, root) = (_setup.Member.Snapshots, _setup.Member.PublishedState.Current);
-        if (_snapshots.TakeNextId(root.AppliedIndex) is { } id)
+        var root = _setup.Member.PublishedState.Current;
+        if (_snapshots.TakeNextId(root.AppliedIndex) is not { } id)
         {
-            _setup.Shared.Executor.Run("snapshot open", () => new SourceOpened(SnapshotSource.Create(snapshots, id, root), root), CancellationToken.None)
-                .PipeTo(Self, failure: static cause => new SourceFailed(null, cause));
+            return;
         }
+
+        if (!_setup.Member.Checkpoints.UsesSegments(root))
+        {
+            CreateFile(id, root);
+            return;
+        }
+
+        var saved = _setup.Shared.Executor.Promise();
+        Context.Parent.Tell(new RaftCommand.Checkpoint(saved));
+        saved.Task.PipeTo(Self, success: () => new CheckpointSaved(id), failure: static cause => new SourceFailed(null, cause));
+    }
+
+    private void CreateFile(byte[] id, StoreRoot root)
+    {
+        var snapshots = _setup.Member.Snapshots;
+        _setup.Shared.Executor.Run("snapshot open", () => new SourceOpened(SnapshotSource.Create(snapshots, id, root), root), CancellationToken.None)
+            .PipeTo(Self, failure: static cause => new SourceFailed(null, cause));
+    }
+
+    private void OpenCheckpoint(byte[] id)
+    {
+        var segments = _setup.Member.Checkpoints.Segments;
+        _setup.Shared.Executor.Run("snapshot open", () => new CheckpointOpened(id, SegmentSource.Open(segments, id)), CancellationToken.None)
+            .PipeTo(Self, failure: static cause => new SourceFailed(null, cause));
+    }
+
+    private void Offer(CheckpointOpened opened)
+    {
+        if (opened.Source is null)
+        {
+            CreateFile(opened.Id, _setup.Member.PublishedState.Current);       // the checkpoint began just before the change of format
+            return;
+        }
+
+        CarryOut(_snapshots.Add(opened.Source, Now));
     }
 
     private void Write(SnapshotSource source, StoreRoot root)
@@ -182,6 +218,12 @@ internal sealed class SnapshotSendActor : HandlerActor, IWithTimers
 
     /// <summary>The file was created.</summary>
     private sealed record SourceOpened(SnapshotSource Source, StoreRoot Root);
+
+    /// <summary>The checkpoint for the snapshot with this id is durable.</summary>
+    private sealed record CheckpointSaved(byte[] Id);
+
+    /// <summary>That checkpoint was opened; the source is null if it is of format 1.</summary>
+    private sealed record CheckpointOpened(byte[] Id, SegmentSource? Source);
 
     /// <summary>More of a file can be sent.</summary>
     private sealed record SourceGrew(SnapshotSource Source);

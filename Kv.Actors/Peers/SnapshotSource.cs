@@ -6,8 +6,8 @@ using Kv.Persistence.Checkpoint;
 
 namespace Kv.Actors.Peers;
 
-/// <summary>A file with a snapshot, which is sent to members while it is still being written.</summary>
-internal sealed class SnapshotSource
+/// <summary>A bbolt file with a snapshot for a cluster of data format 1, which is sent to members while it is still being written.</summary>
+internal sealed class SnapshotSource : ISnapshotSource
 {
     private readonly ReceivedSnapshots _snapshots;
     private readonly OutgoingSnapshotFile _file;
@@ -19,22 +19,25 @@ internal sealed class SnapshotSource
         _file = OutgoingSnapshotFile.Create(snapshots.Disk, $"{snapshots.Directory}/{Convert.ToHexStringLower(id)}{SnapshotFile.OutgoingSuffix}");
     }
 
-    /// <summary>Id of the snapshot, unique among all members.</summary>
+    /// <inheritdoc/>
     public byte[] Id { get; }
 
-    /// <summary>Metadata of the snapshot.</summary>
+    /// <inheritdoc/>
     public SnapshotMeta Meta { get; }
 
-    /// <summary>Approximate size in bytes.</summary>
+    /// <inheritdoc/>
+    public bool HasSegments => false;
+
+    /// <inheritdoc/>
     public long AboutBytes { get; }
 
-    /// <summary>Bytes of the body that can be sent so far, and whether the body is complete.</summary>
+    /// <inheritdoc/>
     public (long Bytes, bool IsWhole) Body => _file.Body;
 
-    /// <summary>The last chunk, which follows the body.</summary>
+    /// <inheritdoc/>
     public ReadOnlyMemory<byte> Tail => _file.Tail;
 
-    /// <summary>The time since when the file has been unused.</summary>
+    /// <inheritdoc/>
     public MonotonicTime UnusedSince { get; set; }
 
     /// <summary>Creates the file.</summary>
@@ -69,8 +72,7 @@ internal sealed class SnapshotSource
         return Body;
     }
 
-    /// <summary>A chunk of the body.</summary>
-    /// <exception cref="IOException">The disk is failing.</exception>
+    /// <inheritdoc/>
     public byte[] Read(long offset, int bytes) => _file.Read(offset, bytes);
 
     /// <summary>Closes the file once it is no longer read. It stays on disk until this member's next start.</summary>

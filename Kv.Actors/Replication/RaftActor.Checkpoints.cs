@@ -9,6 +9,7 @@ internal sealed partial class RaftActor
 {
     private readonly CheckpointTracker _checkpoints = new();
     private readonly CheckpointScheduler _schedule;
+    private bool _savesManifest;
     private StoreRoot? _root;                                  // the newest state that the store has published; null until it has published one of this log
 
     private void SaveDueCheckpoint()
@@ -23,6 +24,7 @@ internal sealed partial class RaftActor
 
         _schedule.Begin();
         _checkpoints.Saving(_root.Meta);
+        _savesManifest = _setup.Member.Checkpoints.UsesSegments(_root);
         _log.Info(
             "triggering snapshot",
             [
@@ -35,7 +37,7 @@ internal sealed partial class RaftActor
     private void CheckpointSaved(SnapshotMetadata metadata)
     {
         _log.Info("saved snapshot to disk", [("snapshot-index", _checkpoints.Meta.Index)]);
-        var obsolete = _checkpoints.Saved(metadata.SequenceNr);
+        var obsolete = _checkpoints.Saved(metadata.SequenceNr, _savesManifest);
         if (obsolete.EventsUpTo > 0)
         {
             DeleteMessages(obsolete.EventsUpTo);

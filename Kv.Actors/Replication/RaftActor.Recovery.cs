@@ -32,6 +32,11 @@ internal sealed partial class RaftActor
         _checkpoints.Begin(offer.Metadata.SequenceNr, recorded.Meta);
         _applied = recorded.Meta;
         _members = checkpoint.ReadMembers();
+        if (!_setup.IsCopy && checkpoint.Warning is { } warning)
+        {
+            _log.Warning("this member migrates once all members support it, but its disk is too small: {0}", warning);
+        }
+
         _setup.Store.Tell(new StoreCommand.Restore(checkpoint));
         if (checkpoint.IsFallback)
         {

@@ -168,7 +168,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
 
         Retry();
         Drain(urgent: true);
-        _schedule.Passed(_setup.Limits.TickInterval);
+        _schedule.Passed(_setup.Limits.TickInterval, _root is null ? null : _setup.Member.Checkpoints.WantedAfter(_root));
         SaveDueCheckpoint();
     }
 
@@ -244,7 +244,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             return;                                            // older than a leader's snapshot that the store has not loaded yet
         }
 
-        _schedule.Applied((long)(state.Index - _applied.Index), applied.Bytes, applied.Root.Kv.Stats.SizeBytes);
+        _schedule.Applied((long)(state.Index - _applied.Index), applied.Bytes, _setup.Member.Checkpoints.FixedBytes(applied.Root));
         var isNewTerm = state.Term > _applied.Term;
         (_applied, _root) = (state, applied.Root);
         _core.Applied(state.Index);

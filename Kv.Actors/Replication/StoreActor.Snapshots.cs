@@ -3,6 +3,7 @@ using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;
+using Kv.Persistence.Checkpoint;
 using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Actors.Replication;
@@ -49,6 +50,11 @@ internal sealed partial class StoreActor
             () =>
             {
                 using var reader = snapshots.Open(install.Meta);
+                if (CheckpointFile.IsManifest(reader.Name))
+                {
+                    return new Installed(_setup.Member.Checkpoints.LoadSegments(reader, install.Meta, machine));
+                }
+
                 var staged = install.Loader?.TakeStore(reader);
                 using var undisturbed = staged is null ? NoGcScope.Begin(reader.Bytes) : null;
                 var fresh = machine.CreateEmpty(staged);

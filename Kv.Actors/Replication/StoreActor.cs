@@ -143,7 +143,7 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         }
 
         var changes = Publish(entries.LastIndex);
-        _setup.Member.Checkpoints.Applied(_machine.Root.Kv, bytes, isReplay: !IsNew(entries.LastIndex), _setup.Shared.Executor);
+        _setup.Member.Checkpoints.Applied(_machine.Root, bytes, isReplay: !IsNew(entries.LastIndex), _setup.Shared.Executor);
         _unreportedBytes += bytes;
         if (batch.IsRecovery)
         {

@@ -56,8 +56,8 @@ public sealed record NodeExitReason(string Reason, bool IsRemoved = false)
 
     /// <summary>A value can no longer be read from the newest checkpoint or the log.</summary>
     public static NodeExitReason ValueLost(string reason) => new(
-        $"a value cannot be read from the disk any more; the next start verifies the checkpoint and, if it is damaged, "
-            + $"uses the previous checkpoint and the log: {reason}");
+        $"a value cannot be read from the disk any more; the next start verifies its file and, if it is damaged, "
+            + $"uses the previous checkpoint and the log if they have the value: {reason}");
 
     /// <summary>The log could not be written: a full disk, an error of the device, a file system that has become read-only.</summary>
     public static NodeExitReason LogFailed(string reason) => new(reason);

@@ -6,6 +6,7 @@ using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
+using Kv.Actors.Snapshots;
 using Kv.Actors.Watch;
 using Kv.Persistence.Checkpoint;
 using static Kv.Actors.Settings.SettingReader;
@@ -136,8 +137,11 @@ public sealed record KvSettings
     /// <summary>Quota of persisted events, in bytes.</summary>
     public required long EventQuotaBytes { get; init; }
 
-    /// <summary>Bytes of values kept in memory; those of a larger store are read from the newest checkpoint and the log.</summary>
+    /// <summary>Bytes of values kept in memory; those of a larger store are read from checkpoints and the log.</summary>
     public required long ValueMemoryBytes { get; init; }
+
+    /// <summary>The settings of checkpoints and values.</summary>
+    internal StoreFileLimits StoreFiles { get => field with { MemoryBytes = ValueMemoryBytes }; init; } = new();
 
     /// <summary>Largest replicated request, bytes.</summary>
     public required int MaxRequestBytes { get; init; }
@@ -294,6 +298,13 @@ public sealed record KvSettings
             QuotaBytes = quota == 0 ? Limits.DefaultQuotaBytes : quota,
             EventQuotaBytes = Bytes(config, "kv.events.quota-bytes", 0),
             ValueMemoryBytes = Bytes(config, "kv.store.value-memory-bytes", 0),
+            StoreFiles = new StoreFileLimits
+            {
+                SegmentBytes = Math.Min(Bytes(config, "kv.store.segment-bytes", 1), 1 << 30),
+                RewriteBytesPerSecond = Bytes(config, "kv.store.rewrite-bytes-per-second", 1),
+                ScrubBytesPerSecond = Bytes(config, "kv.store.scrub-bytes-per-second", 0),
+                ScrubInterval = Positive(config, "kv.store.scrub-interval"),
+            },
             MaxRequestBytes = AtLeast(config, "kv.limits.max-request-bytes", 1, 1 << 30),
             MaxResponseBytes = Bytes(config, "kv.limits.response-bytes", 0) is > 0 and var bytes ? bytes : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8,
             MaxTxnOps = AtLeast(config, "kv.limits.max-txn-ops", 1),

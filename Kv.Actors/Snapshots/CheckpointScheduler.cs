@@ -29,7 +29,7 @@ public enum CheckpointPhase
 /// A failed checkpoint is retried when the log has grown by the policy's minimum, then by twice as much, and so on up to the policy's
 /// regular threshold. The disk may have been full only briefly, or may stay full.
 /// <para>
-/// The log between the two newest checkpoints is kept, and is as large as the state. So when the store is idle after a load, one more checkpoint is
+/// The log between the two newest checkpoints is kept, and in data format 1 is as large as the state. So when the store is idle after a load, one more checkpoint is
 /// written, which allows that log to be deleted. It needs a later entry, or it would only replace the newest checkpoint.
 /// </para>
 /// </remarks>
@@ -46,6 +46,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     private long _bytes;
     private long _keptBytes;                                   // size of the log between the two newest checkpoints
     private (TimeSpan Time, long Bytes) _watched;              // since the last check for idleness
+    private TimeSpan _sinceLast;                               // since the end of the last checkpoint
     private int _failures;                                     // since the last successful checkpoint
 
     /// <summary>The current phase.</summary>
@@ -54,7 +55,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     /// <summary>Records applied entries, which may make a checkpoint due.</summary>
     /// <param name="entries">The number of entries.</param>
     /// <param name="bytes">Their size in the log.</param>
-    /// <param name="stateBytes">The size of the state after the last entry.</param>
+    /// <param name="stateBytes">The bytes that a checkpoint writes even if little has changed.</param>
     public void Applied(long entries, long bytes, long stateBytes)
     {
         (_entries, _bytes, _watched.Bytes) = (_entries + entries, _bytes + bytes, _watched.Bytes + bytes);
@@ -65,8 +66,16 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     }
 
     /// <summary>Records that time has passed, which may make a checkpoint due.</summary>
-    public void Passed(TimeSpan time)
+    /// <param name="time">The time since the last call.</param>
+    /// <param name="wantedAfter">See <see cref="ICheckpointStore.WantedAfter"/>. Each failed checkpoint adds to it, up to eight minutes.</param>
+    public void Passed(TimeSpan time, TimeSpan? wantedAfter = null)
     {
+        _sinceLast += time;
+        if (Phase == CheckpointPhase.Idle && _sinceLast >= wantedAfter + (Rest * _failures))
+        {
+            Phase = CheckpointPhase.Due;
+        }
+
         if ((_watched.Time += time) < Rest)
         {
             return;
@@ -124,6 +133,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         }
 
         _served.Clear();
+        _sinceLast = TimeSpan.Zero;
         (_failures, _keptBytes) = isStored ? (0, _keptBytes) : (Math.Min(_failures + 1, 32), 0);
         Phase = Phase == CheckpointPhase.WritingAndDue ? CheckpointPhase.Due : CheckpointPhase.Idle;
     }

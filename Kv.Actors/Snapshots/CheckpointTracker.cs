@@ -55,10 +55,11 @@ internal sealed class CheckpointTracker
 
     /// <summary>Records that the checkpoint is durable and returns what it makes obsolete.</summary>
     /// <param name="sequenceNr">The last event in it.</param>
+    /// <param name="isManifest">Whether it is a manifest, which does not replace a checkpoint with the same number but makes it the fallback.</param>
     /// <returns>The data that recovery no longer needs.</returns>
-    public Obsolete Saved(long sequenceNr)
+    public Obsolete Saved(long sequenceNr, bool isManifest = false)
     {
-        if (sequenceNr == _newest)
+        if (sequenceNr == _newest && !isManifest)
         {
             return default;                    // it replaced the newest checkpoint; the fallback is unchanged
         }

@@ -1,19 +1,19 @@
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
-using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.State;
+using Kv.Persistence.Bolt;
 using Kv.Persistence.Io;
 using Kv.Persistence.Plugins;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>A member's checkpoints, and the values that it reads from files instead of keeping them in memory. No other code knows their format.</summary>
+/// <summary>A member's checkpoints, and the values that it reads from files instead of keeping them in memory.</summary>
 /// <remarks>
 /// Akka.Persistence saves and loads checkpoints through the snapshot store plug-in. This interface creates and opens the objects that pass through it.
-/// Backups and the snapshots that a leader sends are bbolt files, whatever the format of checkpoints is.
+/// Backups are bbolt files, whatever the format of checkpoints is.
 /// </remarks>
 internal interface ICheckpointStore
 {
@@ -24,9 +24,12 @@ internal interface ICheckpointStore
     /// <param name="disk">The disk with the directory.</param>
     /// <param name="directory">The directory of checkpoints.</param>
     /// <param name="persistenceId">The persistence id of the Raft actor.</param>
-    /// <param name="memoryBytes">The size of the values that stay in memory; by default all of them.</param>
-    static ICheckpointStore For(IDisk disk, string directory, string persistenceId, long memoryBytes = 1L << 60) =>
-        new BoltCheckpointStore(disk, directory, persistenceId, memoryBytes);
+    /// <param name="limits">Sizes and rates; by default all values stay in memory.</param>
+    static ICheckpointStore For(IDisk disk, string directory, string persistenceId, StoreFileLimits? limits = null) =>
+        new IncrementalCheckpointStore(disk, directory, persistenceId, limits ?? new StoreFileLimits());
+
+    /// <summary>The segments of the checkpoints in data format 2.</summary>
+    SegmentStore Segments { get; }
 
     /// <summary>Writes the first checkpoint of a member that starts from a backup or from etcd's data. It is durable when this returns.</summary>
     void WriteInitial(StoreRoot root, RaftEvent.Checkpoint raft, TimeProvider clock);
@@ -38,7 +41,13 @@ internal interface ICheckpointStore
     /// <returns>The sequence number of the last event that it covers; 0 if there is no checkpoint.</returns>
     long BeginVerification(StorageExtension storage);
 
-    /// <summary>Starts to load the newest checkpoint in the background, if it is large enough for that to shorten the start.</summary>
+    /// <summary>Verifies the newest manifest and its segments, and sets it aside if it is damaged and an older checkpoint can take its place.</summary>
+    /// <param name="leastSequenceNr">The oldest checkpoint that the log continues from; 0 if it is complete.</param>
+    /// <returns>A warning for each manifest that was set aside.</returns>
+    /// <exception cref="DamagedFileException">No checkpoint can take its place. No file was changed.</exception>
+    IReadOnlyList<string> SetDamagedAside(long leastSequenceNr);
+
+    /// <summary>Starts to load the newest checkpoint in the background.</summary>
     void BeginPreload(BackgroundExecutor executor);
 
     /// <summary>Discards the result of <see cref="BeginPreload"/> if recovery has not used it.</summary>
@@ -49,6 +58,16 @@ internal interface ICheckpointStore
     /// <param name="readFailed">Called on any thread if a value cannot be read from a file. The node must then stop.</param>
     void Attach(LoggedValues log, Action<Exception> readFailed);
 
+    /// <summary>Whether a state is saved, and sent to members, as segments.</summary>
+    bool UsesSegments(StoreRoot root);
+
+    /// <summary>Returns the bytes that a checkpoint of a state writes even if little has changed. O(1).</summary>
+    long FixedBytes(StoreRoot root);
+
+    /// <summary>Says whether the files need a checkpoint although the log does not: to migrate them, to free space, or to replace a damaged one. O(1).</summary>
+    /// <returns>The time to wait after the last checkpoint; null if they need none.</returns>
+    TimeSpan? WantedAfter(StoreRoot root);
+
     /// <summary>Returns the object to pass to <c>SaveSnapshot</c>. It is written in the background.</summary>
     /// <param name="root">The applied state.</param>
     /// <param name="raft">Raft's hard state, and the log after that state.</param>
@@ -58,12 +77,17 @@ internal interface ICheckpointStore
     /// <exception cref="InvalidDataException">It is not a checkpoint of this service.</exception>
     IRecoveredCheckpoint Open(object offered);
 
+    /// <summary>Loads a leader's snapshot that came as segments, on any thread.</summary>
+    /// <returns>A new state machine with the settings of <paramref name="empty"/>.</returns>
+    /// <exception cref="DamagedFileException">A segment is damaged or missing.</exception>
+    StateMachine LoadSegments(BoltReader manifest, SnapshotMeta meta, StateMachine empty);
+
     /// <summary>Reports applied changes, so that older values can leave memory. Call it on the store's thread.</summary>
     /// <param name="root">The state with these changes.</param>
     /// <param name="bytes">The size of the changes.</param>
     /// <param name="isReplay">Whether they were in the log when the node started.</param>
     /// <param name="executor">Moves the values.</param>
-    void Applied(MvccRoot root, long bytes, bool isReplay, BackgroundExecutor executor);
+    void Applied(StoreRoot root, long bytes, bool isReplay, BackgroundExecutor executor);
 
     /// <summary>Decides whether the values of a snapshot from the leader stay in its file until the next checkpoint.</summary>
     /// <returns>Null if they all fit into memory.</returns>
@@ -78,6 +102,9 @@ internal interface IRecoveredCheckpoint : IDisposable
 
     /// <summary>Whether a newer checkpoint is damaged. A new one should then be saved soon.</summary>
     bool IsFallback { get; }
+
+    /// <summary>Why the disk is too small to migrate this checkpoint to data format 2; null if it is not.</summary>
+    string? Warning { get; }
 
     /// <summary>Reads the cluster's members without loading the keys.</summary>
     MemberSet ReadMembers();

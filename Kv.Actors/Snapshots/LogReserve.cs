@@ -9,6 +9,13 @@ internal static class LogReserve
     /// <summary>The number of bytes reserved for the log. On a small disk, a tenth of the disk is reserved.</summary>
     private const long Bytes = 256 << 20;
 
+    /// <summary>Returns the bytes that a checkpoint may use. The member needs it to continue, so half of the free space is enough for the log.</summary>
+    public static long Available(IDisk disk, string directory)
+    {
+        var space = disk.Space(directory);
+        return space.FreeBytes - Math.Min(Math.Min(Bytes, space.TotalBytes / 10), space.FreeBytes / 2);
+    }
+
     /// <summary>Throws unless the disk has room for another copy.</summary>
     /// <param name="directory">The copy's directory.</param>
     /// <param name="copyBytes">Size of the copy.</param>

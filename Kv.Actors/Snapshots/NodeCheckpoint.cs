@@ -6,7 +6,7 @@ using Kv.Persistence.Checkpoint;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>The content of a member's checkpoint: the state machine in etcd's buckets, and Raft's state in a bucket beside them.</summary>
+/// <summary>The content of a checkpoint in data format 1: the state machine in etcd's buckets, and Raft's state in a bucket beside them.</summary>
 /// <remarks>
 /// <code>
 ///  bucket raft   key state   RaftEvent.Checkpoint, encoded as the journal keeps events
@@ -28,6 +28,12 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
     {
         _records = [.. root.Kv.Records()];                     // only once, because sorting the records that survived a compaction is slow
         EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), _records);
+        WriteRaft(writer, raft);
+    }
+
+    /// <summary>Writes the bucket with Raft's state.</summary>
+    public static void WriteRaft(BoltWriter writer, RaftEvent.Checkpoint raft)
+    {
         writer.BeginBucket(RaftBucket);
         writer.Add(StateKey, RaftWire.Encode(raft));
         writer.EndBucket();

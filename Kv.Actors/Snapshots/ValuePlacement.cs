@@ -9,7 +9,7 @@ using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Snapshots;
 
-/// <summary>Decides which values stay in memory and which are read from the newest checkpoint or the log, and moves them.</summary>
+/// <summary>Decides which values stay in memory and which are read from checkpoints or the log, and moves them.</summary>
 /// <remarks>
 /// <code>
 ///  segments    [ a · · b ][ c d · e ][ f g h i ]      a dot is a value that compaction has removed
@@ -20,16 +20,27 @@ namespace Kv.Actors.Snapshots;
 /// Memory use is therefore bounded, regardless of the size of the store. All roots share the versions, so every reader finds a value in its new
 /// place, and a read in progress keeps the old segment or file alive. The garbage collector closes a deleted file
 /// once no version refers to it.
+/// <para>
+/// With incremental checkpoints, a store that does not fit keeps only the values since the last checkpoint in memory. The log is then needed only
+/// if checkpoints fall behind.
+/// </para>
 /// </remarks>
 /// <param name="disk">The disk with the checkpoints.</param>
 /// <param name="memoryBytes">The approximate size of the values that stay in memory. A smaller store stays in memory entirely.</param>
 internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 {
     private const long WorthCollecting = 32 << 20, MaxBytesPerMark = 8 << 20;
+
+    /// <summary>A full collection costs as much as the heap is large, so one is started only for this part of the heap or of the store's files.</summary>
+    private const int CollectedPart = 8;
+
     private readonly Lock _moving = new();                     // one thread moves values at a time
     private readonly long _newest = memoryBytes * 3 / 8;       // bytes that always stay in memory; older values move after as many new bytes
     private long _unmarked;                                    // bytes applied since the last mark, and since values were last moved to the log
     private long _unmoved;
+    private long _unsaved;                                     // bytes applied since the last incremental checkpoint
+    private long _freedMemory;                                 // since the last collection that this class began
+    private long _deletedFiles;
     private long _loggedTo;                                    // changes up to this revision are in a file, or were not found in the log
     private volatile bool _isMovingToLog;
 
@@ -50,7 +61,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <param name="bytes">Their size.</param>
     /// <param name="isReplay">Whether they were in the log when the node started.</param>
     /// <param name="executor">Moves the values.</param>
-    public void Applied(MvccRoot root, long bytes, bool isReplay, BackgroundExecutor executor)
+    /// <param name="expectsCheckpoint">Whether checkpoints are incremental, and so usually take the values before memory is full.</param>
+    public void Applied(MvccRoot root, long bytes, bool isReplay, BackgroundExecutor executor, bool expectsCheckpoint = false)
     {
         if (Log is not { } log)
         {
@@ -64,7 +76,8 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
             _unmarked = 0;
         }
 
-        if (_unmoved < _newest || _isMovingToLog || root.Stats.RecordBytes <= memoryBytes)
+        var waitsForCheckpoint = Interlocked.Add(ref _unsaved, bytes) < memoryBytes && expectsCheckpoint;
+        if (waitsForCheckpoint || _unmoved < _newest || _isMovingToLog || root.Stats.RecordBytes <= memoryBytes)
         {
             return;
         }
@@ -111,6 +124,67 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
+    /// <summary>Moves the values of a store that fits into memory out of files and sparse arrays, after an incremental checkpoint. O(records).</summary>
+    public void KeepInMemory(MvccRoot root)
+    {
+        lock (_moving)
+        {
+            var records = root.StoredAfter(default);
+            var (stay, rest, _) = Choose(records);
+            if (rest > 0)
+            {
+                Move(records, stay);
+            }
+
+            Interlocked.Exchange(ref _unsaved, 0);
+            Collect(rest);
+        }
+    }
+
+    /// <summary>Replaces values with references into the file of a verified segment.</summary>
+    /// <param name="file">The file.</param>
+    /// <param name="records">Its records, each with the offset and checksum of its value.</param>
+    public void MoveTo(ValueFile file, IEnumerable<(KeyVersion Record, long Offset, uint Checksum)> records)
+    {
+        lock (_moving)
+        {
+            foreach (var (record, offset, checksum) in records)
+            {
+                if (record.ValueLength > 0)
+                {
+                    _freedMemory += record.InFile is null ? record.ValueLength : 0;
+                    record.MoveValue(file.PlaceOf(offset, record.ValueLength, checksum));
+                }
+            }
+        }
+    }
+
+    /// <summary>Records that all values of a state are read from segments.</summary>
+    public void Saved(MvccRoot root)
+    {
+        lock (_moving)
+        {
+            _loggedTo = Math.Max(_loggedTo, root.CurrentRevision - 1);
+            Interlocked.Exchange(ref _unsaved, 0);
+            Collect(0);
+        }
+    }
+
+    /// <summary>Records that segments were deleted. Their space returns once the garbage collector has closed them.</summary>
+    /// <param name="bytes">Their size.</param>
+    /// <param name="storeBytes">The size of the store.</param>
+    /// <param name="isIdle">Whether no more deletions are expected soon.</param>
+    public void FilesDeleted(long bytes, long storeBytes, bool isIdle)
+    {
+        lock (_moving)
+        {
+            if ((_deletedFiles += bytes) >= Math.Max(WorthCollecting, isIdle ? 0 : storeBytes / CollectedPart))
+            {
+                BeginCollection();
+            }
+        }
+    }
+
     /// <summary>Replaces the values written since the last call, except the newest, with references into the log. O(changes).</summary>
     private void MoveToLog(MvccRoot root, LoggedValues log)
     {
@@ -151,12 +225,18 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
         }
     }
 
-    private static void Collect(long freed)
+    private void Collect(long freed)
     {
-        if (freed >= WorthCollecting)
+        if ((_freedMemory += freed) >= WorthCollecting && _freedMemory >= GC.GetTotalMemory(forceFullCollection: false) / CollectedPart)
         {
-            FullCollection.Begin();
+            BeginCollection();
         }
+    }
+
+    private void BeginCollection()
+    {
+        (_freedMemory, _deletedFiles) = (0, 0);
+        FullCollection.Begin();
     }
 
     /// <summary>Finds the segments to keep unchanged: the newest segments that fit and are at least half full.</summary>

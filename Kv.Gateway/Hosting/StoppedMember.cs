@@ -71,7 +71,7 @@ internal static class StoppedMember
         var (member, target) = (Path.GetFullPath(Path.Combine(dataDir, "member")), Path.Combine(copy.Path, "member"));
         var checkpoints = Files(Path.Combine(member, "snap"), copy.Suffix);
         var segments = Files(walDir, copy.Suffix).FindAll(static file => file.Name.EndsWith(".kvwal", StringComparison.Ordinal));
-        if (segments.Count == 0 && !checkpoints.Exists(static file => Path.GetExtension(file.Name) is ".db" or ".gz"))
+        if (segments.Count == 0 && !checkpoints.Exists(static file => Path.GetExtension(file.Name) is ".db" or ".gz" or ".manifest"))
         {
             throw new DirectoryNotFoundException($"{dataDir} holds neither a checkpoint nor a log in {walDir}");
         }

@@ -52,6 +52,10 @@ public sealed record OpenCheckpoint(CheckpointInfo Info, BoltReader Reader, stri
 /// </code>
 /// This is the format of <c>etcdctl snapshot save</c>, so etcd's tools can read and restore the file unchanged. A file gets its final name only once it is
 /// complete and synced.
+/// <para>
+/// A manifest, whose name ends in <c>.manifest</c>, lists segments instead of containing the keys. Its SHA-256 also covers the prefix "kvactors-manifest", so
+/// that no tool accepts it as a snapshot of an empty store.
+/// </para>
 /// </remarks>
 public static class CheckpointFile
 {
@@ -66,6 +70,9 @@ public static class CheckpointFile
 
     internal const string Temporary = ".db.tmp";
 
+    /// <summary>Suffix of a manifest's name.</summary>
+    internal const string ManifestSuffix = ".manifest";
+
     private const string PayloadBucket = "kvactors-payload", Suffix = ".db";
 
     /// <summary>A checkpoint file, as its name describes it.</summary>
@@ -73,9 +80,15 @@ public static class CheckpointFile
     /// <param name="Timestamp">UTC ticks.</param>
     public readonly record struct Entry(string Path, long SequenceNr, long Timestamp)
     {
-        /// <summary>Whether it must be decompressed before it is opened (<see cref="CompressedCheckpoint"/>). Only older checkpoints are compressed.</summary>
+        /// <summary>Whether it must be decompressed before it is opened (<see cref="CompressedCheckpoint"/>). Release 0.1.0 compressed older ones.</summary>
         public bool IsCompressed => Path.EndsWith(CompressedCheckpoint.Suffix, StringComparison.Ordinal);
+
+        /// <summary>Whether it lists segments instead of containing the keys.</summary>
+        internal bool HasSegments => IsManifest(Path);
     }
+
+    /// <summary>Whether a name or path is that of a manifest.</summary>
+    internal static bool IsManifest(string path) => path.EndsWith(ManifestSuffix, StringComparison.Ordinal);
 
     /// <summary>Lists the checkpoints of a persistence id in a directory, newest first. Files with other names are ignored.</summary>
     public static IReadOnlyList<Entry> List(IDisk disk, string directory, string persistenceId) => List(disk, directory, persistenceId, "");
@@ -101,11 +114,11 @@ public static class CheckpointFile
             return found;
         }
 
-        var tail = $"-{IdOf(persistenceId)}{Suffix}";
-        var (plain, compressed) = (tail + suffix, tail + CompressedCheckpoint.Suffix + suffix);
+        var id = $"-{IdOf(persistenceId)}";
+        string[] tails = [id + Suffix + suffix, id + Suffix + CompressedCheckpoint.Suffix + suffix, id + ManifestSuffix + suffix];
         foreach (var name in disk.List(directory))
         {
-            if (name.Length > 33 && name[16] == '-' && (name.AsSpan(33).SequenceEqual(plain) || name.AsSpan(33).SequenceEqual(compressed))
+            if (name.Length > 33 && name[16] == '-' && tails.Contains(name[33..])
                 && long.TryParse(name.AsSpan(0, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var sequenceNr)
                 && long.TryParse(name.AsSpan(17, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var timestamp))
             {
@@ -131,10 +144,34 @@ public static class CheckpointFile
     public static string Write(
         IDisk disk, string directory, CheckpointInfo info, Action<BoltWriter> content, byte[]? payload = null, Action<IDiskFile>? sync = null)
     {
+        var path = Write(disk, directory, info, Suffix, content, payload, sync);
+        foreach (var other in List(disk, directory, info.PersistenceId))
+        {
+            if (other.SequenceNr == info.SequenceNr && other.Path != path)
+            {
+                disk.Delete(other.Path);
+            }
+        }
+
+        return path;
+    }
+
+    /// <summary>Writes a manifest, as <see cref="Write(IDisk, string, CheckpointInfo, Action{BoltWriter}, byte[], Action{IDiskFile})"/> does.</summary>
+    /// <remarks>Checkpoints with the same number are kept, and sort as older ones even if the clock was set back.</remarks>
+    internal static string WriteManifest(IDisk disk, string directory, CheckpointInfo info, Action<BoltWriter> content, Action<IDiskFile>? sync = null)
+    {
+        var timestamp = List(disk, directory, info.PersistenceId).Where(other => other.SequenceNr == info.SequenceNr)
+            .Select(static other => other.Timestamp + 1).Append(info.Timestamp).Max();
+        return Write(disk, directory, info with { Timestamp = timestamp }, ManifestSuffix, content, payload: null, sync);
+    }
+
+    private static string Write(
+        IDisk disk, string directory, CheckpointInfo info, string suffix, Action<BoltWriter> content, byte[]? payload, Action<IDiskFile>? sync)
+    {
         disk.CreateDirectory(directory);
         var path = string.Create(
             CultureInfo.InvariantCulture,
-            $"{directory}/{info.SequenceNr:x16}-{info.Timestamp:x16}-{IdOf(info.PersistenceId)}{Suffix}");
+            $"{directory}/{info.SequenceNr:x16}-{info.Timestamp:x16}-{IdOf(info.PersistenceId)}{suffix}");
         var temporary = path + ".tmp";
         if (disk.FileExists(temporary))
         {
@@ -149,7 +186,7 @@ public static class CheckpointFile
                 writer =>
                 {
                     content(writer);
-                    WriteOwn(writer, info, payload);
+                    WriteOwn(writer, info, payload, FormatOf(path));
                 },
                 sync);
         }
@@ -161,14 +198,6 @@ public static class CheckpointFile
 
         disk.Rename(temporary, path);
         disk.SyncDirectory(directory);
-        foreach (var other in List(disk, directory, info.PersistenceId))
-        {
-            if (other.SequenceNr == info.SequenceNr && other.Path != path)
-            {
-                disk.Delete(other.Path);
-            }
-        }
-
         return path;
     }
 
@@ -308,6 +337,7 @@ public static class CheckpointFile
     private static byte[] Hash(IDiskFile file, long length)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(FormatOf(file.Path) == "2" ? "kvactors-manifest"u8 : []);
         Read(file, 0, length, hash.AppendData);
         return hash.GetHashAndReset();
     }
@@ -329,11 +359,14 @@ public static class CheckpointFile
         }
     }
 
-    private static void WriteOwn(BoltWriter writer, CheckpointInfo info, byte[]? payload)
+    /// <summary>Returns the format that a file has, according to its final or temporary name.</summary>
+    private static string FormatOf(string path) => IsManifest(path) || path.EndsWith(SnapshotCleanup.ManifestTemporary, StringComparison.Ordinal) ? "2" : "1";
+
+    private static void WriteOwn(BoltWriter writer, CheckpointInfo info, byte[]? payload, string format)
     {
         Span<byte> number = stackalloc byte[8];
         writer.BeginBucket(Encoding.UTF8.GetBytes(Bucket));
-        writer.Add("format"u8, "1"u8);
+        writer.Add("format"u8, Encoding.UTF8.GetBytes(format));
         writer.Add("manifest"u8, Encoding.UTF8.GetBytes(info.Manifest));
         writer.Add("persistence-id"u8, Encoding.UTF8.GetBytes(info.PersistenceId));
         BinaryPrimitives.WriteInt64BigEndian(number, info.SequenceNr);
@@ -358,9 +391,9 @@ public static class CheckpointFile
         var bucket = reader.Bucket(Encoding.UTF8.GetBytes(Bucket))
             ?? throw new DamagedFileException(reader.Name, 0, $"it has no bucket {Bucket}: it is a database, but not a checkpoint");
         var format = Encoding.UTF8.GetString(Own("format", 1));
-        if (format != "1")
+        if (format != FormatOf(reader.Name))
         {
-            throw new ForeignDirectoryException(reader.Name, $"its checkpoint format is {format}, this program reads 1");
+            throw new ForeignDirectoryException(reader.Name, $"its checkpoint format is {format}, this program reads {FormatOf(reader.Name)}");
         }
 
         return new CheckpointInfo(

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Kv.Persistence.Io;
@@ -14,8 +15,11 @@ namespace Kv.Persistence.Io;
 /// </remarks>
 public sealed class DataDirectory : IDisposable
 {
-    /// <summary>Format that this program writes.</summary>
+    /// <summary>Format of a new directory, which all releases read. It is raised when the member stores its first incremental checkpoint.</summary>
     public const int CurrentFormat = 1;
+
+    /// <summary>The format with incremental checkpoints: the newest that this program reads.</summary>
+    internal const int IncrementalFormat = 2;
 
     /// <summary>Name of the file that says which format the directory has.</summary>
     public const string FormatName = DataLayout.Format;
@@ -49,7 +53,7 @@ public sealed class DataDirectory : IDisposable
     public bool IsNew { get; }
 
     /// <summary>
-    /// Creation time of the format file according to <see cref="IDisk.CreatedAt"/>. It is written once, so a different time means a copy of the
+    /// Creation time of the first format file according to <see cref="IDisk.CreatedAt"/>. A different time means a copy of the
     /// directory; the same time proves nothing on Linux.
     /// </summary>
     public long MadeAt { get; }
@@ -86,7 +90,7 @@ public sealed class DataDirectory : IDisposable
                 SetEtcdAside(disk, path, wal);
             }
 
-            return new DataDirectory(path, wal, held, isNew, disk.CreatedAt(format));
+            return new DataDirectory(path, wal, held, isNew, ReadMadeAt(disk, member));
         }
         catch
         {
@@ -112,18 +116,45 @@ public sealed class DataDirectory : IDisposable
         WriteFormat(disk, $"{path}/member/{FormatName}");
     }
 
+    /// <summary>Raises a directory to <see cref="IncrementalFormat"/>, which older releases refuse. It is durable when this returns.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="member">The directory's folder <c>member</c>, which has a format file.</param>
+    internal static void RaiseFormat(IDisk disk, string member)
+    {
+        var (format, line) = ($"{member}/{FormatName}", Encoding.ASCII.GetBytes($"{Magic}{IncrementalFormat}\n"));
+        if (!SmallFile.Read(disk, format).AsSpan().SequenceEqual(line))
+        {
+            var next = $"{format}-next.tmp";
+            SmallFile.Write(disk, next, line);
+            var times = string.Create(CultureInfo.InvariantCulture, $"{disk.CreatedAt(next)} {ReadMadeAt(disk, member)}\n");
+            SmallFile.Write(disk, $"{member}/{DataLayout.Created}", Encoding.ASCII.GetBytes(times));
+            disk.Rename(next, format);
+        }
+
+        disk.SyncDirectory(member);
+    }
+
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _lock.Dispose();
 
     /// <summary>Returns the <see cref="Root"/> of the directory at a path: the path without trailing slashes.</summary>
     internal static string RootOf(string path) => path.Length > 1 ? path.TrimEnd('/') : path;
 
+    private static long ReadMadeAt(IDisk disk, string member)
+    {
+        var (created, path) = (disk.CreatedAt($"{member}/{FormatName}"), $"{member}/{DataLayout.Created}");
+        return disk.FileExists(path) && Encoding.ASCII.GetString(SmallFile.Read(disk, path)).Trim().Split(' ') is [var current, var first]
+            && current == created.ToString(CultureInfo.InvariantCulture) && long.TryParse(first, CultureInfo.InvariantCulture, out var madeAt)
+            ? madeAt
+            : created;
+    }
+
     private static void RefuseForeign(IDisk disk, string path, string wal, string format, bool isForced)
     {
         if (disk.FileExists(format))
         {
             var text = Encoding.ASCII.GetString(SmallFile.Read(disk, format)).Trim();
-            if (text == $"{Magic}{CurrentFormat}")
+            if (text == $"{Magic}{CurrentFormat}" || text == $"{Magic}{IncrementalFormat}")
             {
                 return;
             }
@@ -131,7 +162,7 @@ public sealed class DataDirectory : IDisposable
             throw new ForeignDirectoryException(
                 path,
                 text.StartsWith(Magic, StringComparison.Ordinal)
-                    ? $"its format is {text[Magic.Length..]}, this program reads {CurrentFormat}. {RecoveryAdvice.LaterRelease}; nothing in it was changed"
+                    ? $"its format is {text[Magic.Length..]}, this program reads 1 and 2. {RecoveryAdvice.LaterRelease}; nothing in it was changed"
                     : $"{format} does not name a format");
         }
 

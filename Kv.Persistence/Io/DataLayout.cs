@@ -10,6 +10,9 @@ internal static class DataLayout
     /// <summary>The directory's format. Written last when the directory is created.</summary>
     public const string Format = "kvactors-format";
 
+    /// <summary>The creation times of the format file and of the one that it replaced, so that a change of format is not mistaken for a copy.</summary>
+    public const string Created = "kvactors-created";
+
     /// <summary>The ids of the member, its cluster, its lineage and its log.</summary>
     public const string Identity = "kvactors-member";
 

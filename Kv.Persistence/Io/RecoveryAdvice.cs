@@ -34,6 +34,13 @@ public static partial class RecoveryAdvice
         $"mv {Quote($"{dataDir}/member")} {Quote($"{dataDir}/member.{suffix}")}"
         + (IsApart(dataDir, walDir) ? $"; mkdir {Quote($"{walDir}.{suffix}")}; mv {Quote(walDir!)}/* {Quote($"{walDir}.{suffix}")}" : "");
 
+    /// <summary>The command that starts a new cluster from the newest backup.</summary>
+    /// <param name="walDir">The log's directory; null where it is in the data directory.</param>
+    /// <param name="backups">The backup directory; empty if the member has none.</param>
+    internal static string Restore(string dataDir, string? walDir, string backups) =>
+        $"kvactors recover --data-dir={Quote(dataDir)}{(IsApart(dataDir, walDir) ? $" --wal-dir={Quote(walDir!)}" : "")} "
+        + $"--restore-from={(backups.Length > 0 ? Quote(backups) : "BACKUP")}, with this member's other flags";
+
     private static bool IsApart(string dataDir, string? walDir) => walDir is not null && walDir != $"{dataDir}/member/wal";
 
     /// <summary>Quotes a path for a shell if necessary.</summary>

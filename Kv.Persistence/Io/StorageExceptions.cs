@@ -45,6 +45,9 @@ public sealed class DamagedFileException(string file, long offset, string reason
 
     /// <summary>Offset in bytes of the first record or page that cannot be trusted.</summary>
     public long Offset { get; } = offset;
+
+    /// <summary>The description of the damage, without file and offset.</summary>
+    internal string Reason { get; } = reason;
 }
 
 /// <summary>Thrown by a log after a failed write or sync, as it accepts no more writes. <see cref="Exception.InnerException"/> is that failure.</summary>

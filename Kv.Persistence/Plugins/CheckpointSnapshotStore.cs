@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using Kv.Persistence.Checkpoint;
+using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
 using Kv.Persistence.Threading;
 using AkkaSerialization = Akka.Serialization.Serialization;
@@ -15,7 +16,7 @@ namespace Kv.Persistence.Plugins;
 /// A snapshot that is an <see cref="ICheckpointSource"/> is written as buckets in the background, comes back as a
 /// <see cref="OpenCheckpoint"/>, and only the newest few are kept. Any other object is serialized, comes back as itself, and
 /// is kept until deleted, as Akka expects. A damaged file is set aside with a warning, and the next older one is taken.
-/// Large older ones are compressed (<see cref="CheckpointCompression"/>).
+/// An <see cref="IManifestSource"/> is handled in the same way, after it has written its segments.
 /// </remarks>
 public sealed class CheckpointSnapshotStore : SnapshotStore
 {
@@ -29,7 +30,6 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     private readonly string _directory;
     private readonly int _keep;
     private readonly Exception? _failure;
-    private readonly CheckpointCompression? _compression;
     private CheckpointVerification? _verification;
     private readonly Lock _files = new();   // saves, loads and deletions run on pool threads
     private readonly Dictionary<string, Task> _lastSaves = [];   // by persistence id
@@ -59,13 +59,6 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
                 throw new ConfigurationException($"the checkpoint store's keep must be at least 1, not {_keep}");
             }
 
-            var compressFrom = config.GetByteSize("compress-from-bytes", 64 << 20) ?? 64 << 20;
-            if (compressFrom < 1)
-            {
-                throw new ConfigurationException($"the checkpoint store's compress-from-bytes must be at least 1, not {compressFrom}");
-            }
-
-            _compression = _executor.HasThreads ? new CheckpointCompression(_disk, _directory, compressFrom, _files, _clock, Compressed) : null;
             _disk.CreateDirectory(_directory);
             SnapshotCleanup.RemoveLeftovers(_disk, _directory);
         }
@@ -129,13 +122,6 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
-    protected override void PostStop()
-    {
-        _compression?.Stop();
-        base.PostStop();
-    }
-
-    /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) =>
         _executor.Run("checkpoint removal", () => DeleteWhere(
             metadata.PersistenceId,
@@ -152,17 +138,6 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
         {
             throw new IOException($"the checkpoints in {_directory} cannot be used: {_failure.Message}", _failure);
         }
-    }
-
-    private void Compressed(string path, Exception? failure)
-    {
-        if (failure is null)
-        {
-            _log.Debug("checkpoint {0} is compressed", path);
-            return;
-        }
-
-        _log.Warning("checkpoint {0} could not be compressed: {1}", path, failure.Message);
     }
 
     private CheckpointFile.Entry Unpack(in CheckpointFile.Entry entry)
@@ -189,7 +164,6 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             {
                 var isFallback = CheckpointFile.ListBroken(_disk, _directory, persistenceId).Any(broken => broken.SequenceNr >= metadata.SequenceNr);
                 var selected = new SelectedSnapshot(metadata, checkpoint with { IsFallback = isFallback });
-                _compression?.Begin(persistenceId);            // finish the compression that an earlier run did not get to
                 checkpoint = null;                             // the actor owns it from here on
                 return selected;
             }
@@ -206,37 +180,14 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     private bool Save(CheckpointInfo info, object snapshot)
     {
         ThrowIfFailed();
-        if (snapshot is ICheckpointSource source)
+        switch (snapshot)
         {
-            _compression?.Stop();                              // the file that it works on may soon be deleted
-            var (started, sync) = (_clock.GetTimestamp(), TimeSpan.Zero);
-            var path = CheckpointFile.Write(_disk, _directory, info, source.WriteTo, sync: file =>
-            {
-                var syncStarted = _clock.GetTimestamp();
-                file.Sync();
-                sync += _clock.GetElapsedTime(syncStarted);
-            });
-            _observer?.Saved(_clock.GetElapsedTime(started), sync);
-            try
-            {
-                source.Stored(path);
-            }
-            catch (DamagedFileException)
-            {
-                _disk.Delete(path);             // the older checkpoints and the log since then are kept
-                throw;
-            }
-
-            lock (_files)
-            {
-                foreach (var old in CheckpointFile.List(_disk, _directory, info.PersistenceId).Skip(_keep))
-                {
-                    CheckpointFile.Delete(_disk, _directory, old);
-                }
-            }
-
-            _compression?.Begin(info.PersistenceId);
-            return true;
+            case IManifestSource manifest:
+                SaveManifest(info, manifest);
+                return true;
+            case ICheckpointSource source:
+                SaveDatabase(info, source);
+                return true;
         }
 
         var serializer = _serialization.FindSerializerFor(snapshot);
@@ -244,6 +195,66 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
         info = info with { SerializerId = serializer.Identifier, Manifest = AkkaSerialization.ManifestFor(serializer, snapshot) };
         CheckpointFile.Write(_disk, _directory, info, static _ => { }, payload);
         return true;
+    }
+
+    private void SaveManifest(CheckpointInfo info, IManifestSource source)
+    {
+        try
+        {
+            WriteMeasured(sync =>
+            {
+                source.WriteSegments(sync, message => _log.Info("{0}", message));
+                return CheckpointFile.WriteManifest(_disk, _directory, info, source.WriteTo, sync);
+            });
+            source.Stored();
+            DeleteOldest(info.PersistenceId);
+        }
+        finally
+        {
+            source.Ended();
+        }
+    }
+
+    private void SaveDatabase(CheckpointInfo info, ICheckpointSource source)
+    {
+        var path = WriteMeasured(sync => CheckpointFile.Write(_disk, _directory, info, source.WriteTo, sync: sync));
+        try
+        {
+            source.Stored(path);
+        }
+        catch (DamagedFileException)
+        {
+            _disk.Delete(path);                                // the older checkpoints and the log since then are kept
+            throw;
+        }
+
+        DeleteOldest(info.PersistenceId);
+    }
+
+    /// <summary>Writes a checkpoint, and reports how long that and its syncs took.</summary>
+    /// <param name="write">Gets the function that syncs a file, and returns the checkpoint's path.</param>
+    private string WriteMeasured(Func<Action<IDiskFile>, string> write)
+    {
+        var (started, sync) = (_clock.GetTimestamp(), TimeSpan.Zero);
+        var path = write(file =>
+        {
+            var syncStarted = _clock.GetTimestamp();
+            file.Sync();
+            sync += _clock.GetElapsedTime(syncStarted);
+        });
+        _observer?.Saved(_clock.GetElapsedTime(started), sync);
+        return path;
+    }
+
+    private void DeleteOldest(string persistenceId)
+    {
+        lock (_files)
+        {
+            foreach (var old in CheckpointFile.List(_disk, _directory, persistenceId).Skip(_keep))
+            {
+                CheckpointFile.Delete(_disk, _directory, old);
+            }
+        }
     }
 
     private bool DeleteWhere(string persistenceId, Func<CheckpointFile.Entry, bool> matches)

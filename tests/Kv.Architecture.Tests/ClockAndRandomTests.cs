@@ -23,8 +23,6 @@ public partial class ClockAndRandomTests
         ["Kv.Persistence/GarbageCollection/FullCollection.cs"] = (["Thread"], "finds the collector's thread among those of the process"),
         ["Kv.Persistence/Threading/ThreadUsage.cs"] = (["Thread"], "the one place where a thread yields its processor, so that a test can take it over"),
         ["Kv.Persistence/Threading/KeptThreads.cs"] = (["Thread"], "the threads of long pieces of work, which the executor above hands out"),
-        ["Kv.Persistence/Plugins/CheckpointCompression.cs"] =
-            (["Thread", "Task.Delay"], "compresses at low priority, with pauses, which no shared thread should"),
         ["Kv.Persistence/Wal/WalWriter.cs"] = (["Thread"], "the log's own thread: a sync blocks it and nobody else"),
         ["Kv.Persistence/Wal/WalHousekeeper.cs"] = (["Thread"], "zeroes the next segment behind the writer's back, at low priority"),
         ["Kv.Persistence/Wal/WalLog.cs"] = (["File"], "a tuple element of that name"),

@@ -18,6 +18,7 @@ public sealed class FolderOrderTests
             ["Wal"],
             ["Bolt", "Etcd", "Journal"],
             ["Checkpoint"],
+            ["Incremental"],
             ["Plugins"],
             [""],
         ],

@@ -1,0 +1,260 @@
+using System.Buffers;
+using System.Globalization;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Raft;
+using Kv.Actors.State;
+using Kv.Persistence.Bolt;
+using Kv.Persistence.Incremental;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Snapshots;
+
+/// <summary>One incremental checkpoint: segments with the records that are new or have to move, and a manifest with the rest of the state.</summary>
+/// <remarks>
+/// <code>
+///  previous manifest   [ A ][ B ][ C ][ D ]           since then: B has died, C is half dead, and there are new records
+///  this manifest       [ A ]     [C'][ D ][ E ]       C' and E are written; A and D only get longer lists of dead records
+/// </code>
+/// The manifest is a bbolt file with the buckets of <see cref="NodeCheckpoint"/>, an empty key bucket, and the list of segments. Without a previous manifest of
+/// the same store, all records are new: that is how a directory of format 1 migrates.
+/// </remarks>
+/// <param name="store">The member's segments.</param>
+/// <param name="root">The state at <see cref="StoreRoot.AppliedIndex"/>.</param>
+/// <param name="raft">Hard state, membership, and the log after that index.</param>
+internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, RaftEvent.Checkpoint raft) : IManifestSource
+{
+    private readonly MvccRoot _kv = root.Kv;
+    private readonly SegmentReader _reader = new();
+    private readonly ArrayBufferWriter<byte> _index = new();
+    private readonly List<SegmentInfo> _segments = [];
+    private readonly Dictionary<string, IEnumerable<KeyVersion>> _written = [];
+    private SavedSegments _previous = SavedSegments.None;
+    private Revision _last;
+    private byte[] _value = [];
+    private long _rewrittenBytes;
+    private long _manifestBytes;
+
+    /// <inheritdoc/>
+    /// <exception cref="IOException">The disk is full or failing.</exception>
+    public void WriteSegments(Action<IDiskFile> sync, Action<string> log)
+    {
+        var (kept, added) = FindChanges(log);
+        store.RaiseFormat();
+        var rewritten = ChooseRewrites(kept, added.Sum(static record => (long)KvWire.BoltBytes(record)));
+        for (var i = 0; i < kept.Count;)
+        {
+            if (!rewritten[i])
+            {
+                _segments.Add(kept[i++]);
+                continue;
+            }
+
+            var records = new List<KeyVersion>();
+            for (; i < kept.Count && rewritten[i]; i++)
+            {
+                records.AddRange(LiveRecords(kept[i]));
+            }
+
+            _rewrittenBytes += Write(records, sync);
+        }
+
+        Write(added, sync);
+        _last = added.Count > 0 ? added[^1].Revision : _previous.Last;
+        store.Files.Disk.SyncDirectory(store.Files.Path);
+    }
+
+    /// <inheritdoc/>
+    public void WriteTo(BoltWriter writer)
+    {
+        EtcdSchema.Write(_kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), records: []);
+        SegmentManifest.Write(writer, _segments);
+        _manifestBytes = writer.Bytes;                         // without the log after the state, whose size is a matter of chance
+        NodeCheckpoint.WriteRaft(writer, raft);
+    }
+
+    /// <inheritdoc/>
+    public void Stored()
+    {
+        var inUse = _segments.Select(static segment => segment.Name).Where(name => _previous.InUse.Contains(name) && !_written.ContainsKey(name)).ToHashSet();
+        var saved = new SavedSegments(_segments, _last, _kv.RemovalCount) { InUse = inUse, HasRewritesLeft = store.Planner.Choose(_segments, 0).Count > 0 };
+        store.Saved(_kv, saved, _written.Keys, _rewrittenBytes, _manifestBytes);
+        if (store.Values is not { } values)
+        {
+            return;
+        }
+
+        if (_kv.Stats.RecordBytes <= store.Limits.MemoryBytes)
+        {
+            store.Adopt(_kv, saved with { InUse = new HashSet<string>() });
+            values.KeepInMemory(_kv);
+            return;
+        }
+
+        var moved = _segments.Where(segment => inUse.Contains(segment.Name) || TryMoveValues(values, segment));
+        store.Adopt(_kv, saved with { InUse = moved.Select(static segment => segment.Name).ToHashSet() });
+        values.Saved(_kv);
+    }
+
+    /// <inheritdoc/>
+    public void Ended() => store.EndCheckpoint(isIdle: _written.Count == 0);
+
+    /// <summary>Finds the segments that still have live records, and the records that no segment has.</summary>
+    private (List<SegmentInfo> Kept, IReadOnlyList<KeyVersion> Added) FindChanges(Action<string> log)
+    {
+        if (store.Find(_kv) is { } previous && previous.WithoutRemoved(_kv) is { } kept)
+        {
+            var added = _kv.StoredAfter(previous.Last);
+            var records = kept.Sum(static segment => (long)segment.LiveRecords) + added.Count;
+            if (records != _kv.Stats.Records)
+            {
+                store.Forget(_kv);                             // so that the next attempt writes all records
+                throw new InvalidOperationException($"the segments would have {records} records, but the store has {_kv.Stats.Records}");
+            }
+
+            _previous = previous;
+            return (kept, added);
+        }
+
+        store.Files.Sweep();                                   // an interrupted attempt may have left most of a copy
+        var bytes = _kv.Stats.RecordBytes;
+        if (store.WhyNoRoom(bytes) is { } reason)
+        {
+            throw new IOException(reason);
+        }
+
+        if (store.HasFormat1Checkpoint)
+        {
+            log(string.Create(CultureInfo.InvariantCulture, $"migrating the checkpoints to data format 2: records {_kv.Stats.Records} bytes {bytes}"));
+        }
+
+        return ([], _kv.StoredAfter(default));
+    }
+
+    /// <summary>Chooses the damaged segments, and as many others as the budget and the disk allow.</summary>
+    /// <remarks>The budget grows with the new records, so that rewriting keeps up with any rate of writes.</remarks>
+    private bool[] ChooseRewrites(List<SegmentInfo> kept, long addedBytes)
+    {
+        var chosen = kept.Select(store.IsDamaged).ToArray();
+        var runs = store.Planner.Choose(kept, addedBytes);
+        var room = runs.Count == 0 ? 0 : LogReserve.Available(store.Files.Disk, store.Files.Path) - addedBytes;
+        foreach (var run in runs)
+        {
+            if ((room -= kept[run].Sum(static segment => segment.LiveWeight)) >= 0)
+            {
+                chosen.AsSpan(run).Fill(true);
+            }
+        }
+
+        return chosen;
+    }
+
+    /// <summary>Finds the store's records that are in a segment: through its index, or by a scan of the store if that is damaged.</summary>
+    private List<KeyVersion> LiveRecords(SegmentInfo segment)
+    {
+        try
+        {
+            using var file = store.Files.Open(segment);
+            var records = new List<KeyVersion>(segment.LiveRecords);
+            for (_reader.Begin(file, segment); _reader.MoveNext();)
+            {
+                records.Add(FindCurrent());
+            }
+
+            return records;
+        }
+        catch (DamagedFileException)
+        {
+            var before = new Revision(segment.First.Main, segment.First.Sub - 1);
+            return [.. _kv.StoredAfter(before).TakeWhile(record => record.Revision <= SavedSegments.RevisionOf(segment.Last))];
+        }
+    }
+
+    private KeyVersion FindCurrent()
+    {
+        if (_kv.FindRecord(_reader.Key, SavedSegments.RevisionOf(_reader.Fields.Id)) is { } record)
+        {
+            return record;
+        }
+
+        store.Forget(_kv);
+        throw new InvalidOperationException($"a segment has the live record {_reader.Fields.Id}, but the store does not");
+    }
+
+    /// <summary>Moves values into a segment. An older segment is verified first, because the values in memory may be its only intact copy.</summary>
+    private bool TryMoveValues(ValuePlacement values, SegmentInfo segment)
+    {
+        try
+        {
+            if (!_written.ContainsKey(segment.Name))
+            {
+                store.Files.Verify([segment], readsAllValues: true);
+            }
+
+            values.MoveTo(store.OpenValues(segment), Locate(segment));
+            return true;
+        }
+        catch (DamagedFileException damage)
+        {
+            store.ReportDamage(damage.File);
+            return false;
+        }
+    }
+
+    /// <summary>Enumerates the live records of a segment, each with the offset and checksum of its value.</summary>
+    private IEnumerable<(KeyVersion Record, long Offset, uint Checksum)> Locate(SegmentInfo segment)
+    {
+        using var file = store.Files.Open(segment);
+        using var known = _written.GetValueOrDefault(segment.Name)?.GetEnumerator();
+        for (_reader.Begin(file, segment); _reader.MoveNext();)
+        {
+            yield return (known?.MoveNext() == true ? known.Current : FindCurrent(), _reader.ValueOffset, _reader.Fields.ValueChecksum);
+        }
+    }
+
+    /// <summary>Writes records as segments of about equal size, and returns their bytes.</summary>
+    private long Write(IReadOnlyList<KeyVersion> records, Action<IDiskFile> sync)
+    {
+        var (split, bytes) = (store.Planner.SplitWeight(records.Sum(static record => (long)KvWire.BoltBytes(record))), 0L);
+        for (var next = 0; next < records.Count;)
+        {
+            var first = next;
+            SegmentInfo segment;
+            using (var writer = new SegmentWriter(store.Files.Create(), sync, _index))
+            {
+                for (var weight = 0L; next < records.Count && weight < split; next++)
+                {
+                    weight += Add(writer, records[next]);
+                }
+
+                segment = writer.Finish();
+            }
+
+            store.Files.Add(segment, _reader);
+            _segments.Add(segment);
+            _written.Add(segment.Name, records.Skip(first).Take(next - first));
+            bytes += segment.Bytes;
+        }
+
+        return bytes;
+    }
+
+    private int Add(SegmentWriter writer, KeyVersion record)
+    {
+        var value = record.InFile is null ? record.ReadValue().Span : Read(record);
+        var (id, weight) = (new RecordId(record.ModRevision, record.Sub), KvWire.BoltBytes(record));
+        writer.Add(record.Key, new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, Crc32C.Compute(value)), value, weight);
+        return weight;
+    }
+
+    private ReadOnlySpan<byte> Read(KeyVersion record)
+    {
+        if (_value.Length < record.ValueLength)
+        {
+            _value = new byte[record.ValueLength];
+        }
+
+        record.CopyValueTo(_value);
+        return _value.AsSpan(0, record.ValueLength);
+    }
+}

@@ -1,0 +1,60 @@
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.State;
+using Kv.Persistence.Bolt;
+using Kv.Persistence.GarbageCollection;
+using Kv.Persistence.Incremental;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Snapshots;
+
+/// <summary>The keys that were loaded from the segments of a manifest.</summary>
+/// <param name="Keys">The store, with its restore ended.</param>
+/// <param name="Saved">The segments.</param>
+internal sealed record LoadedSegments(MvccStore Keys, SavedSegments Saved);
+
+/// <summary>Loads the keys of a manifest. Of a store that does not fit into memory it reads only the indexes.</summary>
+internal static class SegmentLoader
+{
+    /// <summary>Loads the keys, on any thread. O(live records).</summary>
+    /// <exception cref="DamagedFileException">A segment is damaged or missing.</exception>
+    public static LoadedSegments Load(SegmentStore store, BoltReader manifest)
+    {
+        var segments = SegmentManifest.Read(manifest);
+        var saved = new SavedSegments(segments, segments is [.., var last] ? SavedSegments.RevisionOf(last.Last) : default, RemovalCount: 0);
+        var memory = saved.LiveWeight <= store.Limits.MemoryBytes ? new ValueSegments() : null;
+        var (keys, reader) = (new MvccStore(), new SegmentReader());
+        using var undisturbed = NoGcScope.Begin(saved.LiveWeight);
+        keys.BeginRestore();
+        foreach (var segment in segments)
+        {
+            using var file = store.Files.Open(segment);
+            var values = memory is null ? store.OpenValues(segment) : null;
+            for (reader.Begin(file, segment); reader.MoveNext();)
+            {
+                keys.Restore(Read(reader, memory, values));
+            }
+        }
+
+        keys.EndRestore(EtcdSchema.ReadMetadata(new BoltBucketSource(manifest)).CompactRevision);
+        return new LoadedSegments(keys, saved with
+        {
+            InUse = memory is null ? segments.Select(static segment => segment.Name).ToHashSet() : [],
+            HasRewritesLeft = store.Planner.Choose(segments, 0).Count > 0,
+        });
+    }
+
+    private static KeyVersion Read(SegmentReader reader, ValueSegments? memory, ValueFile? values)
+    {
+        var (key, fields) = (reader.Key.ToArray(), reader.Fields);
+        var revision = SavedSegments.RevisionOf(fields.Id);
+        if (fields.Version == 0)
+        {
+            return KeyVersion.Tombstone(key, revision);
+        }
+
+        var place = fields.ValueLength == 0 ? new ValuePlace(Array.Empty<byte>(), 0, 0)
+            : values?.PlaceOf(reader.ValueOffset, fields.ValueLength, fields.ValueChecksum) ?? memory!.Add(reader.ReadValue());
+        return new KeyVersion(key, place, revision, fields.CreateRevision, fields.Version, new LeaseId(fields.Lease));
+    }
+}

@@ -1,0 +1,185 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Persistence.Checkpoint;
+using Kv.Persistence.Incremental;
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.Snapshots;
+
+/// <summary>A member's segments: which of them hold the store's records, which are damaged, and when they need another checkpoint. Thread-safe.</summary>
+/// <param name="files">The directory of checkpoints.</param>
+/// <param name="persistenceId">The persistence id of the Raft actor.</param>
+/// <param name="limits">Sizes and rates.</param>
+/// <param name="values">Moves values out of memory; null to leave them in place.</param>
+internal sealed class SegmentStore(SegmentDirectory files, string persistenceId, StoreFileLimits limits, ValuePlacement? values)
+{
+    /// <summary>The time after a checkpoint at which another one frees space. Under load, the regular one comes first.</summary>
+    private static readonly TimeSpan _reclaimDelay = TimeSpan.FromSeconds(5);
+
+    private readonly ConditionalWeakTable<RemovalLog, SavedSegments> _saved = [];      // a leader's snapshot replaces the store, and with it the log
+    private readonly Lock _gate = new();
+    private readonly HashSet<string> _damaged = [];
+    private volatile SavedSegments _newest = SavedSegments.None;
+    private volatile bool _hasFormat1Checkpoint, _olderHoldsSpace;
+    private long _lastRewrittenBytes, _rewrittenBytes, _manifestBytes;
+
+    /// <summary>The directory.</summary>
+    public SegmentDirectory Files => files;
+
+    /// <summary>Sizes and rates.</summary>
+    public StoreFileLimits Limits => limits;
+
+    /// <summary>Moves values out of memory; null to leave them in place.</summary>
+    public ValuePlacement? Values => values;
+
+    /// <summary>Decides which segments are rewritten.</summary>
+    public SegmentPlanner Planner { get; } = new(limits.SegmentBytes);
+
+    /// <summary>The segments of the newest checkpoint or received snapshot.</summary>
+    public IReadOnlyList<SegmentInfo> Newest => _newest.Segments;
+
+    /// <summary>Bytes of the segments that were rewritten since this member started.</summary>
+    public long RewrittenBytes => Interlocked.Read(ref _rewrittenBytes);
+
+    /// <summary>Size of the newest manifest: the part of the state that every checkpoint writes again.</summary>
+    public long ManifestBytes => Interlocked.Read(ref _manifestBytes);
+
+    /// <summary>Whether the newest checkpoint is a bbolt file with all keys.</summary>
+    public bool HasFormat1Checkpoint { get => _hasFormat1Checkpoint; set => _hasFormat1Checkpoint = value; }
+
+    /// <summary>Whether the directory has a format file, which etcd's directory lacks until it is taken over.</summary>
+    public bool CanRaiseFormat => files.Disk.FileExists($"{MemberFolder}/{DataLayout.Format}");
+
+    private string MemberFolder => files.Path[..Math.Max(0, files.Path.LastIndexOf('/'))];
+
+    /// <summary>Finds the segments that an earlier root of the same store was saved to or loaded from.</summary>
+    public SavedSegments? Find(MvccRoot root) => _saved.TryGetValue(root.Removals, out var saved) ? saved : null;
+
+    /// <summary>Records the segments that hold a root.</summary>
+    public void Adopt(MvccRoot root, SavedSegments saved)
+    {
+        _saved.AddOrUpdate(root.Removals, saved);
+        _newest = saved;
+    }
+
+    /// <summary>Makes the next checkpoint of a store write all records.</summary>
+    public void Forget(MvccRoot root) => _saved.Remove(root.Removals);
+
+    /// <summary>Records a durable checkpoint.</summary>
+    /// <param name="root">Its state.</param>
+    /// <param name="saved">Its segments.</param>
+    /// <param name="written">Names of the segments that it wrote.</param>
+    /// <param name="rewrittenBytes">Bytes of those that replace older segments.</param>
+    /// <param name="manifestBytes">See <see cref="ManifestBytes"/>.</param>
+    public void Saved(MvccRoot root, SavedSegments saved, IEnumerable<string> written, long rewrittenBytes, long manifestBytes)
+    {
+        Adopt(root, saved);
+        root.Removals.DropBefore(root.RemovalCount);
+        HasFormat1Checkpoint = false;
+        Interlocked.Exchange(ref _manifestBytes, manifestBytes);
+        Interlocked.Exchange(ref _lastRewrittenBytes, rewrittenBytes);
+        Interlocked.Add(ref _rewrittenBytes, rewrittenBytes);
+        lock (_gate)
+        {
+            _damaged.ExceptWith(written);
+            _damaged.IntersectWith(saved.Segments.Select(static segment => segment.Name));
+        }
+    }
+
+    /// <summary>Deletes the segments that no manifest lists any more, after a checkpoint has succeeded or failed.</summary>
+    /// <param name="isIdle">Whether the checkpoint has written no segment.</param>
+    public void EndCheckpoint(bool isIdle)
+    {
+        var deleted = files.EndCheckpoint();
+        values?.FilesDeleted(deleted, _newest.LiveWeight, isIdle);
+        CheckOlder();
+    }
+
+    /// <summary>Checks whether the older checkpoint keeps files that the newest one does not need.</summary>
+    public void CheckOlder()
+    {
+        var (needed, all) = (Newest.Select(static segment => segment.Name).ToHashSet(), CheckpointFile.List(files.Disk, files.Path, persistenceId));
+        _olderHoldsSpace = all is [{ HasSegments: true }, _, ..] && all.Skip(1).Any(older => !older.HasSegments
+            || files.TryReadManifest(older.Path) is not { } listed
+            || listed.Where(segment => !needed.Contains(segment.Name)).Sum(static segment => segment.Bytes) >= Planner.SmallBytes);
+    }
+
+    /// <summary>Implements <see cref="ICheckpointStore.WantedAfter"/> for a state that is saved as segments. O(1).</summary>
+    public TimeSpan? WantedAfter(MvccRoot root)
+    {
+        if (Find(root) is not { } saved)
+        {
+            return HasFormat1Checkpoint ? TimeSpan.Zero : null;
+        }
+
+        lock (_gate)
+        {
+            if (_damaged.Count > 0)
+            {
+                return TimeSpan.Zero;
+            }
+        }
+
+        var pause = TimeSpan.FromSeconds((double)Interlocked.Read(ref _lastRewrittenBytes) / limits.RewriteBytesPerSecond);
+        var hasShrunk = root.FinishedCompactRevision == root.CompactRevision && saved.LiveWeight - root.Stats.RecordBytes >= Planner.SmallBytes;
+        return saved.HasRewritesLeft && pause > TimeSpan.Zero ? pause
+            : saved.HasRewritesLeft || hasShrunk || _olderHoldsSpace ? pause + _reclaimDelay
+            : null;
+    }
+
+    /// <summary>Makes the next checkpoint write a segment again from the store. That succeeds unless a damaged value has no other copy.</summary>
+    public void ReportDamage(string path)
+    {
+        lock (_gate)
+        {
+            _damaged.Add(Path.GetFileName(path));
+        }
+    }
+
+    /// <summary>Whether damage was reported for a segment.</summary>
+    public bool IsDamaged(SegmentInfo segment)
+    {
+        lock (_gate)
+        {
+            return _damaged.Count > 0 && _damaged.Contains(segment.Name);
+        }
+    }
+
+    /// <summary>Opens a segment to read values from. A failed read marks the segment for the next start, and stops the node.</summary>
+    public ValueFile OpenValues(SegmentInfo segment)
+    {
+        var file = files.Open(segment);
+        return new CheckpointValues(file, failure =>
+        {
+            try
+            {
+                files.MarkDamaged(file.Path);
+            }
+            catch (Exception unmarked) when (unmarked is IOException or UnauthorizedAccessException)
+            {
+                failure = new IOException($"{failure.Message}; this could not be recorded for the next start: {unmarked.Message}", failure);
+            }
+
+            values?.ReadFailed?.Invoke(failure);
+        });
+    }
+
+    /// <summary>Raises the directory to format 2, before it gets a manifest that older releases would overlook.</summary>
+    public void RaiseFormat()
+    {
+        if (CanRaiseFormat)
+        {
+            DataDirectory.RaiseFormat(files.Disk, MemberFolder);
+        }
+    }
+
+    /// <summary>Says why the disk cannot take segments with all records of a store; null if it can.</summary>
+    public string? WhyNoRoom(long bytes) => LogReserve.Available(files.Disk, files.Path) is var room && room < bytes
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"no space left for {(HasFormat1Checkpoint ? "the migration to data format 2" : "a checkpoint")}: it writes about {bytes} bytes, "
+            + $"and the disk of {files.Path} has {room} beside the space for the log. Free {bytes - room} bytes or more; nothing has been changed")
+        : null;
+}
