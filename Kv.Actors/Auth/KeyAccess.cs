@@ -32,6 +32,9 @@ public sealed class KeyAccess
     /// <summary>Enumerates the parts of a range whose keys may be read, in ascending order.</summary>
     public IEnumerable<KeyRange> ReadableIn(KeyRange range) => IsUnlimited ? [range] : _read.PartsOf(range);
 
+    /// <summary>Whether at least one key of a range may be written.</summary>
+    internal bool CanWriteAny(KeyRange range) => IsUnlimited || _write.PartsOf(range).Any();
+
     /// <summary>Whether all of the given keys may be read. O(log n) for each permitted range that has any of them.</summary>
     /// <param name="keys">In ascending order.</param>
     public bool CanReadAll(IReadOnlyList<byte[]> keys) => IsUnlimited || _read.ContainAll(keys);

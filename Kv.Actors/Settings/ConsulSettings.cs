@@ -34,4 +34,13 @@ public sealed record ConsulSettings
 
     /// <summary>Exceptions to the refused addresses and networks.</summary>
     public required IReadOnlyList<string> AllowedCheckAddresses { get; init; }
+
+    /// <summary>Whether the agent API changes an instance only for the machine that registered it.</summary>
+    internal bool SeparatesMachines { get; init; } = true;
+
+    /// <summary>Maximum number of changed keys that wait for each of the adapter's actors.</summary>
+    internal int MaxQueuedChanges { get; init; } = 4096;
+
+    /// <summary>Maximum number of concurrent writes of health checking.</summary>
+    internal int MaxCheckWrites { get; init; } = 32;
 }

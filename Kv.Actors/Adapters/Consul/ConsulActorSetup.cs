@@ -11,7 +11,7 @@ internal static class ConsulActorSetup
     public static void Start(HealthCheckSetup health, ExpiredLocks locks)
     {
         var system = health.Store.Node.System;
-        system.ActorOf(ActorProps.Of(() => new LockCleanupActor(health.Store, health.Feed, locks)), "consul-lock-cleanup");
+        system.ActorOf(ActorProps.Of(() => new LockCleanupActor(health.Store, health.Feed, locks, health.MaxQueuedKeys)), "consul-lock-cleanup");
         system.ActorOf(ActorProps.Of(() => new HealthCheckActor(health)), "consul-health-checks");
     }
 }

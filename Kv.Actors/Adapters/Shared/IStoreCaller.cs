@@ -10,6 +10,12 @@ internal interface IStoreCaller
     /// <summary>Cancelled when the caller no longer waits for the response.</summary>
     CancellationToken Aborted { get; }
 
+    /// <summary>The user that <see cref="FindAccessAsync"/> last authenticated; empty if there is none.</summary>
+    string User => "";
+
+    /// <summary>The IP address of the caller's machine; null for this member's machine.</summary>
+    string? Address => null;
+
     /// <summary>Authenticates the caller in a state and returns its permissions. It is called again for each state that a request reads.</summary>
     ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root);
 }

@@ -34,11 +34,16 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     /// <summary>The newest state that this member has applied. It may be stale.</summary>
     public StoreRoot LocalState => Node.PublishedState.Current;
 
-    /// <summary>Authenticates a caller in a state.</summary>
+    /// <summary>Authenticates a caller in a state. A state that a takeover has only partly copied is refused.</summary>
     public static async ValueTask<Result<StoreView>> AuthorizeAsync(IStoreCaller caller, StoreRoot root)
     {
+        if (root.Kv.IsPartial)
+        {
+            return KvError.TakeoverCopying;
+        }
+
         var access = await caller.FindAccessAsync(root).ConfigureAwait(false);
-        return access.Ok ? new StoreView(root, access.Value) : access.Error;
+        return access.Ok ? new StoreView(root, access.Value) { User = caller.User, Address = caller.Address } : access.Error;
     }
 
     /// <summary>Whether a write failed because users or roles changed after its caller was checked.</summary>
@@ -51,12 +56,7 @@ internal sealed class StoreClient(Func<KvNode> node, TimeProvider clock, Cancell
     public async ValueTask<Result<StoreView>> ReadAsync(IStoreCaller caller, bool allowsStale = false)
     {
         var root = allowsStale && Node.HasCurrentData ? LocalState : await ReadLinearizableAsync(caller.Aborted).ConfigureAwait(false);
-        if (!root.Ok)
-        {
-            return root.Error;
-        }
-
-        return root.Value.Kv.IsPartial ? KvError.TakeoverCopying : await AuthorizeAsync(caller, root.Value).ConfigureAwait(false);
+        return root.Ok ? await AuthorizeAsync(caller, root.Value).ConfigureAwait(false) : root.Error;
     }
 
     /// <summary>Returns a state that contains every write acknowledged before this call.</summary>

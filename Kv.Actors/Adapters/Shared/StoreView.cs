@@ -9,4 +9,10 @@ internal sealed record StoreView(StoreRoot Root, KeyAccess Access)
 {
     /// <summary>The keys and values.</summary>
     public MvccRoot Kv => Root.Kv;
+
+    /// <summary>The caller's user name; empty while auth is disabled, and for the member itself.</summary>
+    public string User { get; init; } = "";
+
+    /// <summary>The IP address of the caller's machine; null for this member's machine.</summary>
+    public string? Address { get; init; }
 }

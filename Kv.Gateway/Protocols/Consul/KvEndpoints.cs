@@ -29,11 +29,11 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
     private Task<ConsulAnswer> GetAsync(ConsulRequest request, byte[] name)
     {
         var (key, isRaw) = (ConsulKeys.In(ConsulKeys.Kv, name), request.Has("raw"));
-        return store.ReadAsync(request, [KeyRange.One(key)], state =>
+        return store.ReadAsync(request, state => state.Access.CanRead(key) ? [KeyRange.One(key)] : throw ConsulRefusal.PermissionDenied(), state =>
         {
             if (!state.Access.CanRead(key))
             {
-                throw ConsulRefusal.PermissionDenied();
+                throw ConsulRefusal.PermissionDenied();        // the permission was revoked during the wait
             }
 
             return KvEntry.Find(state.Kv, name) is not { } entry ? ConsulAnswer.NotFound

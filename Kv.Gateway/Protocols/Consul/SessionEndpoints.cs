@@ -32,7 +32,7 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
 
     private async Task<ConsulAnswer> CreateAsync(ConsulRequest request)
     {
-        _ = await store.FindStateAsync(request).ConfigureAwait(false);         // as for a lease, any authenticated user may create one
+        _ = await store.FindStateAsync(request).ConfigureAwait(false);         // authenticates the caller before the body is parsed
         var session = await request.ReadJsonAsync("Request decode failed", MaxBodyBytes, Read, () => Read(ConsulJson.Parse("{}"u8))).ConfigureAwait(false);
         if (session.Behavior is not (Session.Releases or Session.Deletes))
         {
@@ -45,7 +45,8 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
             json.WriteString("ID", session.Id);
             json.WriteEndObject();
         });
-        return await store.Adapter.Sessions.CreateAsync(session, ReadTtl(session.Ttl)).AnswerAsync(created).ConfigureAwait(false);
+        return await store.Adapter.Sessions.CreateAsync(store.CallerOf(request), session, ReadTtl(session.Ttl))
+            .AnswerAsync(created).ConfigureAwait(false);
     }
 
     private Session Read(JsonElement json) => new(
@@ -106,7 +107,7 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
     {
         var state = await store.FindStateAsync(request).ConfigureAwait(false);
         var id = IdIn(request);
-        return Find(state, id) is { } session && (await store.Adapter.Sessions.RenewAsync(session).ConfigureAwait(false)).OrRefuse()
+        return Find(state, id) is { } session && (await store.Adapter.Sessions.RenewAsync(state, session).ConfigureAwait(false)).OrRefuse()
             ? ConsulAnswer.Json(json => Write(json, [session]))
             : ConsulAnswer.Text(StatusCodes.Status404NotFound, $"Session id '{id}' not found");
     }
@@ -115,11 +116,12 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
     {
         var id = IdIn(request);
         return store.ReadAsync(request, [KeyRange.One(ConsulKeys.In(ConsulKeys.Session, id))], state =>
-            Find(state, id) is { } session ? ConsulAnswer.Json(json => Write(json, [session])) : ConsulAnswer.Json(static json => Write(json, [])));
+            Session.ValidateId(id) is { } error ? throw ConsulRefusal.Of(error)
+            : ConsulAnswer.Json(json => Write(json, SessionAccess.Find(state, id) is { } session ? [session] : [])));
     }
 
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, string? node) => store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.Session)], state =>
-        ConsulAnswer.Json(json => Write(json, Session.List(state.Kv).Where(session => node is null || session.Node == node))));
+        ConsulAnswer.Json(json => Write(json, SessionAccess.List(state).Where(session => node is null || session.Node == node))));
 
     private static Session? Find(StoreView state, string id) =>
         Session.ValidateId(id) is { } error ? throw ConsulRefusal.Of(error) : Session.Find(state.Kv, id);

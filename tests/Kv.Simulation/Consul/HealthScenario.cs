@@ -65,7 +65,7 @@ internal static class HealthScenario
     private static void LockWithSessionOf(ConsulWorld consul, string node, string check)
     {
         var session = new Session(new string('0', Session.IdLength), "", node, TimeSpan.Zero, Session.Releases, "", [], [check]);
-        consul.Write("the session is created", adapter => adapter.Sessions.CreateAsync(session, TimeSpan.Zero));
+        consul.Write("the session is created", adapter => adapter.Sessions.CreateAsync(adapter.Store.Member, session, TimeSpan.Zero));
         consul.Write("the lock is acquired", AcquireAsync);
 
         async Task<AdapterError?> AcquireAsync(ConsulAdapter adapter)

@@ -84,7 +84,8 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
         var lockDelay = TimeSpan.FromMilliseconds(500 * client.Random.NextInt(4));
         var session = new Session(id, "", "n1", lockDelay, client.Random.NextBool(0.3) ? Session.Deletes : Session.Releases, "1s", [], []);
         _validUntil = consul.Now + (2 * _ttl);
-        return await consul.CallAsync(client, adapter => adapter.Sessions.CreateAsync(session, _ttl)) is { Answered: true, Value: null } ? session : null;
+        var reply = await consul.CallAsync(client, adapter => adapter.Sessions.CreateAsync(adapter.Store.Member, session, _ttl));
+        return reply is { Answered: true, Value: null } ? session : null;
     }
 
     private async Task<bool> RenewAsync(Session session)
@@ -93,7 +94,7 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
         var reply = await consul.CallAsync(client, async adapter =>
             await adapter.Store.ReadAsync(adapter.Store.Member) is { Ok: true } view
             && Session.Find(view.Value.Kv, session.Id) is { } stored
-            && await adapter.Sessions.RenewAsync(stored) is { Ok: true, Value: true });
+            && await adapter.Sessions.RenewAsync(view.Value, stored) is { Ok: true, Value: true });
         _validUntil = reply.Value ? sent + (2 * _ttl) : _validUntil;
         return reply.Value;
     }

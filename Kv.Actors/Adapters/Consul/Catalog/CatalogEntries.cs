@@ -22,6 +22,33 @@ internal abstract record CheckedEntry(string Key, CheckEntry[] Checks, long Crea
     /// <summary>The node's name.</summary>
     public abstract string Node { get; }
 
+    /// <summary>The machine that registered the instance; null if it is unknown, and for a node.</summary>
+    public virtual string? Origin => null;
+
+    /// <summary>The checks as the record defines them.</summary>
+    public abstract CheckDefinition[] Definitions { get; }
+
+    /// <summary>Whether Kv.Client registered the entry. It ends with its lease, and Consul's API cannot change it.</summary>
+    public bool IsPlain => !Key.StartsWith(Common.ConsulKeys.Root, StringComparison.Ordinal);
+
+    /// <summary>Finds one of the record's own checks. O(log n).</summary>
+    public CheckEntry? Find(string id)
+    {
+        for (var (low, high) = (0, Checks.Length - 1); low <= high;)
+        {
+            var middle = (low + high) / 2;
+            var order = string.CompareOrdinal(Checks[middle].Definition.Id, id);
+            if (order == 0)
+            {
+                return Checks[middle];
+            }
+
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the worst status of some checks. Maintenance ranks above critical.</summary>
     public static string Worst(IEnumerable<CheckEntry> checks)
     {
@@ -50,8 +77,14 @@ internal sealed record NodeEntry(NodeRecord Record, string Key, CheckEntry[] Che
     /// <inheritdoc/>
     public override string Node => Record.Name;
 
+    /// <inheritdoc/>
+    public override CheckDefinition[] Definitions => Record.Checks ?? [];
+
+    /// <summary>Whether a member registered the node. Clients can report a <c>serfHealth</c> for other nodes, but not with a TTL.</summary>
+    public bool IsMember => Find(CheckDefinition.Member) is { Definition.Ttl: not null };
+
     /// <summary>Whether the node is a running member, which can run health checks.</summary>
-    public bool IsRunningMember => Checks.Any(static check => check.Definition.Id == CheckDefinition.Member && check.Status == CheckDefinition.Passing);
+    public bool IsRunningMember => Find(CheckDefinition.Member) is { Definition.Ttl: not null, Status: CheckDefinition.Passing };
 }
 
 /// <summary>An instance of a service with its own checks.</summary>
@@ -60,6 +93,12 @@ internal sealed record ServiceEntry(ServiceRecord Record, string Key, CheckEntry
 {
     /// <inheritdoc/>
     public override string Node => Record.Node;
+
+    /// <inheritdoc/>
+    public override string? Origin => Record.Origin;
+
+    /// <inheritdoc/>
+    public override CheckDefinition[] Definitions => Record.Checks ?? [];
 }
 
 /// <summary>An instance with its node, as health queries return it. The checks are the node's relevant checks, followed by the instance's.</summary>

@@ -13,6 +13,7 @@ namespace Kv.Actors.Adapters.Consul.Catalog;
 ///  consul/state/service/NAME/NODE/ID/CHECK    CheckState of an instance's check, likewise
 ///  consul/id/NODE/service/ID                  index: the key of the instance with this id
 ///  consul/id/NODE/check/CHECK                 index: the key of the node or instance with this check
+///  consul/id/NODE/check/CHECK/ORIGIN/RECORD   index: the same, for a check whose id another user or machine already had
 ///  services/NAME/consul:NODE:ID               host:port of a healthy instance, for Kv.Client's discovery
 /// </code>
 /// Under <c>consul/</c>, NAME and NODE are in lower case, because Consul ignores their case. Within a segment, <c>/</c> is escaped as <c>%2F</c>
@@ -29,6 +30,9 @@ internal static class CatalogKeys
 
     /// <summary>Starts the last segment of a discovery key that mirrors an instance of the catalog.</summary>
     public const string PublishedMark = "consul:";
+
+    /// <summary>The service that each member is an instance of. Its keys are also the index of the members' nodes.</summary>
+    public const string MemberService = "consul";
 
     /// <summary>The key of a node's record.</summary>
     public static string Node(string node) => $"{Nodes}{Fold(node)}/";
@@ -50,6 +54,12 @@ internal static class CatalogKeys
 
     /// <summary>The index key that points from a check id to its node or instance.</summary>
     public static string CheckId(string node, string id) => CheckIds(node) + Escape(id);
+
+    /// <summary>The prefix of the further index keys of a check id, for the records of one machine. An unknown machine is null.</summary>
+    public static string SharedCheckIds(string node, string id, string? origin) => $"{CheckId(node, id)}/{Escape(origin ?? "")}/";
+
+    /// <summary>The index key of a check whose <see cref="CheckId"/> points to another record.</summary>
+    public static string SharedCheckId(CheckedEntry owner, string id) => SharedCheckIds(owner.Node, id, owner.Origin) + Escape(owner.Key);
 
     /// <summary>The key under which Kv.Client's discovery finds an instance.</summary>
     public static string Published(string name, string node, string id) => $"{Discovery}{name}/{PublishedMark}{Escape(node)}:{Escape(id)}";

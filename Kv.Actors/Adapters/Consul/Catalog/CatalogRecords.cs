@@ -29,11 +29,12 @@ internal sealed record NodeRecord(
 /// <param name="Locality">The region and zone; null if the client gave none.</param>
 /// <param name="SocketPath">The Unix socket of an instance that has no port.</param>
 /// <param name="Ports">Named ports. <paramref name="Port"/> is then the default port.</param>
+/// <param name="Origin">The machine that registered the instance through the agent API; null if unknown, as in the records of 0.1.0.</param>
 internal sealed record ServiceRecord(
     string Id, string Name, string Node, string? Address = null, int Port = 0, string[]? Tags = null, Dictionary<string, string>? Meta = null,
     Dictionary<string, ServiceAddress>? TaggedAddresses = null, ServiceWeights? Weights = null,
     bool EnableTagOverride = false, CheckDefinition[]? Checks = null, Locality? Locality = null, string? SocketPath = null,
-    Dictionary<string, NamedPort>? Ports = null);
+    Dictionary<string, NamedPort>? Ports = null, string? Origin = null);
 
 /// <summary>The location of a node or an instance. It is only stored and returned.</summary>
 internal sealed record Locality(string? Region = null, string? Zone = null);
@@ -70,11 +71,12 @@ internal sealed record ServiceWeights(int Passing, int Warning = 0);
 /// <param name="DisableRedirects">Whether a redirect counts as the response of an HTTP check.</param>
 /// <param name="MaxOutputBytes">Longer output is truncated; 0 for the default.</param>
 /// <param name="External">The definition of a check that another program runs.</param>
+/// <param name="Origin">For a check of a member's node, the machine that registered it; null if unknown.</param>
 internal sealed record CheckDefinition(
     string Id, string Name, string Type, string? Notes = null, string? Status = null, TimeSpan? Ttl = null, TimeSpan? Interval = null, TimeSpan? Timeout = null,
     TimeSpan? DeregisterAfter = null, string? Target = null, string? Method = null, Dictionary<string, string[]>? Header = null, string? Body = null,
     bool UseTls = false, bool SkipVerify = false, int SuccessBeforePassing = 0, int FailuresBeforeCritical = 0, int FailuresBeforeWarning = 0,
-    string? ServerName = null, bool DisableRedirects = false, int MaxOutputBytes = 0, ExternalCheck? External = null)
+    string? ServerName = null, bool DisableRedirects = false, int MaxOutputBytes = 0, ExternalCheck? External = null, string? Origin = null)
 {
     public const string Passing = "passing", Warning = "warning", Critical = "critical", Maintenance = "maintenance";
 

@@ -14,6 +14,9 @@ internal sealed class CatalogTxn(ServiceCatalog catalog)
     /// <summary>The last operation for each key, because a store transaction may change a key only once.</summary>
     private readonly Dictionary<string, RequestOp> _changes = [];
 
+    /// <summary>The records that the transaction writes, with their stored results. A deleted record is null.</summary>
+    private readonly Dictionary<string, CheckedEntry?> _planned = [];
+
     /// <summary>The transaction; null if there is nothing to change.</summary>
     public TxnRequest? Request => _changes.Count > 0 ? new TxnRequest { Compare = { _relied.Values }, Success = { _changes.Values } } : null;
 
@@ -26,12 +29,24 @@ internal sealed class CatalogTxn(ServiceCatalog catalog)
         ModRevision = catalog.RevisionOf(key),
     };
 
-    /// <summary>Writes an instance's record.</summary>
-    public void Put(ServiceRecord record) =>
-        Put(CatalogKeys.Instance(record.Name, record.Node, record.Id), JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.ServiceRecord));
+    /// <summary>Returns a record as it is after the operations so far. Its <see cref="CheckedEntry.Checks"/> are still the stored ones.</summary>
+    public CheckedEntry? Planned(string key) => _planned.TryGetValue(key, out var entry) ? entry : catalog.At(key);
 
-    /// <summary>Writes a node's record.</summary>
-    public void Put(NodeRecord record) => Put(CatalogKeys.Node(record.Name), JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.NodeRecord));
+    /// <summary>Writes an instance's record, and returns it as <see cref="Planned"/> does.</summary>
+    public CheckedEntry Put(ServiceRecord record)
+    {
+        var key = CatalogKeys.Instance(record.Name, record.Node, record.Id);
+        Put(key, JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.ServiceRecord));
+        return _planned[key] = new ServiceEntry(record, key, catalog.At(key)?.Checks ?? [], 0, 0);
+    }
+
+    /// <summary>Writes a node's record, and returns it as <see cref="Planned"/> does.</summary>
+    public CheckedEntry Put(NodeRecord record)
+    {
+        var key = CatalogKeys.Node(record.Name);
+        Put(key, JsonSerializer.SerializeToUtf8Bytes(record, CatalogJson.Default.NodeRecord));
+        return _planned[key] = new NodeEntry(record, key, catalog.At(key)?.Checks ?? [], 0, 0);
+    }
 
     /// <summary>Writes the result of a check of the record <paramref name="owner"/>. Only a TTL check has a lease.</summary>
     public void PutState(string owner, string check, CheckState state, LeaseId lease) =>
@@ -47,6 +62,10 @@ internal sealed class CatalogTxn(ServiceCatalog catalog)
         {
             _changes[key] = new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) } };
         }
+        else
+        {
+            _changes.Remove(key);
+        }
     }
 
     /// <summary>Deletes a node or an instance with its check results, index keys and discovery key.</summary>
@@ -54,6 +73,7 @@ internal sealed class CatalogTxn(ServiceCatalog catalog)
     {
         Rely(entry.Key);
         Delete(entry.Key);
+        _planned[entry.Key] = null;
         foreach (var check in entry.Checks)
         {
             Delete(CatalogKeys.State(entry.Key, check.Definition.Id));
@@ -62,17 +82,24 @@ internal sealed class CatalogTxn(ServiceCatalog catalog)
 
         if (entry is ServiceEntry { Record: var service })
         {
-            Delete(CatalogKeys.ServiceId(service.Node, service.Id));
+            DeleteIndex(CatalogKeys.ServiceId(service.Node, service.Id), entry);
             Delete(CatalogKeys.Published(service.Name, service.Node, service.Id));
         }
     }
 
-    /// <summary>Deletes the index key of a check, unless it now points to another record.</summary>
+    /// <summary>Deletes the index keys of a check, unless they now point to another record.</summary>
     public void DeleteCheckId(CheckedEntry owner, string check)
     {
-        var key = CatalogKeys.CheckId(owner.Node, check);
-        if (catalog.Has(key, CatalogKeys.Bytes(owner.Key)))
+        DeleteIndex(CatalogKeys.CheckId(owner.Node, check), owner);
+        DeleteIndex(CatalogKeys.SharedCheckId(owner, check), owner);
+    }
+
+    private void DeleteIndex(string key, CheckedEntry owner)
+    {
+        var value = CatalogKeys.Bytes(owner.Key);
+        if (_changes.GetValueOrDefault(key)?.RequestPut is { } planned ? planned.Value.Span.SequenceEqual(value) : catalog.Has(key, value))
         {
+            Rely(key);
             Delete(key);
         }
     }

@@ -1,6 +1,5 @@
-using System.Runtime.CompilerServices;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
@@ -8,27 +7,48 @@ namespace Kv.Actors.Adapters.Consul.Catalog;
 
 /// <summary>Reads nodes, services and check results from one state of the store. <see cref="CatalogKeys"/> has the layout.</summary>
 /// <remarks>
-/// A service that registered through Kv.Client, with a key such as <c>services/orders/7a3 = http://10.0.0.5:8080</c>, appears as an instance on the
-/// node <see cref="PlainNode"/>. A malformed record, which a write through etcd's API can cause, counts as missing.
+/// Anything that is shown to a client must come from <see cref="VisibleTo"/>. A service that registered through Kv.Client, with a key such as
+/// <c>services/orders/7a3 = http://10.0.0.5:8080</c>, appears as an instance on the node <see cref="PlainNode"/>. A malformed record counts as
+/// missing (<see cref="StoredRecords"/>), and so does an index key whose record does not have that id.
 /// </remarks>
-internal sealed class ServiceCatalog(MvccRoot kv)
+/// <param name="kv">The state.</param>
+/// <param name="reader">Nodes and instances that these permissions do not show count as missing; null shows all.</param>
+internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
 {
     /// <summary>The node of services that Kv.Client registered.</summary>
     public const string PlainNode = "kv-client";
 
-    /// <summary>Caches the decoded record of each key version. Versions are immutable and shared between states.</summary>
-    private static readonly ConditionalWeakTable<KeyVersion, object> _read = [];
-    private static readonly object _unreadable = new();
     private static readonly NodeEntry _plainNode = new(new NodeRecord(PlainNode, "127.0.0.1"), "", [], 0, 0);
 
+    /// <summary>The last result of <see cref="At"/>. A plan looks up the same record for each of its checks.</summary>
+    private CheckedEntry? _last;
+
+    /// <summary>Returns the catalog as a caller may see it.</summary>
+    public static ServiceCatalog VisibleTo(StoreView view) => new(view.Kv, view.Access);
+
     /// <summary>Finds a node.</summary>
-    public NodeEntry? Node(string name) =>
-        name == PlainNode ? AnyPlain() ? _plainNode : null : ReadNodes(CatalogKeys.Node(name)).FirstOrDefault();
+    public NodeEntry? Node(string name) => name == PlainNode ? AnyPlain() ? _plainNode : null : At(CatalogKeys.Node(name)) as NodeEntry;
+
+    /// <summary>Returns the nodes that members have registered, former members included. It does not read the other nodes.</summary>
+    public List<NodeEntry> Members()
+    {
+        var (prefix, members) = (CatalogKeys.Service(CatalogKeys.MemberService), new List<NodeEntry>());
+        foreach (var instance in Range(KeyRange.Prefix(prefix)))
+        {
+            if (CatalogKeys.Text(instance.Key)[prefix.Length..].Split('/') is [var node, CatalogKeys.MemberService, ""]
+                && At($"{CatalogKeys.Nodes}{node}/") is NodeEntry { IsMember: true } member)
+            {
+                members.Add(member);
+            }
+        }
+
+        return members;
+    }
 
     /// <summary>Returns all nodes, sorted by name.</summary>
     public List<NodeEntry> Nodes()
     {
-        var nodes = ReadNodes(CatalogKeys.Nodes);
+        var nodes = ReadAll(CatalogKeys.Nodes, ReadNode);
         if (AnyPlain())
         {
             nodes.Add(_plainNode);
@@ -41,7 +61,7 @@ internal sealed class ServiceCatalog(MvccRoot kv)
     /// <summary>Returns the instances of a service, sorted by node and id.</summary>
     public List<ServiceEntry> Service(string name)
     {
-        var entries = ReadServices(CatalogKeys.Service(name));
+        var entries = ReadAll(CatalogKeys.Service(name), ReadService);
         foreach (var range in CatalogKeys.Plain(name))
         {
             ReadPlain(range, entries, name);
@@ -53,7 +73,7 @@ internal sealed class ServiceCatalog(MvccRoot kv)
     /// <summary>Returns all instances of all services.</summary>
     public List<ServiceEntry> Services()
     {
-        var entries = ReadServices(CatalogKeys.Services);
+        var entries = ReadAll(CatalogKeys.Services, ReadService);
         ReadPlain(KeyRange.Prefix(CatalogKeys.Discovery), entries, null);
         return Sorted(entries);
     }
@@ -68,9 +88,9 @@ internal sealed class ServiceCatalog(MvccRoot kv)
             return Sorted(entries);
         }
 
-        foreach (var id in Range(KeyRange.Prefix(CatalogKeys.ServiceIds(node))))
+        foreach (var index in Range(KeyRange.Prefix(CatalogKeys.ServiceIds(node))))
         {
-            if (At(CatalogKeys.Text(id.ReadValue().Span)) is ServiceEntry entry)
+            if (Follow(index) is ServiceEntry entry)
             {
                 entries.Add(entry);
             }
@@ -79,22 +99,58 @@ internal sealed class ServiceCatalog(MvccRoot kv)
         return Sorted(entries);
     }
 
-    /// <summary>Finds the instance with an id on a node.</summary>
-    public ServiceEntry? Instance(string node, string id) =>
-        kv.Get(CatalogKeys.Bytes(CatalogKeys.ServiceId(node, id))) is { } found ? At(CatalogKeys.Text(found.ReadValue().Span)) as ServiceEntry : null;
+    /// <summary>Whether a node has an instance that meets a condition. It stops at the first.</summary>
+    public bool HasInstance(string node, Func<ServiceEntry, bool> test) =>
+        kv.Find(KeyRange.Prefix(CatalogKeys.ServiceIds(node)), index => Follow(index) is ServiceEntry entry && test(entry)) is not null;
 
-    /// <summary>Finds a check by its id, together with the node or instance that has it.</summary>
+    /// <summary>Finds the instance with an id on a node.</summary>
+    public ServiceEntry? Instance(string node, string id) => Indexed(CatalogKeys.ServiceId(node, id)) as ServiceEntry;
+
+    /// <summary>Finds a check by its id, together with the node or instance that has it. <c>serfHealth</c> always means the node's own check.</summary>
     public (CheckedEntry Owner, CheckEntry Check)? Check(string node, string id) =>
-        kv.Get(CatalogKeys.Bytes(CatalogKeys.CheckId(node, id))) is { } found
-            && At(CatalogKeys.Text(found.ReadValue().Span)) is { } owner
-            && owner.Checks.FirstOrDefault(check => check.Definition.Id == id) is { } check
+        (id == CheckDefinition.Member ? At(CatalogKeys.Node(node)) : Indexed(CatalogKeys.CheckId(node, id))) is { } owner && owner.Find(id) is { } check
             ? (owner, check) : null;
 
+    /// <summary>Enumerates the checks with an id: first that of <see cref="Check"/>, then those that share the id, the newest first.</summary>
+    /// <param name="machine">Of the checks that share the id, only those from this machine or an unknown one; null for all.</param>
+    public IEnumerable<(CheckedEntry Owner, CheckEntry Check)> ChecksWithId(string node, string id, string? machine)
+    {
+        if (Check(node, id) is { } first)
+        {
+            yield return first;
+        }
+
+        string[] prefixes = id == CheckDefinition.Member ? []
+            : machine is null ? [CatalogKeys.CheckId(node, id) + "/"]
+            : [CatalogKeys.SharedCheckIds(node, id, machine), CatalogKeys.SharedCheckIds(node, id, null)];
+        foreach (var prefix in prefixes)
+        {
+            foreach (var index in Range(KeyRange.Prefix(prefix)).ToArray().OrderByDescending(static index => index.ModRevision))
+            {
+                if (Follow(index) is { } owner && owner.Find(id) is { } check)
+                {
+                    yield return (owner, check);
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns the node or instance that an index key belongs to.</summary>
+    public CheckedEntry? Indexed(string key) => kv.Get(CatalogKeys.Bytes(key)) is { } index ? Follow(index) : null;
+
     /// <summary>Reads the node or instance that is stored under a key.</summary>
-    public CheckedEntry? At(string key) => !key.EndsWith('/') ? null
-        : key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) ? ReadNodes(key).FirstOrDefault()
-        : key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) ? ReadServices(key).FirstOrDefault()
-        : null;
+    public CheckedEntry? At(string key)
+    {
+        if (_last is { } last && last.Key == key)
+        {
+            return last;
+        }
+
+        return _last = kv.Get(CatalogKeys.Bytes(key)) is not { } version ? null
+            : key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) ? ReadNode(version)
+            : key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) ? ReadService(version)
+            : null;
+    }
 
     /// <summary>Whether a key has exactly this value.</summary>
     public bool Has(string key, ReadOnlySpan<byte> value) => kv.Get(CatalogKeys.Bytes(key)) is { } version && version.ReadValue().Span.SequenceEqual(value);
@@ -108,7 +164,11 @@ internal sealed class ServiceCatalog(MvccRoot kv)
         NodeEntry? node = null;
         foreach (var service in services)
         {
-            if (node is null || !string.Equals(node.Node, service.Node, StringComparison.OrdinalIgnoreCase))
+            if (service.IsPlain)
+            {
+                node = _plainNode;
+            }
+            else if (node is null || !string.Equals(node.Node, service.Node, StringComparison.OrdinalIgnoreCase))
             {
                 node = Node(service.Node);
             }
@@ -127,78 +187,65 @@ internal sealed class ServiceCatalog(MvccRoot kv)
 
     private ReadOnlySpan<KeyVersion> Range(KeyRange range) => kv.Range(new RangeQuery(range)).Value is { } found ? found.Kvs : [];
 
-    private List<NodeEntry> ReadNodes(string prefix)
-    {
-        var nodes = new List<NodeEntry>();
-        Read(prefix, CatalogJson.Default.NodeRecord, static record => record.Checks, (record, key, checks, version) =>
-            nodes.Add(new NodeEntry(record, key, checks, version.CreateRevision, version.ModRevision)));
-        return nodes;
-    }
+    private bool IsVisible(KeyVersion record) => reader is null || CatalogAccess.CanSee(reader, record.Key);
 
-    private List<ServiceEntry> ReadServices(string prefix)
+    /// <summary>Returns the record that an index key points to, if that record has this index key.</summary>
+    private CheckedEntry? Follow(KeyVersion index)
     {
-        var services = new List<ServiceEntry>();
-        Read(prefix, CatalogJson.Default.ServiceRecord, static record => record.Checks, (record, key, checks, version) =>
-            services.Add(new ServiceEntry(record, key, checks, version.CreateRevision, version.ModRevision)));
-        return services;
-    }
-
-    /// <summary>Reads the records under a prefix and merges them with their check results, whose keys have the same order.</summary>
-    private void Read<T>(string prefix, JsonTypeInfo<T> type, Func<T, CheckDefinition[]?> checksOf, Action<T, string, CheckEntry[], KeyVersion> add)
-        where T : class
-    {
-        var records = Range(KeyRange.Prefix(prefix));
-        var states = Range(KeyRange.Prefix(CatalogKeys.StatesOf(prefix)));
-        var at = 0;
-        foreach (var version in records)
+        if (At(CatalogKeys.Text(index.ReadValue().Span)) is not { } entry)
         {
-            if (Read(version, type) is not { } record)
-            {
-                continue;
-            }
-
-            var key = CatalogKeys.Text(version.Key);
-            var definitions = checksOf(record) ?? [];
-            if (definitions.Length == 0)
-            {
-                add(record, key, [], version);
-                continue;
-            }
-
-            var own = CatalogKeys.Bytes(CatalogKeys.StatesOf(key));
-            while (at < states.Length && states[at].Key.AsSpan().SequenceCompareTo(own) < 0)
-            {
-                at++;
-            }
-
-            var first = at;
-            while (at < states.Length && states[at].Key.AsSpan().StartsWith(own))
-            {
-                at++;
-            }
-
-            add(record, key, Checks(definitions, version, states[first..at], own.Length), version);
-        }
-    }
-
-    private static CheckEntry[] Checks(CheckDefinition[] definitions, KeyVersion record, ReadOnlySpan<KeyVersion> states, int prefixLength)
-    {
-        var results = new Dictionary<string, KeyVersion>(states.Length);
-        foreach (var state in states)
-        {
-            results[CatalogKeys.Unescape(CatalogKeys.Text(state.Key.AsSpan(prefixLength)))] = state;
+            return null;
         }
 
-        return [.. definitions.OrderBy(static definition => definition.Id, StringComparer.Ordinal).Select(definition =>
-            results.TryGetValue(definition.Id, out var result) && Read(result, CatalogJson.Default.CheckState) is { } state
-                ? new CheckEntry(
-                    definition, state.Status, state.Output, result.Lease, state.At, record.CreateRevision, Math.Max(result.ModRevision, record.CreateRevision))
-            : definition.Ttl is null
-                ? new CheckEntry(definition, definition.Status ?? CheckDefinition.Critical, "", LeaseId.None, null, record.CreateRevision, record.ModRevision)
-            : new CheckEntry(
-                definition, CheckDefinition.Critical,
-                definition.Id == CheckDefinition.Member ? "Agent not live or unreachable" : "TTL expired", LeaseId.None, null,
-                record.CreateRevision, record.ModRevision))];
+        var (key, checks) = (CatalogKeys.Text(index.Key), CatalogKeys.CheckIds(entry.Node));
+        if (!key.StartsWith(checks, StringComparison.Ordinal))
+        {
+            return entry is ServiceEntry service && key == CatalogKeys.ServiceId(service.Node, service.Record.Id) ? entry : null;
+        }
+
+        return entry.Find(CatalogKeys.Unescape(key[checks.Length..].Split('/')[0])) is null ? null : entry;
+    }
+
+    private List<T> ReadAll<T>(string prefix, Func<KeyVersion, T?> read)
+        where T : CheckedEntry
+    {
+        var entries = new List<T>();
+        foreach (var version in Range(KeyRange.Prefix(prefix)))
+        {
+            if (read(version) is { } entry)
+            {
+                entries.Add(entry);
+            }
+        }
+
+        return entries;
+    }
+
+    private NodeEntry? ReadNode(KeyVersion version) =>
+        IsVisible(version) && StoredRecords.Node(version) is { } node && CatalogKeys.Text(version.Key) is var key
+            ? new NodeEntry(node, key, ReadChecks(key, node.Checks, version), version.CreateRevision, version.ModRevision)
+            : null;
+
+    private ServiceEntry? ReadService(KeyVersion version) =>
+        IsVisible(version) && StoredRecords.Service(version) is { } service && CatalogKeys.Text(version.Key) is var key
+            ? new ServiceEntry(service, key, ReadChecks(key, service.Checks, version), version.CreateRevision, version.ModRevision)
+            : null;
+
+    private CheckEntry[] ReadChecks(string key, CheckDefinition[]? definitions, KeyVersion record) => definitions is null ? []
+        : [.. definitions.OrderBy(static definition => definition.Id, StringComparer.Ordinal).Select(definition => ReadCheck(key, definition, record))];
+
+    private CheckEntry ReadCheck(string key, CheckDefinition definition, KeyVersion record)
+    {
+        var created = record.CreateRevision;
+        if (kv.Get(CatalogKeys.Bytes(CatalogKeys.State(key, definition.Id))) is { } result && StoredRecords.State(result) is { } state)
+        {
+            return new CheckEntry(definition, state.Status, state.Output, result.Lease, state.At, created, Math.Max(result.ModRevision, created));
+        }
+
+        var (status, output) = definition.Ttl is null
+            ? (definition.Status ?? CheckDefinition.Critical, "")
+            : (CheckDefinition.Critical, definition.Id == CheckDefinition.Member ? "Agent not live or unreachable" : "TTL expired");
+        return new CheckEntry(definition, status, output, LeaseId.None, null, created, record.ModRevision);
     }
 
     /// <summary>Adds the instances that Kv.Client registered under <c>services/NAME/ID</c>. A null name selects all services in the range.</summary>
@@ -213,47 +260,9 @@ internal sealed class ServiceCatalog(MvccRoot kv)
         }
     }
 
-    private bool AnyPlain() => kv.Find(KeyRange.Prefix(CatalogKeys.Discovery), static version => Plain(version) is not null) is not null;
+    private bool AnyPlain() => kv.Find(KeyRange.Prefix(CatalogKeys.Discovery), version => Plain(version) is not null) is not null;
 
-    private static ServiceEntry? Plain(KeyVersion version)
-    {
-        if (!_read.TryGetValue(version, out var known))
-        {
-            var key = CatalogKeys.Text(version.Key);
-            var end = key.LastIndexOf('/');
-            known = end > CatalogKeys.Discovery.Length && end < key.Length - 1 && !key.AsSpan(end + 1).StartsWith(CatalogKeys.PublishedMark)
-                && PlainAddress.TryRead(CatalogKeys.Text(version.ReadValue().Span), out var address)
-                ? new ServiceEntry(
-                    new ServiceRecord(
-                        key[(end + 1)..], key[CatalogKeys.Discovery.Length..end], PlainNode, address.Host, address.Port,
-                        Meta: address.IsSecure ? new Dictionary<string, string> { ["secure"] = "true" } : null),
-                    key, [], version.CreateRevision, version.ModRevision)
-                : _unreadable;
-            _read.AddOrUpdate(version, known);
-        }
-
-        return known as ServiceEntry;
-    }
-
-    private static T? Read<T>(KeyVersion version, JsonTypeInfo<T> type)
-        where T : class
-    {
-        if (!_read.TryGetValue(version, out var known))
-        {
-            try
-            {
-                known = JsonSerializer.Deserialize(version.ReadValue().Span, type) ?? _unreadable;
-            }
-            catch (JsonException)
-            {
-                known = _unreadable;
-            }
-
-            _read.AddOrUpdate(version, known);
-        }
-
-        return known as T;
-    }
+    private ServiceEntry? Plain(KeyVersion version) => IsVisible(version) ? StoredRecords.Plain(version) : null;
 
     private static List<ServiceEntry> Sorted(List<ServiceEntry> entries)
     {

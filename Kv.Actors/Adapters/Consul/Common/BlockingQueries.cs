@@ -1,5 +1,4 @@
 using Kv.Actors.Adapters.Shared;
-using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.State;
 
@@ -10,7 +9,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     where TResponse : class
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Identity, KeyAccess Access), Group> _groups = [];
+    private readonly Dictionary<(string Identity, string User), Group> _groups = [];
     private uint _started;
 
     /// <summary>Waits until the query's index has grown, its time is up or the member stops, and returns the response.</summary>
@@ -20,7 +19,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     public async Task<Result<TResponse>> RunAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query)
     {
         // The ranges of one query can change, for example when a service moves to another node.
-        var key = (query.Identity + Convert.ToHexString([.. query.Ranges.SelectMany(static range => range.Key)]), view.Access);
+        var key = (query.Identity + Convert.ToHexString([.. query.Ranges.SelectMany(static range => range.Key)]), view.User);
         var group = Join(key, query.Ranges);
         try
         {
@@ -30,8 +29,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
                 return last.Error;
             }
 
-            var index = group.IndexIn(last.Value.Root);
-            return ReferenceEquals(last.Value.Access, view.Access) ? group.ResponseIn(last.Value, index, query.Respond) : query.Respond(last.Value, index);
+            return group.ResponseIn(last.Value, group.IndexIn(last.Value, query), query.Respond);
         }
         finally
         {
@@ -57,7 +55,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
         {
             var changed = group.Changed;
             var current = await AdvanceAsync(caller, view, store.LocalState).ConfigureAwait(false);
-            if (!current.Ok || group.IndexIn(current.Value.Root) > query.Index || store.Stopping.IsCancellationRequested)
+            if (!current.Ok || group.IndexIn(current.Value, query) > query.Index || store.Stopping.IsCancellationRequested)
             {
                 return current;
             }
@@ -75,7 +73,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
 
             // The whole group gets the same state from the wake-up, so it can share one response.
             var woken = await AdvanceAsync(caller, current.Value, root).ConfigureAwait(false);
-            if (!woken.Ok || group.IndexIn(root) > query.Index)
+            if (!woken.Ok || group.IndexIn(woken.Value, query) > query.Index)
             {
                 return woken;
             }
@@ -84,13 +82,13 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
         }
     }
 
-    private Group Join((string, KeyAccess) key, IReadOnlyList<KeyRange> ranges)
+    private Group Join((string, string) key, IReadOnlyList<KeyRange> ranges)
     {
         lock (_gate)
         {
             if (!_groups.TryGetValue(key, out var group))
             {
-                _groups[key] = group = new Group(store, ranges);
+                _groups[key] = group = new Group(store);
                 group.Listener = feed.Listen(ranges, (root, _) => group.Wake(root));
             }
 
@@ -99,7 +97,7 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
         }
     }
 
-    private void Leave((string, KeyAccess) key, Group group)
+    private void Leave((string, string) key, Group group)
     {
         lock (_gate)
         {
@@ -111,8 +109,8 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
         }
     }
 
-    /// <summary>The identical queries of callers with the same permissions. It caches the index and the response of one state.</summary>
-    private sealed class Group(StoreClient store, IReadOnlyList<KeyRange> ranges)
+    /// <summary>The identical queries of one user. It caches the index and the response of one state.</summary>
+    private sealed class Group(StoreClient store)
     {
         private readonly Lock _gate = new();
         private TaskCompletionSource<StoreRoot> _changed = store.Promise<StoreRoot>();
@@ -129,13 +127,13 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
 
         public void Wake(StoreRoot root) => Interlocked.Exchange(ref _changed, store.Promise<StoreRoot>()).TrySetResult(root);
 
-        public long IndexIn(StoreRoot root)
+        public long IndexIn(StoreView view, BlockingQuery<TResponse> query)
         {
             lock (_gate)
             {
-                if (_index.AppliedIndex != root.AppliedIndex)
+                if (_index.AppliedIndex != view.Root.AppliedIndex)
                 {
-                    _index = (root.AppliedIndex, QueryIndex.Of(ranges, root));
+                    _index = (view.Root.AppliedIndex, query.IndexIn(view));
                 }
 
                 return _index.Value;

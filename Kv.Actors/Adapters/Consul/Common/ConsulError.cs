@@ -8,6 +8,9 @@ internal enum ConsulErrorKind
     /// <summary>The request breaks a rule, for example by naming an unknown session.</summary>
     Invalid,
 
+    /// <summary>A field of the request has a value that is never allowed.</summary>
+    BadRequest,
+
     /// <summary>The service that the request is about does not exist.</summary>
     NotFound,
 
@@ -19,6 +22,8 @@ internal enum ConsulErrorKind
 internal sealed record ConsulError(ConsulErrorKind Kind, string Text) : AdapterError
 {
     public static ConsulError Invalid(string text) => new(ConsulErrorKind.Invalid, text);
+
+    public static ConsulError BadRequest(string text) => new(ConsulErrorKind.BadRequest, text);
 
     public static ConsulError NotFound(string text) => new(ConsulErrorKind.NotFound, text);
 

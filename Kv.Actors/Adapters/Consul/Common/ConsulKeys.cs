@@ -9,6 +9,7 @@ namespace Kv.Actors.Adapters.Consul.Common;
 ///  consul/lock/KEY        the id of the session that holds the lock, attached to that session's lease
 ///  consul/delay/KEY       blocks acquisition, attached to a lease that lasts for the lock-delay
 ///  consul/session/ID      a session, attached to its lease
+///  consul/owner/USER/ID   empty, attached to the lease of a session that this user created
 /// </code></remarks>
 internal static class ConsulKeys
 {
@@ -29,6 +30,9 @@ internal static class ConsulKeys
 
     /// <summary>The prefix of sessions.</summary>
     public static byte[] Session { get; } = "consul/session/"u8.ToArray();
+
+    /// <summary>The prefix of the index of sessions by user.</summary>
+    public static byte[] Owner { get; } = "consul/owner/"u8.ToArray();
 
     /// <summary>Returns the store key of a name under one of the prefixes.</summary>
     public static byte[] In(byte[] prefix, ReadOnlySpan<byte> name) => [.. prefix, .. name];

@@ -22,7 +22,7 @@ internal static class CheckLeases
                 continue;
             }
 
-            var reusable = before?.Checks.FirstOrDefault(known => known.Definition.Id == check.Id && known.Definition.Ttl == ttl);
+            var reusable = before?.Find(check.Id) is { } known && known.Definition.Ttl == ttl ? known : null;
             var renewed = await RenewAsync(store, reusable).ConfigureAwait(false);
             if (!renewed.Ok)
             {

@@ -1,4 +1,3 @@
-using System.Net;
 using Kv.Actors.Adapters.Consul.Catalog;
 
 namespace Kv.Actors.Adapters.Consul.Health;
@@ -13,7 +12,7 @@ internal sealed class CheckOwners(IReadOnlyCollection<string> members)
 {
     /// <summary>Creates the assignment for the members that are running according to the catalog.</summary>
     public static CheckOwners Of(ServiceCatalog catalog) =>
-        new([.. catalog.Nodes().Where(static node => node.IsRunningMember).Select(static node => node.Node)]);
+        new([.. catalog.Members().Where(static node => node.IsRunningMember).Select(static node => node.Node)]);
 
     /// <summary>Returns the member that owns a record, or null if no member is running.</summary>
     public string? OwnerOf(CheckedEntry entry)
@@ -41,11 +40,7 @@ internal sealed class CheckOwners(IReadOnlyCollection<string> members)
 
     private IReadOnlyCollection<string> Members => members;
 
-    private static bool IsLocal(CheckDefinition check)
-    {
-        var isRead = PlainAddress.TryRead(check.Target!, out var target);
-        return isRead && (target.Host == "localhost" || (IPAddress.TryParse(target.Host, out var address) && IPAddress.IsLoopback(address)));
-    }
+    private static bool IsLocal(CheckDefinition check) => PlainAddress.TryRead(check.Target!, out var target) && Machines.IsLoopback(target.Host);
 
     /// <summary>FNV-1a over both strings, with a final mix because its upper bits barely depend on the last characters.</summary>
     private static ulong Number(string member, string key)

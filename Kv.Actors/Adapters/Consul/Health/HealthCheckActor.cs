@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Messaging;
 using Kv.Actors.Model;
@@ -37,7 +38,7 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
         var (self, settings) = (Self, setup.Store.Node.Settings);
         (_setup, _store) = (setup, setup.Store);
         var schedule = new CheckSchedule(settings.Consul.MaxCheckCalls, new Prng((ulong)_store.Clock.GetTimestamp()));
-        _monitor = new HealthMonitor(settings.Name, schedule, _store.Clock, setup.Log);
+        _monitor = new HealthMonitor(settings.Name, schedule, _store.Clock, setup.Log, settings.Consul.MaxCheckWrites);
         _changed = new ChangedKeys(setup.MaxQueuedKeys, () => self.Tell(new CatalogChanged(), ActorRefs.NoSender));
         _onStopping = _store.Stopping.Register(() => self.Tell(PoisonPill.Instance, ActorRefs.NoSender));
 
@@ -80,8 +81,12 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
         if (ended.Succeeded && _listener is null)
         {
             var changed = _changed;
-            KeyRange[] catalog = [KeyRange.Prefix(CatalogKeys.Nodes), KeyRange.Prefix(CatalogKeys.Services), KeyRange.Prefix(CatalogKeys.States)];
-            _listener = _setup.Feed.Listen(catalog, (_, change) => changed.Add(change?.Key));
+            KeyRange[] watched =
+            [
+                KeyRange.Prefix(CatalogKeys.Nodes), KeyRange.Prefix(CatalogKeys.Services), KeyRange.Prefix(CatalogKeys.States),
+                KeyRange.Prefix(ConsulKeys.Session),
+            ];
+            _listener = _setup.Feed.Listen(watched, (_, change) => changed.Add(change?.Key));
             changed.Add(null);
         }
     }
@@ -89,7 +94,7 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
     private void Refresh()
     {
         var keys = _changed.Take();
-        _monitor.Refresh(_store.LocalState.Kv, keys);
+        _monitor.Refresh(_store.LocalState, keys);
     }
 
     private void OnWriteFailed(WriteFailed failed)

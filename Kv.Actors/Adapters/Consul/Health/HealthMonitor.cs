@@ -1,34 +1,38 @@
 using System.Diagnostics.CodeAnalysis;
 using Kv.Actors.Adapters.Consul.Catalog;
-using Kv.Actors.Adapters.Consul.Keys;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Actors.State;
 
 namespace Kv.Actors.Adapters.Consul.Health;
 
 /// <summary>Decides which health checks this member runs and which writes follow. It performs no I/O: <see cref="HealthCheckActor"/> does.</summary>
 /// <remarks>
 /// For each node and instance that the member owns (<see cref="CheckOwners"/>), the monitor schedules the checks and stores their results, keeps
-/// Kv.Client's discovery up to date, deregisters an instance that stays critical, and destroys the sessions that depend on a failed check.
+/// Kv.Client's discovery up to date, and deregisters an instance that stays critical. It also destroys the sessions that <see cref="SessionMonitor"/>
+/// finds. Unless the running members change, a change costs only the records that it concerns.
 /// </remarks>
 /// <param name="self">This member's name.</param>
 /// <param name="schedule">An empty schedule.</param>
 /// <param name="clock">Monotonic time for the schedule, and wall time for the age of results.</param>
 /// <param name="log">Is told about deregistered instances.</param>
-internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimeProvider clock, IHealthLog log)
+/// <param name="maxWrites">The limit of concurrent writes.</param>
+internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimeProvider clock, IHealthLog log, int maxWrites)
 {
-    private const int MaxRunningWrites = 32;
+    private static readonly string _memberInstances = CatalogKeys.Service(CatalogKeys.MemberService);
 
     private readonly Dictionary<string, OwnedRecord> _owned = new(StringComparer.Ordinal);
-    private readonly HealthWriteQueue _writes = new(MaxRunningWrites);
+    private readonly HealthWriteQueue _writes = new(maxWrites);
+    private readonly SessionMonitor _sessions = new();
 
     /// <summary>The deadlines of critical instances that have <c>DeregisterCriticalServiceAfter</c>; at most one for each instance.</summary>
     private readonly SortedSet<(MonotonicTime At, string Key)> _deadlines = new(Comparer<(MonotonicTime At, string Key)>.Create(
         static (left, right) => left.At != right.At ? left.At.CompareTo(right.At) : string.CompareOrdinal(left.Key, right.Key)));
 
-    /// <summary>The checks that failed or disappeared and whose sessions have not been looked up yet. A null check stands for a removed node.</summary>
-    private readonly List<(string Node, string? Check)> _failed = [];
+    /// <summary>For each node's key, everything about the node that its instances' discovery keys depend on.</summary>
+    private readonly Dictionary<string, (string Address, string Status, string? MemberStatus)> _nodes = new(StringComparer.Ordinal);
     private CheckOwners _owners = new([]);
+    private bool _needsScan;
 
     /// <summary>The time at which the next check or deregistration is due.</summary>
     public MonotonicTime NextDue => _deadlines.Count > 0 && _deadlines.Min.At < schedule.NextDue() ? _deadlines.Min.At : schedule.NextDue();
@@ -36,36 +40,47 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     private MonotonicTime Now => MonotonicTime.Now(clock);
 
     /// <summary>Reads the records that have changed.</summary>
-    /// <param name="kv">A state that contains the changes.</param>
-    /// <param name="changedKeys">Keys of records or of check results; null to scan the whole catalog.</param>
-    public void Refresh(MvccRoot kv, IEnumerable<byte[]>? changedKeys)
+    /// <param name="root">A state that contains the changes.</param>
+    /// <param name="changedKeys">Keys of records, check results or sessions; null to scan all of them.</param>
+    public void Refresh(StoreRoot root, IEnumerable<byte[]>? changedKeys)
     {
-        var catalog = new ServiceCatalog(kv);
+        var scans = changedKeys is null || _needsScan;
+        _needsScan = root.Kv.IsPartial;
+        if (_needsScan)
+        {
+            return;                                            // a takeover has copied only a part of the keys
+        }
+
+        var catalog = new ServiceCatalog(root.Kv);
         var records = (changedKeys ?? []).Select(static key => CatalogKeys.RecordOf(CatalogKeys.Text(key))).ToHashSet(StringComparer.Ordinal);
-        var nodes = records
-            .Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) && record.Length > CatalogKeys.Nodes.Length)
-            .ToList();
+        foreach (var session in _sessions.Refresh(root, scans ? null : records))
+        {
+            _writes.Add(new HealthWrite.DestroySession(session));
+        }
+
+        var nodes = records.Where(static record => record.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal)).ToList();
         var before = _owners;
-        if (changedKeys is null || nodes.Count > 0)
+        if (scans || nodes.Count > 0 || records.Any(static record => record.StartsWith(_memberInstances, StringComparison.Ordinal)))
         {
             _owners = CheckOwners.Of(catalog);
         }
 
-        if (changedKeys is null || !_owners.IsSame(before))
+        if (scans || !_owners.IsSame(before))
         {
             RefreshAll(catalog);
-        }
-        else
-        {
-            // The health of a node is part of the health of its instances.
-            records.UnionWith(nodes.SelectMany(node => catalog.OfNode(CatalogKeys.NodeIn(node))).Select(static entry => entry.Key));
-            foreach (var key in records)
-            {
-                Refresh(catalog, key, catalog.At(key));
-            }
+            return;
         }
 
-        InvalidateSessions(kv);
+        // The health and the address of a node are part of those of its instances.
+        foreach (var node in nodes.Where(node => TrackNode(node, catalog.At(node) as NodeEntry)))
+        {
+            records.UnionWith(catalog.OfNode(CatalogKeys.NodeIn(node)).Select(static entry => entry.Key));
+        }
+
+        foreach (var key in records)
+        {
+            Refresh(catalog, key, catalog.At(key));
+        }
     }
 
     /// <summary>Queues the deregistration of the instances whose deadline has passed.</summary>
@@ -128,18 +143,35 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         _ => true,
     };
 
+    /// <returns>Whether the node has changed in a way that concerns its instances.</returns>
+    private bool TrackNode(string key, NodeEntry? node)
+    {
+        if (node is null)
+        {
+            return _nodes.Remove(key);
+        }
+
+        var others = node.Checks.Where(static check => check.Definition.Id != CheckDefinition.Member);
+        var now = (node.Record.Address, CheckedEntry.Worst(others), node.Find(CheckDefinition.Member)?.Status);
+        var isSame = _nodes.TryGetValue(key, out var known) && known == now;
+        _nodes[key] = now;
+        return !isSame;
+    }
+
     private void RefreshAll(ServiceCatalog catalog)
     {
         var all = catalog.Nodes().Concat<CheckedEntry>(catalog.Services())
-            .Where(static entry => entry.Node != ServiceCatalog.PlainNode)
+            .Where(static entry => !entry.IsPlain)
             .ToDictionary(static entry => entry.Key);
         foreach (var key in _owned.Keys.Where(key => !all.ContainsKey(key)).ToList())
         {
-            Disown(key, isRemoved: true);
+            Disown(catalog, key);
         }
 
+        _nodes.Clear();
         foreach (var entry in all.Values)
         {
+            TrackNode(entry.Key, entry as NodeEntry);
             Refresh(catalog, entry.Key, entry);
         }
     }
@@ -148,13 +180,13 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     {
         if (entry is null || _owners.OwnerOf(entry) != self)
         {
-            Disown(key, isRemoved: entry is null);
+            Disown(catalog, key);
             return;
         }
 
         if (!_owned.TryGetValue(key, out var owned))
         {
-            _owned.Add(key, owned = new OwnedRecord(entry.Node));
+            _owned.Add(key, owned = new OwnedRecord());
         }
 
         owned.Service = (entry as ServiceEntry)?.Record;
@@ -188,7 +220,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         owned.Scheduled = scheduled;
     }
 
-    /// <summary>Notes the checks that have turned critical or disappeared, and updates the instance's deadline.</summary>
+    /// <summary>Notes the checks that have turned critical, and updates the instance's deadline.</summary>
     private void TrackFailures(CheckedEntry entry, OwnedRecord owned)
     {
         var (criticalSince, deadline) = (new Dictionary<string, MonotonicTime?>(StringComparer.Ordinal), MonotonicTime.Never);
@@ -201,12 +233,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
                 continue;
             }
 
-            if (owned.CriticalSince.GetValueOrDefault(id) is not { } since)
-            {
-                since = Now;
-                _failed.Add((entry.Node, id));
-            }
-
+            var since = owned.CriticalSince.GetValueOrDefault(id) ?? Now;
             criticalSince[id] = since;
             if (entry is ServiceEntry && check.Definition.DeregisterAfter is { } after && since.Plus(after) < deadline)
             {
@@ -214,7 +241,6 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
             }
         }
 
-        _failed.AddRange(owned.CriticalSince.Keys.Except(criticalSince.Keys).Select(id => (entry.Node, (string?)id)));
         owned.CriticalSince = criticalSince;
         SetDeadline(entry.Key, owned, deadline);
     }
@@ -230,7 +256,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     }
 
     /// <summary>Stops monitoring a record that was removed or has moved to another member.</summary>
-    private void Disown(string key, bool isRemoved)
+    private void Disown(ServiceCatalog catalog, string key)
     {
         if (!_owned.Remove(key, out var owned))
         {
@@ -239,36 +265,17 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
         SetDeadline(key, owned, MonotonicTime.Never);
         owned.Scheduled.ForEach(schedule.Remove);
-        if (isRemoved)
-        {
-            _failed.AddRange(owned.Service is null ? [(owned.Node, null)] : owned.CriticalSince.Keys.Select(id => (owned.Node, (string?)id)));
-        }
-    }
 
-    /// <summary>Selects the sessions now, so that a delayed write spares sessions that are created after the check has recovered.</summary>
-    private void InvalidateSessions(MvccRoot kv)
-    {
-        if (_failed.Count == 0)
+        // A record that was deleted or overwritten through etcd's API leaves its discovery key behind.
+        if (owned.Service is { } service && new CatalogChanges(catalog, default).Unpublish(service) is not null)
         {
-            return;
-        }
-
-        var checksByNode = _failed.ToLookup(static failed => failed.Node, static failed => failed.Check, StringComparer.OrdinalIgnoreCase);
-        _failed.Clear();
-        foreach (var session in Session.List(kv))
-        {
-            if (checksByNode[session.Node].Any(check => check is null || session.NodeChecks.Contains(check) || session.ServiceChecks.Contains(check)))
-            {
-                _writes.Add(new HealthWrite.DestroySession(session));
-            }
+            _writes.Add(new HealthWrite.Unpublish(service));
         }
     }
 
     /// <summary>The monitor's state for one node or instance.</summary>
-    private sealed class OwnedRecord(string node)
+    private sealed class OwnedRecord
     {
-        public string Node => node;
-
         /// <summary>Null for a node.</summary>
         public ServiceRecord? Service { get; set; }
 

@@ -18,6 +18,9 @@ internal abstract record HealthWrite
     /// <summary>Adds an instance to Kv.Client's discovery or removes it, according to its health.</summary>
     public sealed record Publish(string Record, ServiceRecord Service) : HealthWrite(CatalogKeys.Published(Service.Name, Service.Node, Service.Id));
 
+    /// <summary>Removes an instance whose record is gone from Kv.Client's discovery.</summary>
+    public sealed record Unpublish(ServiceRecord Service) : HealthWrite(CatalogKeys.Published(Service.Name, Service.Node, Service.Id));
+
     /// <summary>Deregisters an instance that stayed critical for too long.</summary>
     public sealed record Deregister(string Record) : HealthWrite(Record);
 

@@ -8,8 +8,12 @@ namespace Kv.Actors.Adapters.Consul.Health;
 internal sealed class HealthWriter(StoreClient store, Sessions sessions)
 {
     /// <summary>Executes a write. It does nothing if the current state no longer needs it.</summary>
-    public Task<AdapterError?> WriteAsync(HealthWrite write) =>
-        write is HealthWrite.DestroySession destroy ? sessions.DestroyAsync(destroy.Session) : store.WriteAsync(store.Member, view => Plan(view, write));
+    public async Task<AdapterError?> WriteAsync(HealthWrite write) => write switch
+    {
+        HealthWrite.DestroySession(var session) when Session.Find(store.LocalState.Kv, session.Id) is null => null,     // another member was faster
+        HealthWrite.DestroySession(var session) => await sessions.DestroyAsync(session).ConfigureAwait(false),
+        _ => await store.WriteAsync(store.Member, view => Plan(view, write)).ConfigureAwait(false),
+    };
 
     private WritePlan Plan(StoreView view, HealthWrite write)
     {
@@ -19,6 +23,7 @@ internal sealed class HealthWriter(StoreClient store, Sessions sessions)
         {
             HealthWrite.StoreResult(var record, var check, var result) => changes.Update(record, check, result.Status, result.Output),
             HealthWrite.Publish publish when catalog.At(publish.Record) is ServiceEntry service => changes.Publish(service),
+            HealthWrite.Unpublish unpublish => changes.Unpublish(unpublish.Service),
             HealthWrite.Deregister(var record) when catalog.At(record) is ServiceEntry service
                 && service.Checks.Any(static check => check.Status == CheckDefinition.Critical) => changes.Remove(service),
             _ => WritePlan.NoChange,

@@ -14,7 +14,7 @@ namespace Kv.Actors.Adapters.Consul.Health;
 internal sealed class MemberNode(StoreClient store, string address, int port)
 {
     /// <summary>The service that each member is an instance of.</summary>
-    public const string Service = "consul";
+    public const string Service = CatalogKeys.MemberService;
 
     /// <summary>The time after which a stopped member counts as failed, and the other members take over its health checks.</summary>
     public static readonly TimeSpan Ttl = TimeSpan.FromSeconds(15);
@@ -22,13 +22,14 @@ internal sealed class MemberNode(StoreClient store, string address, int port)
     /// <summary>Returns a member's id as a Consul node id.</summary>
     public static Guid IdOf(NodeId member) => new([.. "kvactors"u8, .. BitConverter.GetBytes(member.Value)]);
 
-    /// <summary>Renews the member's lease, or registers the member if it has no live lease.</summary>
+    /// <summary>Renews the member's lease, or registers the member if it has no live lease or no instance.</summary>
     public async Task<AdapterError?> HeartbeatAsync()
     {
-        var known = new ServiceCatalog(store.LocalState.Kv).Node(store.Node.Settings.Name)?.Checks
-            .FirstOrDefault(static check => check.Definition.Id == CheckDefinition.Member);
-        var renewed = await CheckLeases.RenewAsync(store, known).ConfigureAwait(false);
-        if (!renewed.Ok || renewed.Value)
+        var (catalog, name) = (new ServiceCatalog(store.LocalState.Kv), store.Node.Settings.Name);
+        var renewed = await CheckLeases.RenewAsync(store, catalog.Check(name, CheckDefinition.Member)?.Check).ConfigureAwait(false);
+
+        // The other members find this one through its instance, so a deregistered instance is restored.
+        if (!renewed.Ok || (renewed.Value && catalog.At(CatalogKeys.Instance(Service, name, Service)) is not null))
         {
             return renewed.Error;
         }

@@ -26,9 +26,10 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
     private string Name => Quote(Encoding.UTF8.GetString(Key));
 
     /// <summary>Returns the error that Consul finds before it runs any operation of a transaction, or null.</summary>
-    public ConsulError? Precheck(KvTxn txn) => this switch
+    public AdapterError? Precheck(KvTxn txn) => this switch
     {
         { Key.Length: 0, Verb: not DeleteTree } => ConsulError.Invalid("Must provide key"),
+        _ when !IsPermitted(txn) => StoreError.PermissionDenied,
         { Verb: Lock } when txn.IsDelayed(Key) => Failed($"failed to lock key {Name} due to lock delay"),
         _ => null,
     };
@@ -42,6 +43,14 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
 
     private static ConsulError Failed(string text) => ConsulError.ConditionFailed(text);
 
+    private bool IsPermitted(KvTxn txn) => Verb switch
+    {
+        GetTree => true,                                       // it leaves out the keys that the caller may not read
+        DeleteTree => txn.CanWriteTree(Key),
+        Lock => txn.CanWrite(Key) && txn.CanUseSession(Session),
+        _ => IsWrite ? txn.CanWrite(Key) : txn.CanRead(Key),
+    };
+
     private AdapterError? Validate(KvTxn txn)
     {
         if (!IsWrite && Verb is not (Get or GetOrEmpty or GetTree or CheckIndex or CheckSession or CheckNotExists))
@@ -49,13 +58,7 @@ internal sealed record KvOperation(string Verb, byte[] Key, ReadOnlyMemory<byte>
             return ConsulError.Invalid($"unknown KV verb {Quote(Verb)}");
         }
 
-        var isPermitted = Verb switch
-        {
-            GetTree => true,                                   // it leaves out the keys that the caller may not read
-            DeleteTree => txn.CanWriteTree(Key),
-            _ => IsWrite ? txn.CanWrite(Key) : txn.CanRead(Key),
-        };
-        if (!isPermitted)
+        if (!IsPermitted(txn))
         {
             return StoreError.PermissionDenied;
         }

@@ -16,6 +16,10 @@ internal sealed record KvRequest(IReadOnlyList<KvOperation?> Operations, bool Is
     /// <summary>Whether any operation can change a key.</summary>
     public bool HasWrites => Operations.Any(static operation => operation is { IsWrite: true });
 
+    /// <summary>Whether all operations that can change a key are deletions.</summary>
+    public bool OnlyDeletes => Operations.All(static operation =>
+        operation is null or { IsWrite: false } or { Verb: KvOperation.Delete or KvOperation.DeleteCas or KvOperation.DeleteTree });
+
     /// <summary>Creates a request with one operation.</summary>
     public static KvRequest Of(KvOperation operation) => new([operation], IsTransaction: false);
 

@@ -31,8 +31,11 @@ internal sealed class KvTxn(StoreView view)
     /// <summary>Whether the caller may write every key under a prefix.</summary>
     public bool CanWriteTree(byte[] prefix) => KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)) is var range && view.Access.CanWrite(range.Key, range.End);
 
-    /// <summary>Finds a session in the state that this transaction is planned in.</summary>
-    public Session? FindSession(string id) => Session.Find(view.Kv, id);
+    /// <summary>Whether the caller may lock keys with a session. An unknown session is reported when the operation runs.</summary>
+    public bool CanUseSession(string id) => view.Access.IsUnlimited || FindSession(id) is not { } session || SessionAccess.CanUse(view, session);
+
+    /// <summary>Finds a session in the state that this transaction is planned in. A record without a lease is none, as its locks would never end.</summary>
+    public Session? FindSession(string id) => Session.Find(view.Kv, id) is { Lease.IsNone: false } session ? session : null;
 
     /// <summary>Reads a key.</summary>
     public KvEntry? Get(byte[] name)
@@ -45,16 +48,15 @@ internal sealed class KvTxn(StoreView view)
     /// <summary>Lists the entries under a prefix that the caller may read.</summary>
     public List<KvEntry> List(byte[] prefix)
     {
-        var range = KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix));
-        _conditions.Add(new Compare
+        _conditions.AddRange(view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).Select(range => new Compare
         {
             Key = Wrap(range.Key),
             RangeEnd = Wrap(range.End!),
             Target = Compare.Types.CompareTarget.Mod,
             Result = Compare.Types.CompareResult.Less,
             ModRevision = view.Kv.CurrentRevision + 1,        // no key was added; each listed key has its own condition
-        });
-        foreach (var stored in KvEntry.List(view.Kv, prefix))
+        }));
+        foreach (var stored in KvEntry.List(view.Kv, prefix).Where(entry => CanRead(entry.Name)))
         {
             Load(stored.Name).IsObserved = true;
         }
@@ -106,7 +108,10 @@ internal sealed class KvTxn(StoreView view)
     {
         foreach (var meta in view.Kv.Range(new RangeQuery(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Meta, prefix)))).Value!.Kvs)
         {
-            Load(ConsulKeys.NameIn(ConsulKeys.Meta, meta.Key).ToArray());      // finds expired locks
+            if (KvMeta.Read(meta.ReadValue()).Session.Length > 0)
+            {
+                Load(ConsulKeys.NameIn(ConsulKeys.Meta, meta.Key).ToArray());  // finds expired locks
+            }
         }
 
         _deletedTrees.Add(prefix);
@@ -117,7 +122,7 @@ internal sealed class KvTxn(StoreView view)
     }
 
     /// <summary>Whether a key is in its lock-delay.</summary>
-    public bool IsDelayed(byte[] name) => view.Kv.Get(ConsulKeys.In(ConsulKeys.Delay, name)) is not null;
+    public bool IsDelayed(byte[] name) => view.Kv.Get(ConsulKeys.In(ConsulKeys.Delay, name)) is { Lease.IsNone: false };
 
     /// <summary>Sets a key and locks it for a session. Returns null if another session holds the lock, or during a lock-delay.</summary>
     public KvEntry? Acquire(byte[] name, ReadOnlyMemory<byte> value, ulong flags, Session holder)
@@ -126,7 +131,8 @@ internal sealed class KvTxn(StoreView view)
         var draft = Load(name);
         draft.IsObserved = true;
         _conditions.Add(Unchanged(holder.Stored!.Key, holder.Stored));
-        _conditions.Add(Unchanged(ConsulKeys.In(ConsulKeys.Delay, name), null));
+        var delay = ConsulKeys.In(ConsulKeys.Delay, name);
+        _conditions.Add(Unchanged(delay, view.Kv.Get(delay)));
         if (IsDelayed(name) || (draft.Now is { Session.Length: > 0 } held && held.Session != session))
         {
             return null;
@@ -146,6 +152,7 @@ internal sealed class KvTxn(StoreView view)
     }
 
     /// <summary>Returns the store transaction, or null if nothing changes.</summary>
+    /// <remarks>Deleting a key keeps the metadata of its expired lock, from which the lock-delay is started later.</remarks>
     public TxnRequest? Build()
     {
         var txn = new TxnRequest();
@@ -153,9 +160,8 @@ internal sealed class KvTxn(StoreView view)
         {
             if (view.Kv.Count(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))) > 0)
             {
-                foreach (var place in (byte[][])[ConsulKeys.Kv, ConsulKeys.Meta, ConsulKeys.Lock])
+                foreach (var range in RangesOfTree(prefix))
                 {
-                    var range = KeyRange.Prefix(ConsulKeys.In(place, prefix));
                     txn.Success.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Wrap(range.Key), RangeEnd = Wrap(range.End!) } });
                 }
             }
@@ -185,6 +191,21 @@ internal sealed class KvTxn(StoreView view)
         return txn;
     }
 
+    /// <summary>Enumerates the values and locks under a prefix, and the metadata between that of expired locks.</summary>
+    private IEnumerable<KeyRange> RangesOfTree(byte[] prefix)
+    {
+        yield return KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix));
+        var rest = KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Meta, prefix));
+        foreach (var kept in _drafts.Values.Where(draft => draft.IsExpired && draft.Name.AsSpan().StartsWith(prefix)))
+        {
+            yield return new KeyRange(rest.Key, kept.Meta!.Key);
+            rest = new KeyRange([.. kept.Meta.Key, 0], rest.End);
+        }
+
+        yield return rest;
+        yield return KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Lock, prefix));
+    }
+
     private static void AddTo(TxnRequest txn, Draft draft)
     {
         var (isGone, now) = (draft.IsInDeletedTree, draft.Now);
@@ -193,7 +214,7 @@ internal sealed class KvTxn(StoreView view)
         if (now is null)
         {
             AddIf(!isGone && draft.Value is not null, () => Remove(value));
-            AddIf(!isGone && draft.Meta is not null, () => Remove(meta));
+            AddIf(!isGone && draft is { Meta: not null, IsExpired: false }, () => Remove(meta));
             AddIf(!isGone && draft.Lock is not null, () => Remove(holder));
             return;
         }
@@ -240,13 +261,14 @@ internal sealed class KvTxn(StoreView view)
 
         var (value, meta) = (view.Kv.Get(ConsulKeys.In(ConsulKeys.Kv, name)), view.Kv.Get(ConsulKeys.In(ConsulKeys.Meta, name)));
         var holder = view.Kv.Get(ConsulKeys.In(ConsulKeys.Lock, name));
-        if (holder is null && KvMeta.Read(meta?.ReadValue()).Session.Length > 0)
+        var isExpired = holder is null && KvMeta.Read(meta?.ReadValue()).Session.Length > 0;
+        if (isExpired)
         {
             ExpiredLocks.Add(name);
         }
 
         var before = value is null ? null : KvEntry.Of(view.Kv, value, meta);
-        _drafts[name] = draft = new Draft(name, value, meta, holder, before) { Lease = holder?.Lease ?? default };
+        _drafts[name] = draft = new Draft(name, value, meta, holder, before) { Lease = holder?.Lease ?? default, IsExpired = isExpired };
         if (_deletedTrees.Exists(prefix => name.AsSpan().StartsWith(prefix)))
         {
             (draft.Now, draft.IsInDeletedTree) = (null, true);
@@ -277,5 +299,8 @@ internal sealed class KvTxn(StoreView view)
         public bool IsObserved { get; set; }
 
         public bool IsInDeletedTree { get; set; }
+
+        /// <summary>Whether the key's lock has expired and is not released yet.</summary>
+        public bool IsExpired { get; init; }
     }
 }

@@ -20,18 +20,22 @@ internal sealed class KvWriter(StoreClient store, ExpiredLocks expiredLocks)
 
             var txn = new KvTxn(view.Value);
             var response = request.ApplyTo(txn);
+            var change = response.Succeeded ? txn.Build() : null;
             if (txn.ExpiredLocks.Count > 0)
             {
-                // The lock-delay of an expired lock must begin before the key changes.
-                if (await expiredLocks.ReleaseAsync(txn.ExpiredLocks).ConfigureAwait(false) is { } error)
+                // The lock-delay of an expired lock must begin before the key is written. Without space it cannot, but deletions go ahead.
+                if (await expiredLocks.ReleaseAsync(txn.ExpiredLocks).ConfigureAwait(false) is not { } error)
+                {
+                    continue;
+                }
+
+                if (error != StoreError.NoSpace || !request.OnlyDeletes)
                 {
                     return error;
                 }
-
-                continue;
             }
 
-            var commit = await write.CommitAsync(response.Succeeded ? txn.Build() : WritePlan.NoChange).ConfigureAwait(false);
+            var commit = await write.CommitAsync(change).ConfigureAwait(false);
             if (!commit.MustRetry)
             {
                 return commit.Error is null ? response with { Revision = commit.Revision } : commit.Error;

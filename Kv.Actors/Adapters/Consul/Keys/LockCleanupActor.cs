@@ -13,9 +13,6 @@ namespace Kv.Actors.Adapters.Consul.Keys;
 /// </remarks>
 internal sealed class LockCleanupActor : HandlerActor, IWithTimers
 {
-    /// <summary>Default limit of the deleted lock keys that wait in the queue.</summary>
-    private const int MaxQueuedKeys = 4096;
-
     /// <summary>The time that followers wait for the leader to clean up. They cannot rely on it, because the leader may not serve Consul's API.</summary>
     private static readonly TimeSpan _followerDelay = TimeSpan.FromSeconds(1);
 
@@ -34,7 +31,7 @@ internal sealed class LockCleanupActor : HandlerActor, IWithTimers
     private bool _hasMore;
 
     /// <summary>Starts listening and queues the first scan.</summary>
-    public LockCleanupActor(StoreClient store, ChangeFeed feed, ExpiredLocks locks, int maxQueuedKeys = MaxQueuedKeys)
+    public LockCleanupActor(StoreClient store, ChangeFeed feed, ExpiredLocks locks, int maxQueuedKeys)
     {
         var self = Self;
         var deleted = new ChangedKeys(maxQueuedKeys, () => self.Tell(new KeysDeleted(), ActorRefs.NoSender));

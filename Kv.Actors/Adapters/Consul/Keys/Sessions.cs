@@ -3,8 +3,6 @@ using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Actors.Protos.Internal;
-using Kv.Actors.State;
 
 namespace Kv.Actors.Adapters.Consul.Keys;
 
@@ -21,78 +19,111 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
     private const long EndlessTtlSeconds = 100L * 365 * 24 * 3600;
 
     /// <summary>Creates a session, if its node exists and none of its checks is missing or critical.</summary>
+    /// <param name="caller">Becomes the session's owner.</param>
     /// <param name="session">The new session.</param>
     /// <param name="ttl">The parsed <see cref="Session.Ttl"/>; zero for none.</param>
-    public async Task<AdapterError?> CreateAsync(Session session, TimeSpan ttl)
+    /// <exception cref="OperationCanceledException">The caller has gone.</exception>
+    public async Task<AdapterError?> CreateAsync(IStoreCaller caller, Session session, TimeSpan ttl)
     {
-        var root = await store.ReadLinearizableAsync(store.Stopping).ConfigureAwait(false);
-        if ((root.Ok ? CheckHealth(root.Value, session) : root.Error) is { } rejected)
+        var view = await store.ReadAsync(caller).ConfigureAwait(false);
+        if ((view.Ok ? PlanCreation(view.Value, session, LeaseId.None).Error : view.Error) is { } rejected)
         {
             return rejected;
         }
 
-        var lease = store.NextLeaseId();
+        var (lease, isCreated) = (store.NextLeaseId(), false);
         var seconds = ttl > TimeSpan.Zero ? (long)Math.Ceiling(TtlMultiplier * ttl.TotalSeconds) : EndlessTtlSeconds;
-        var error = await store.GrantLeaseAsync(lease, seconds).ConfigureAwait(false) ?? await PutAsync(session, lease).ConfigureAwait(false);
-        if (error is null)
+        try
         {
-            return null;
+            var error = await store.GrantLeaseAsync(lease, seconds).ConfigureAwait(false)
+                ?? await store.WriteAsync(caller, current => PlanCreation(current, session, lease)).ConfigureAwait(false);
+            isCreated = error is null;
+            return error;
         }
-
-        // The lease may exist even if the grant timed out, and it may be endless.
-        return await store.RevokeLeaseAsync(lease).ConfigureAwait(false) ?? error;
+        finally
+        {
+            if (!isCreated)
+            {
+                await store.RevokeLeaseAsync(lease).ConfigureAwait(false);     // it may exist even if the grant timed out, and it may be endless
+            }
+        }
     }
 
     /// <summary>Renews a session for its TTL, without writing to the log.</summary>
     /// <returns>False if the session has expired.</returns>
-    public async Task<Result<bool>> RenewAsync(Session session) =>
-        session.Ttl.Length == 0 ? true : await store.RenewLeaseAsync(session.Lease).ConfigureAwait(false);
+    public async Task<Result<bool>> RenewAsync(StoreView view, Session session)
+    {
+        if (!SessionAccess.CanUse(view, session))
+        {
+            return StoreError.PermissionDenied;
+        }
 
-    /// <summary>Destroys a session for a client, which needs write permission for every key that the session has locked.</summary>
+        return session.Ttl.Length == 0 ? true : await store.RenewLeaseAsync(session.Lease).ConfigureAwait(false);
+    }
+
+    /// <summary>Destroys a session for a client.</summary>
     public async Task<AdapterError?> DestroyAsync(StoreView view, Session session) =>
-        view.Access.IsUnlimited || LockedBy(session).TrueForAll(name => view.Access.CanWrite(ConsulKeys.In(ConsulKeys.Kv, name)))
-            ? await DestroyAsync(session).ConfigureAwait(false)
-            : StoreError.PermissionDenied;
+        SessionAccess.CanDestroy(view, session) ? await DestroyAsync(session).ConfigureAwait(false) : StoreError.PermissionDenied;
 
     /// <summary>Destroys a session, and returns when its keys are released or deleted.</summary>
     public async Task<AdapterError?> DestroyAsync(Session session)
     {
-        var locked = LockedBy(session);
-        return await store.RevokeLeaseAsync(session.Lease).ConfigureAwait(false) ?? await expiredLocks.ReleaseAsync(locked).ConfigureAwait(false);
+        if (session is { Lease.IsNone: true, Stored: { } stored })
+        {
+            // It was written through etcd's API.
+            var removal = new TxnRequest { Compare = { TxnParts.Unchanged(stored.Key, stored) }, Success = { TxnParts.Remove(stored.Key) } };
+            return await store.WriteAsync(store.Member, view => view.Kv.Get(stored.Key)?.ModRevision == stored.ModRevision ? removal : null)
+                .ConfigureAwait(false);
+        }
+
+        var locked = SessionAccess.LockedBy(store.LocalState, session).ToList();
+        var error = await store.RevokeLeaseAsync(session.Lease).ConfigureAwait(false) ?? await expiredLocks.ReleaseAsync(locked).ConfigureAwait(false);
+
+        // Without space, the locks have ended but their lock-delay cannot be stored. The cleanup stores it before any key can be locked again.
+        return error == StoreError.NoSpace ? null : error;
     }
 
-    /// <summary>Checks the session's node and checks. A member that does not serve Consul's API is not in the catalog, but counts as a healthy node.</summary>
-    private static ConsulError? CheckHealth(StoreRoot root, Session session)
+    /// <summary>Checks the caller, the node and the checks. Those that the caller may not see count as missing, except a member and its health.</summary>
+    /// <remarks>A member that does not serve Consul's API is not in the catalog, but counts as a healthy node.</remarks>
+    private WritePlan PlanCreation(StoreView view, Session session, LeaseId lease)
     {
-        var catalog = new ServiceCatalog(root.Kv);
-        var isMember = root.Members.All.Any(member => member.Name == session.Node);
-        if (!isMember && catalog.Node(session.Node) is null)
+        if (!SessionAccess.CanCreate(view))
+        {
+            return StoreError.PermissionDenied;
+        }
+
+        var (visible, isMember) = (ServiceCatalog.VisibleTo(view), view.Root.Members.All.Any(member => member.Name == session.Node));
+        if (!isMember && visible.At(CatalogKeys.Node(session.Node)) is null)
         {
             return ConsulError.Invalid("Missing node registration");
         }
 
-        foreach (var check in session.NodeChecks.Concat(session.ServiceChecks))
+        var (machine, records) = (Machines.Of(view, store.Node.Settings), new Dictionary<string, string?>());
+        foreach (var id in session.Checks)
         {
-            var status = catalog.Check(session.Node, check)?.Check.Status ?? (isMember && check == CheckDefinition.Member ? CheckDefinition.Passing : null);
-            if (status is null or CheckDefinition.Critical)
+            var isMemberCheck = isMember && id == CheckDefinition.Member;
+            var (owner, check) = (isMemberCheck ? new ServiceCatalog(view.Kv) : visible).ChecksWithId(session.Node, id, machine)
+                .OrderBy(found => CatalogAccess.CanWrite(view, found.Owner.Key) ? 0 : 1)
+                .ThenBy(found => found.Owner.Origin == machine ? 0 : 1)
+                .FirstOrDefault();
+            if (check is null ? !isMemberCheck : check.Status == CheckDefinition.Critical)
             {
-                return ConsulError.Invalid(status is null ? $"Missing check '{check}' registration" : $"Check '{check}' is in critical state");
+                return ConsulError.Invalid(check is null ? $"Missing check '{id}' registration" : $"Check '{id}' is in critical state");
+            }
+
+            if (id != CheckDefinition.Member)
+            {
+                records[id] = owner.Key;
             }
         }
 
-        return null;
-    }
+        var value = (session with { Owner = view.User, CheckRecords = records }).ToJson();
+        var txn = new TxnRequest { Success = { TxnParts.Put(ConsulKeys.In(ConsulKeys.Session, session.Id), value, lease) } };
+        if (view.User.Length > 0)
+        {
+            txn.Success.Add(TxnParts.Put(ConsulKeys.In(SessionAccess.MarkersOf(view.User), session.Id), default, lease));
+        }
 
-    private async Task<AdapterError?> PutAsync(Session session, LeaseId lease)
-    {
-        var put = TxnParts.Put(ConsulKeys.In(ConsulKeys.Session, session.Id), session.ToJson(), lease).RequestPut;
-        return StoreError.Of((await store.ProposeAsync<PutResponse>(new InternalRaftRequest { Put = put }).ConfigureAwait(false)).Error);
+        return txn;
     }
-
-    private List<byte[]> LockedBy(Session session) =>
-    [
-        .. store.LocalState.LeaseKeys.KeysOf(session.Lease)
-            .Where(static key => key.AsSpan().StartsWith(ConsulKeys.Lock))
-            .Select(static key => ConsulKeys.NameIn(ConsulKeys.Lock, key).ToArray()),
-    ];
 }

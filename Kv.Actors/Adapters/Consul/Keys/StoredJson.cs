@@ -30,7 +30,8 @@ internal sealed record StoredMeta(ulong Flags, ulong LockIndex, string? Session,
 
 /// <summary>The value of <c>consul/session/ID</c>.</summary>
 internal sealed record StoredSession(
-    string? Id, string? Name, string? Node, long LockDelay, string? Behavior, string? Ttl, string?[]? NodeChecks, StoredServiceCheck?[]? ServiceChecks);
+    string? Id, string? Name, string? Node, long LockDelay, string? Behavior, string? Ttl, string?[]? NodeChecks, StoredServiceCheck?[]? ServiceChecks,
+    string? Owner, Dictionary<string, string?>? CheckRecords);
 
 /// <summary>A service check that a stored session depends on.</summary>
 internal sealed record StoredServiceCheck(string? Id);

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 
@@ -9,16 +10,16 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
 {
     private static readonly KeyRange _nodes = KeyRange.Prefix(CatalogKeys.Nodes), _services = KeyRange.Prefix(CatalogKeys.Services),
         _plain = KeyRange.Prefix(CatalogKeys.Discovery),
-        _states = KeyRange.Prefix(CatalogKeys.States);
+        _nodeStates = KeyRange.Prefix(CatalogKeys.StatesOf(CatalogKeys.Nodes)), _serviceStates = KeyRange.Prefix(CatalogKeys.StatesOf(CatalogKeys.Services));
 
     /// <inheritdoc/>
     public void AddTo(ConsulRoutes routes)
     {
-        routes.Add("/v1/catalog/nodes", "GET", request => ReadAsync(request, [_nodes], (catalog, json) =>
+        routes.Add("/v1/catalog/nodes", "GET", request => ReadAsync(request, static _ => [_nodes], (catalog, json) =>
         {
             json.Array(Selected(catalog.Nodes(), request, static node => node), static (json, node) => json.Write(node));
         }));
-        routes.Add("/v1/catalog/services", "GET", request => ReadAsync(request, [_services, _plain, _nodes], (catalog, json) =>
+        routes.Add("/v1/catalog/services", "GET", request => ReadAsync(request, static _ => [_services, _plain, _nodes], (catalog, json) =>
             WriteServices(json, Matching(Selected(catalog.Place(catalog.Services()), request, static placed => placed.Node), request)), filtered: null));
         routes.Add("/v1/catalog/service/", "GET", request => ReadServiceAsync(request, isHealth: false));
         routes.Add("/v1/catalog/node/", "GET", request => ReadNodeAsync(request, static (json, node, services) => json.WriteNode(node, services)));
@@ -28,28 +29,23 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         routes.Add("/v1/health/service/", "GET", request => ReadServiceAsync(request, isHealth: true));
         routes.Add(
             "/v1/health/checks/", "GET",
-            request => ReadChecksAsync(request, [.. ServiceRanges(Named(request, "Missing service name"), isHealth: true)], static (catalog, name) =>
+            request => ReadChecksAsync(request, ServiceRanges(Named(request, "Missing service name"), isHealth: true), static (catalog, name) =>
                 catalog.Service(name)));
         routes.Add("/v1/health/node/", "GET", request => ReadChecksAsync(request, NodeRanges(Named(request, "Missing node name")), static (catalog, name) =>
             catalog.Node(name) is { } node ? [node, .. catalog.OfNode(name)] : []));
         routes.Add("/v1/health/state/", "GET", ReadStateAsync);
         foreach (var mesh in (ReadOnlySpan<string>)["/v1/catalog/connect/", "/v1/health/connect/"])
         {
-            routes.Add(mesh, "GET", request => ReadAsync(request, [_services], static (_, json) => json.Array<NodeEntry>([], static (_, _) => { })));
+            routes.Add(mesh, "GET", request => ReadAsync(request, static _ => [_services], static (_, json) => json.Array<NodeEntry>([], static (_, _) => { })));
         }
     }
 
-    /// <summary>Answers a query whose response depends on some key ranges.</summary>
+    /// <summary>Answers a query whose response depends on some key ranges. It omits the nodes and services that the caller may not see.</summary>
     private Task<ConsulAnswer> ReadAsync(
-        ConsulRequest request, IReadOnlyList<KeyRange> ranges, Action<ServiceCatalog, CatalogWriter> write, string? filtered = "") =>
+        ConsulRequest request, Func<StoreView, IReadOnlyList<KeyRange>> ranges, Action<ServiceCatalog, CatalogWriter> write, string? filtered = "") =>
         store.ReadAsync(request, ranges, state =>
         {
-            if (!CatalogAccess.CanRead(state, ranges))
-            {
-                throw ConsulRefusal.PermissionDenied();
-            }
-
-            var (catalog, datacenter) = (new ServiceCatalog(state.Kv), store.Settings.Datacenter);
+            var (catalog, datacenter) = (ServiceCatalog.VisibleTo(state), store.Settings.Datacenter);
             return filtered is not null
                 ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter)), filtered)
                 : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter)));
@@ -75,7 +71,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
     }
 
     private Task<ConsulAnswer> ReadChecksAsync(
-        ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<ServiceCatalog, string, IEnumerable<CheckedEntry>> find) =>
+        ConsulRequest request, Func<StoreView, IReadOnlyList<KeyRange>> ranges, Func<ServiceCatalog, string, IEnumerable<CheckedEntry>> find) =>
         ReadAsync(request, ranges, (catalog, json) => json.Array(
             Selected(Checks(find(catalog, request.Rest)), request, found => catalog.Node(found.Owner.Node)),
             static (json, found) => json.Write(found.Check, found.Owner)));
@@ -83,7 +79,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
     private Task<ConsulAnswer> ReadStateAsync(ConsulRequest request)
     {
         var status = Named(request, "Missing check state");
-        return ReadAsync(request, [_nodes, _services, _states], (catalog, json) => json.Array(
+        return ReadAsync(request, static _ => [_nodes, _services, _nodeStates, _serviceStates], (catalog, json) => json.Array(
             Selected(
                 Checks([.. catalog.Nodes(), .. catalog.Services()]).Where(found => status == "any" || found.Check.Status == status),
                 request, found => catalog.Node(found.Owner.Node)),
@@ -116,7 +112,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
     }
 
     /// <summary>Returns the keys that a query for a service depends on: its instances and their nodes.</summary>
-    private List<KeyRange> ServiceRanges(string name, bool isHealth)
+    private static Func<StoreView, IReadOnlyList<KeyRange>> ServiceRanges(string name, bool isHealth) => state =>
     {
         var service = CatalogKeys.Service(name);
         List<KeyRange> ranges = [KeyRange.Prefix(service), .. CatalogKeys.Plain(name)];
@@ -125,7 +121,7 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
             ranges.Add(KeyRange.Prefix(CatalogKeys.StatesOf(service)));
         }
 
-        foreach (var node in new ServiceCatalog(store.Node.PublishedState.Current.Kv).Service(name).Select(static entry => entry.Node)
+        foreach (var node in ServiceCatalog.VisibleTo(state).Service(name).Select(static entry => entry.Node)
             .Distinct().Where(static node => node != ServiceCatalog.PlainNode))
         {
             var key = CatalogKeys.Node(node);
@@ -137,27 +133,28 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         }
 
         return ranges;
-    }
+    };
 
     /// <summary>Returns the keys that a query for a node depends on: the node and its instances.</summary>
-    private List<KeyRange> NodeRanges(string name)
+    private static Func<StoreView, IReadOnlyList<KeyRange>> NodeRanges(string name) => state =>
     {
         if (name == ServiceCatalog.PlainNode)
         {
             return [_plain];
         }
 
-        var node = CatalogKeys.Node(name);
+        // The node's index keys show new instances, but of all services. A caller that may not read them depends on its own services instead.
+        var (node, ids) = (CatalogKeys.Node(name), KeyRange.Prefix(CatalogKeys.ServiceIds(name)));
         List<KeyRange> ranges =
-            [KeyRange.One(CatalogKeys.Bytes(node)), KeyRange.Prefix(CatalogKeys.StatesOf(node)), KeyRange.Prefix(CatalogKeys.ServiceIds(name))];
-        foreach (var entry in new ServiceCatalog(store.Node.PublishedState.Current.Kv).OfNode(name))
+            [KeyRange.One(CatalogKeys.Bytes(node)), KeyRange.Prefix(CatalogKeys.StatesOf(node)), state.Access.CanRead(ids.Key, ids.End) ? ids : _services];
+        foreach (var entry in ServiceCatalog.VisibleTo(state).OfNode(name))
         {
             ranges.Add(KeyRange.One(CatalogKeys.Bytes(entry.Key)));
             ranges.Add(KeyRange.Prefix(CatalogKeys.StatesOf(entry.Key)));
         }
 
         return ranges;
-    }
+    };
 
     private static string Named(ConsulRequest request, string missing) => request.Rest is { Length: > 0 } name ? name : throw ConsulRefusal.BadRequest(missing);
 

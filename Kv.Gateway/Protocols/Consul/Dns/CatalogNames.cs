@@ -7,7 +7,7 @@ using Kv.Actors.State;
 
 namespace Kv.Gateway.Consul.Dns;
 
-/// <summary>Resolves service and node names from the catalog. Services are cached until the store's revision changes.</summary>
+/// <summary>Resolves service and node names from the catalog. Services are cached until the store's revision or the permissions change.</summary>
 /// <param name="current">Returns the newest state.</param>
 /// <param name="zone">The DNS zone, such as <c>consul</c>.</param>
 /// <param name="datacenter">The name of the only datacenter.</param>
@@ -20,7 +20,7 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
     /// <summary>The index for reverse lookups is kept this many times as long as it took to build, which bounds its share of the time.</summary>
     private const int ReverseIndexLife = 20;
 
-    private volatile Known _known = new(-1);
+    private volatile Known _known = new(-1, KeyAccess.None);
     private volatile ReverseIndex? _reverse;
 
     /// <summary>The clock for the age of the index for reverse lookups.</summary>
@@ -35,10 +35,7 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
         get
         {
             var root = current();
-            return HasData() && !root.Kv.IsPartial && (!root.Auth.IsEnabled
-                || (user.Length > 0 && root.Auth.FindAccess(user, out var access) == KvError.None && CanRead(access)));
-
-            static bool CanRead(KeyAccess access) => KeyRange.Prefix("consul/") is var keys && access.CanRead(keys.Key, keys.End);
+            return HasData() && !root.Kv.IsPartial && AccessIn(root) is var access && (access.IsUnlimited || CatalogAccess.CanSeeAny(access));
         }
     }
 
@@ -66,7 +63,7 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
     public byte[]? NameAt(IPAddress address)
     {
         var ((known, catalog), index, began) = (Open(), _reverse, Clock.GetTimestamp());
-        if (index is null || (index.Revision != known.Revision && began >= index.KeptUntil))
+        if (index is null || index.Access != known.Access || (index.Revision != known.Revision && began >= index.KeptUntil))
         {
             var names = new Dictionary<IPAddress, string>();
             foreach (var (text, name) in catalog.Nodes().Where(static node => node.Node != ServiceCatalog.PlainNode)
@@ -79,25 +76,28 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
                 }
             }
 
-            _reverse = index = new ReverseIndex(known.Revision, began + (ReverseIndexLife * (Clock.GetTimestamp() - began)), names);
+            _reverse = index = new ReverseIndex(known.Revision, known.Access, began + (ReverseIndexLife * (Clock.GetTimestamp() - began)), names);
         }
 
         return index.Names.TryGetValue(address, out var found) ? DnsWriter.Encode($"{found.ToLowerInvariant()}.{zone}") : null;
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<DnsNode> Servers() => [.. Open().Catalog.Nodes().Where(static node => node.IsRunningMember).Select(Read)];
+    public IReadOnlyList<DnsNode> Servers() => [.. Open().Catalog.Members().Where(static node => node.IsRunningMember).Select(Read)];
 
     private (Known Known, ServiceCatalog Catalog) Open()
     {
-        var (root, known) = (current().Kv, _known);
-        if (known.Revision != root.CurrentRevision)
+        var (root, known) = (current(), _known);
+        var access = AccessIn(root);
+        if (known.Revision != root.Kv.CurrentRevision || known.Access != access)
         {
-            _known = known = new Known(root.CurrentRevision);
+            _known = known = new Known(root.Kv.CurrentRevision, access);
         }
 
-        return (known, new ServiceCatalog(root));
+        return (known, new ServiceCatalog(root.Kv, access));
     }
+
+    private KeyAccess AccessIn(StoreRoot root) => root.Auth.FindAccess(user, out var access) == KvError.None ? access : KeyAccess.None;
 
     private DnsInstance Read(Placed placed)
     {
@@ -145,10 +145,12 @@ internal sealed class CatalogNames(Func<StoreRoot> current, string zone, string 
             : $"{name.Replace("`", "``", StringComparison.Ordinal).Replace("=", "`=", StringComparison.Ordinal)}="
                 + $"{value.Replace("`", "``", StringComparison.Ordinal)}";
 
-    private sealed record ReverseIndex(long Revision, long KeptUntil, Dictionary<IPAddress, string> Names);
+    private sealed record ReverseIndex(long Revision, KeyAccess Access, long KeptUntil, Dictionary<IPAddress, string> Names);
 
-    private sealed class Known(long revision)
+    private sealed class Known(long revision, KeyAccess access)
     {
+        public KeyAccess Access => access;
+
         public long Revision => revision;
 
         public ConcurrentDictionary<string, DnsInstance[]> Services { get; } = new(StringComparer.Ordinal);

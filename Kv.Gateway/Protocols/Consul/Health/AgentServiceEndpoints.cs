@@ -56,11 +56,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
         return ConsulAnswer.Filtered(json => write(agent, new CatalogWriter(json, store.Settings.Datacenter)));
     }
 
-    private async Task<AgentCatalog> FindCatalogAsync(ConsulRequest request)
-    {
-        var state = await store.FindStateAsync(request).ConfigureAwait(false);
-        return CatalogAccess.CanRead(state, [KeyRange.Prefix(CatalogKeys.Services)]) ? Agent.CatalogIn(state) : throw ConsulRefusal.PermissionDenied();
-    }
+    private async Task<AgentCatalog> FindCatalogAsync(ConsulRequest request) => Agent.CatalogIn(await store.FindStateAsync(request).ConfigureAwait(false));
 
     private async Task<ConsulAnswer> ReadOneAsync(ConsulRequest request)
     {
@@ -129,8 +125,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
         var (check, service) = await request.ReadJsonAsync(
             Undecodable, MaxBodyBytes, static json => (CheckReader.Read(json, null, null, out var service), service)).ConfigureAwait(false);
         RefuseTarget(check);
-        _ = await store.FindStateAsync(request).ConfigureAwait(false);         // only an authenticated user may have a lease granted
-        return await Agent.RegisterCheckAsync(store.CallerOf(request), check, service).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
+        var state = await store.FindStateAsync(request).ConfigureAwait(false);
+        return await Agent.RegisterCheckAsync(store.CallerOf(request), state, check, service).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
     }
 
     private Task<ConsulAnswer> DeregisterCheckAsync(ConsulRequest request)

@@ -35,6 +35,7 @@ internal sealed class ConsulRefusal(int status, string text) : Exception(text)
     {
         StoreError store => Of(store.Code),
         ConsulError { Kind: ConsulErrorKind.NotFound } missing => new ConsulRefusal(StatusCodes.Status404NotFound, missing.Text),
+        ConsulError { Kind: ConsulErrorKind.BadRequest } wrong => BadRequest(wrong.Text),
         ConsulError other => Error(other.Text),
         _ => throw new ArgumentException($"{error} is not an error of Consul's adapter", nameof(error)),
     };

@@ -1,3 +1,4 @@
+using System.Net;
 using Kv.Actors.Adapters.Consul;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Shared;
@@ -54,15 +55,21 @@ internal sealed class ConsulStore
     /// <param name="ranges">The keys that the response depends on.</param>
     /// <param name="read">Builds the response. Identical queries share it, so it may depend only on the state, the path and the parameters.</param>
     /// <exception cref="ConsulRefusal">The caller may not read, or there is no leader.</exception>
-    public async Task<ConsulAnswer> ReadAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<StoreView, ConsulAnswer> read)
+    public Task<ConsulAnswer> ReadAsync(ConsulRequest request, IReadOnlyList<KeyRange> ranges, Func<StoreView, ConsulAnswer> read) =>
+        ReadAsync(request, _ => ranges, read);
+
+    /// <summary>Answers a query whose ranges depend on the state or on the caller. The index counts only the keys that the caller may see.</summary>
+    /// <exception cref="ConsulRefusal">The caller may not read, or there is no leader.</exception>
+    public async Task<ConsulAnswer> ReadAsync(ConsulRequest request, Func<StoreView, IReadOnlyList<KeyRange>> rangesIn, Func<StoreView, ConsulAnswer> read)
     {
         var view = await FindStateAsync(request).ConfigureAwait(false);
+        var ranges = rangesIn(view);
         if (request.Index == 0)
         {
-            return Respond(view, QueryIndex.Of(ranges, view.Root));
+            return Respond(view, VisibleIndex.Of(ranges, view));
         }
 
-        var query = new BlockingQuery<ConsulAnswer>(request.Identity, ranges, request.Index, request.Wait, Respond);
+        var query = new BlockingQuery<ConsulAnswer>(request.Identity, ranges, state => VisibleIndex.Of(ranges, state), request.Index, request.Wait, Respond);
         return (await _queries.RunAsync(CallerOf(request), view, query).ConfigureAwait(false)).OrRefuse();
 
         ConsulAnswer Respond(StoreView state, long index) => read(state).Rendered(request) with { Index = index };
@@ -72,6 +79,24 @@ internal sealed class ConsulStore
     {
         public CancellationToken Aborted => request.Http.RequestAborted;
 
-        public ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root) => users.FindAccessAsync(request, root);
+        public string User { get; private set; } = "";
+
+        /// <summary>A load balancer names its client in <c>X-Forwarded-For</c>. The header is trusted, because no permission depends on the address.</summary>
+        public string? Address
+        {
+            get
+            {
+                var first = request.Http.Request.Headers["X-Forwarded-For"].ToString().Split(',', 2)[0].Trim();
+                var address = IPEndPoint.TryParse(first, out var forwarded) ? forwarded.Address : request.Http.Connection.RemoteIpAddress;
+                address = address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address;
+                return address is null || address.Equals(IPAddress.Loopback) || address.Equals(IPAddress.IPv6Loopback) ? null : address.ToString();
+            }
+        }
+
+        public async ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root)
+        {
+            (var access, User) = await users.FindAccessAsync(request, root).ConfigureAwait(false);
+            return access;
+        }
     }
 }

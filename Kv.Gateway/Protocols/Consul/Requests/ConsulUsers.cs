@@ -15,23 +15,28 @@ namespace Kv.Gateway.Consul.Requests;
 /// </code></remarks>
 internal sealed class ConsulUsers(Func<KvNode> node, Func<RequestAuthorizer> authorizer, Func<PasswordHasher> passwords)
 {
-    /// <summary>Returns the permissions of a request in a state.</summary>
-    public async ValueTask<Outcome<KeyAccess>> FindAccessAsync(ConsulRequest request, StoreRoot root)
+    /// <summary>Returns the permissions of a request in a state, and its user's name, which is empty while auth is disabled.</summary>
+    public async ValueTask<(Outcome<KeyAccess> Access, string User)> FindAccessAsync(ConsulRequest request, StoreRoot root)
     {
         if (!root.Auth.IsEnabled)
         {
-            return KeyAccess.All;
+            return (KeyAccess.All, "");
         }
 
         var user = await FindUserAsync(request, root).ConfigureAwait(false);
         if (!user.Ok)
         {
-            return user.Error;
+            return (user.Error, "");
         }
 
         AuditScope.Current?.LoggedIn(user.Value.User);
         var error = root.Auth.FindAccess(user.Value, out var access);
-        return error == KvError.None ? access : error;
+        if (error != KvError.None)
+        {
+            return (error, "");
+        }
+
+        return (access, user.Value.User);
     }
 
     private async ValueTask<Outcome<AuthCaller>> FindUserAsync(ConsulRequest request, StoreRoot root)

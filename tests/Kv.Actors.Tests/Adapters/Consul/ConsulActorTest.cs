@@ -45,7 +45,7 @@ public abstract class ConsulActorTest : PatientTestKit
     private protected async Task<Session> CreateSessionAsync(TimeSpan lockDelay = default, params string[] checks)
     {
         var session = new Session(Guid.NewGuid().ToString(), "", "a", lockDelay, Session.Releases, "", [], checks);
-        Assert.Null(await Consul.Sessions.CreateAsync(session, TimeSpan.Zero));
+        Assert.Null(await Consul.Sessions.CreateAsync(Store.Member, session, TimeSpan.Zero));
         return Session.Find(State, session.Id)!;
     }
 

@@ -124,6 +124,7 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
                 Key = B("consul/node/other/"),
                 Value = B("""{"Name": "other", "Address": "10.9.9.9", "Checks": [{"Id": "serfHealth", "Name": "", "Type": "", "Ttl": "00:00:15"}]}"""),
             });
+        await PutAsync("catalog/register", """{"Node": "other", "SkipNodeUpdate": true, "Service": {"Service": "consul"}}""");
         await PutAsync("catalog/register", """{"Node": "other", "SkipNodeUpdate": true, "Service": {"Service": "moves", "Address": "10.0.0.5", "Port": 80}}""");
         await PutAsync("agent/service/register", """{"Name": "moves", "Address": "10.0.0.5", "Port": 80, "Check": {"TTL": "30s"}}""");
         await PutAsync("agent/check/pass/service:moves");
