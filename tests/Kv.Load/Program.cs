@@ -175,6 +175,9 @@ consul.SetAction((parsed, _) =>
     new ConsulComparison(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), Writers: 64, parsed.GetValue(waiting))
         .RunAsync(Path.GetFullPath(parsed.GetValue(dataRoot)!)));
 
+var catalog = new Command("consul-catalog", "Measures the cost of catalog changes beside 1,000 and 10,000 services, nodes and sessions.") { rounds };
+catalog.SetAction((parsed, _) => new CatalogGrowth(parsed.GetValue(rounds)).RunAsync());
+
 var side = new Argument<string>("what") { Description = "What goes on beside the puts." }.AcceptOnlyFromAmong([.. SideWork.All.Keys]);
 var writers = new Option<int>("--clients") { Description = "Puts at a time.", DefaultValueFactory = static _ => 1000 };
 writers.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
@@ -226,6 +229,7 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     beside,
     clients,
     consul,
+    catalog,
     events,
     footprint,
     fill,

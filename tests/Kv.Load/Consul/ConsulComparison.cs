@@ -81,7 +81,8 @@ internal sealed record ConsulComparison(int Rounds, TimeSpan Time, int Writers, 
     private static string Text(List<double> values) =>
         string.Create(CultureInfo.InvariantCulture, $"{Table.Median(values):0.#} ({values.Min():0.#}..{values.Max():0.#})");
 
-    private static async Task ReadyAsync(IPEndPoint address)
+    /// <summary>Waits until a server accepts writes.</summary>
+    public static async Task ReadyAsync(IPEndPoint address)
     {
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(100))
         {

@@ -34,6 +34,13 @@ public sealed class ConsulTests
         Assert.Contains("their locks are released", violation.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_lock_that_is_lost_while_its_session_lives_is_detected()
+    {
+        var violation = Assert.Throws<ViolationException>(static () => ConsulWorld.Run(1, LockScenario.RunWithLostLocks));
+        Assert.Matches("two holders|lock-delay ignored", violation.Message);
+    }
+
     [Theory]
     [InlineData(4, "two holders")]
     [InlineData(6, "lock-delay ignored")]

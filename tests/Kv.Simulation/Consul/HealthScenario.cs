@@ -51,6 +51,13 @@ internal static class HealthScenario
         consul.ExpectAllServing();
         consul.ExpectState("the member returns and all checks pass", _takeover, static kv => RunningMembers(kv) == 3 && AllHave(kv, isHealthy: true));
         Require(ObserveOwners(consul).All(owner => owners[owner.Key] == owner.Value), "the member did not get its checks back");
+
+        // The check is removed before any other member has taken it over.
+        LockWithSessionOf(consul, "n1", "web-0");
+        victim.Leave();
+        consul.Write("the check is removed", static adapter => adapter.ExternalServices.DeregisterAsync(adapter.Store.Member, "n1", "", "web-0"));
+        consul.ExpectState("the session ends with its removed check", TimeSpan.FromSeconds(10), static kv =>
+            !Session.List(kv).Any() && KvEntry.Find(kv, "leader"u8) is { Meta.Session: "" });
         return consul.World.Fingerprint.Value;
     }
 

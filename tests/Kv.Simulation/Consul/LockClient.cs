@@ -1,20 +1,24 @@
 using System.Text;
+using Kv.Actors.Adapters.Consul;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Actors.Adapters.Shared;
 using Kv.Simulation.Clients;
 
 namespace Kv.Simulation.Consul;
 
 /// <summary>Competes for one lock through random members, with a new session for each attempt.</summary>
 /// <remarks>
-/// A holder releases the lock, destroys its session or just stops renewing it. Each session also locks a key of its own, which no client touches again,
-/// so only the members' background cleanup can release that key.
+/// A holder releases the lock, destroys its session, fails or removes the check that the session depends on, or just stops renewing it. Each session
+/// also locks a key of its own, which no client touches again, so only the members' background cleanup can release that key.
 /// </remarks>
 internal sealed class LockClient(ConsulWorld consul, SimCaller client)
 {
     /// <summary>The prefix of the keys that must be deleted when their session ends.</summary>
     public const string DeletedPrefix = "deleted/";
 
-    private const string SharedKey = "leader";
+    /// <summary>The lock that all clients compete for.</summary>
+    public const string SharedKey = "leader";
 
     private static readonly TimeSpan _ttl = TimeSpan.FromSeconds(1);
 
@@ -63,6 +67,13 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
         var until = consul.Now < _validUntil ? consul.Now : _validUntil;
         switch (client.Random.NextInt(4))
         {
+            case >= 2 when session.NodeChecks.Length > 0:
+                Tenures.Add(new LockTenure(session.Id, from, until, session.LockDelay));
+                var removes = client.Random.NextBool(0.5);
+                await consul.CallAsync(client, adapter => removes
+                    ? adapter.ExternalServices.DeregisterAsync(adapter.Store.Member, session.Node, "", "")
+                    : ReportAsync(adapter, session, CheckDefinition.Critical));
+                break;
             case 0:
                 Tenures.Add(new LockTenure(session.Id, from, _validUntil, session.LockDelay));
                 break;
@@ -83,9 +94,23 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
         var id = $"{client.Number}-{++_sessions}".PadLeft(Session.IdLength, '0');
         var lockDelay = TimeSpan.FromMilliseconds(500 * client.Random.NextInt(4));
         var session = new Session(id, "", "n1", lockDelay, client.Random.NextBool(0.3) ? Session.Deletes : Session.Releases, "1s", [], []);
+        if (client.Random.NextBool(0.3))
+        {
+            // The session has a node of its own, so that a delayed request of this client cannot end a later session.
+            session = session with { Node = id, NodeChecks = ["alive"] };
+            await consul.CallAsync(client, adapter => ReportAsync(adapter, session, CheckDefinition.Passing));
+        }
+
         _validUntil = consul.Now + (2 * _ttl);
         var reply = await consul.CallAsync(client, adapter => adapter.Sessions.CreateAsync(adapter.Store.Member, session, _ttl));
         return reply is { Answered: true, Value: null } ? session : null;
+    }
+
+    private static Task<AdapterError?> ReportAsync(ConsulAdapter adapter, Session session, string status)
+    {
+        var check = new ReportedCheck(new CheckDefinition(session.NodeChecks[0], "", ""), new CheckState(status, "", adapter.Store.Clock.GetUtcNow()), "");
+        return adapter.ExternalServices.RegisterAsync(
+            adapter.Store.Member, new CatalogRegistration(new NodeRecord(session.Node, "client.invalid"), KeepsNode: false, null, [check]));
     }
 
     private async Task<bool> RenewAsync(Session session)

@@ -30,6 +30,24 @@ internal static class LockScenario
         List<LockTenure> Tenures() => [.. clients.SelectMany(static client => client.Tenures)];
     }
 
+    /// <summary>Runs the scenario with a planted fault: the lock is taken from its holder without ending the session.</summary>
+    public static List<LockTenure> RunWithLostLocks(ConsulWorld consul)
+    {
+        var (client, end) = (consul.NewClient(), consul.Now + TimeSpan.FromSeconds(30));
+        _ = DeleteAsync();
+        return Run(consul);
+
+        async Task DeleteAsync()
+        {
+            var request = KvRequest.Of(new KvOperation(KvOperation.Delete, Encoding.UTF8.GetBytes(LockClient.SharedKey)));
+            while (consul.Now < end)
+            {
+                await consul.CallAsync(client, adapter => adapter.Keys.WriteAsync(adapter.Store.Member, request));
+                await client.Sleep(TimeSpan.FromMilliseconds(200));
+            }
+        }
+    }
+
     private static bool IsEverythingReleased(MvccRoot kv) =>
         ((byte[][])[ConsulKeys.Session, ConsulKeys.Lock, ConsulKeys.Delay]).All(prefix => kv.Count(KeyRange.Prefix(prefix)) == 0)
         && KvEntry.List(kv, Encoding.UTF8.GetBytes(LockClient.DeletedPrefix)).Count == 0

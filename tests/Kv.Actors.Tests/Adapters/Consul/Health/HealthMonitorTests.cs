@@ -1,0 +1,124 @@
+using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Health;
+using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Auth;
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Xunit;
+
+namespace Kv.Actors.Tests.Adapters.Consul.Health;
+
+/// <summary>Tests the work that a change causes, and the sessions that it ends. No actor runs.</summary>
+public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
+{
+    private static DateTimeOffset Now => DateTimeOffset.UnixEpoch;
+
+    private StoreView View => new(Store.LocalState, KeyAccess.All);
+
+    private CatalogChanges Changes => new(new ServiceCatalog(State), Now);
+
+    /// <summary>Allocated bytes stand for work, because reading any record or session allocates.</summary>
+    [Fact]
+    public async Task The_work_for_a_change_does_not_depend_on_the_number_of_services_nodes_and_sessions()
+    {
+        await new MemberNode(Store, "a.invalid", 8500).HeartbeatAsync();
+        await FillAsync(0, 50);
+        await MeasureAsync("warm-up");
+        var few = await MeasureAsync("few");
+        await FillAsync(50, 500);
+        Assert.InRange(await MeasureAsync("all"), 1, few * 1.1);
+    }
+
+    [Theory]
+    [InlineData("check")]
+    [InlineData("service")]
+    [InlineData("node")]
+    public async Task A_member_that_starts_ends_the_sessions_whose_dependency_was_removed_before(string removed)
+    {
+        var passing = new ReportedCheck(new CheckDefinition("c", "c", ""), new CheckState(CheckDefinition.Passing, "", Now), "web");
+        await Consul.ExternalServices.RegisterAsync(
+            Store.Member, new CatalogRegistration(new NodeRecord("ext", "192.0.2.1"), false, new ServiceRecord("web", "web", "ext"), [passing]));
+        var session = new Session(Guid.NewGuid().ToString(), "", "ext", default, Session.Releases, "", [], removed == "node" ? [] : ["c"]);
+        Assert.Null(await Consul.Sessions.CreateAsync(Store.Member, session, default));
+        await CreateSessionAsync();
+        Assert.Empty(new SessionMonitor().Refresh(Store.LocalState, null));
+
+        Assert.Null(await Consul.ExternalServices.DeregisterAsync(Store.Member, "ext", removed == "service" ? "web" : "", removed == "check" ? "c" : ""));
+        Assert.Equal(session.Id, Assert.Single(new SessionMonitor().Refresh(Store.LocalState, null)).Id);
+    }
+
+    [Fact]
+    public async Task A_state_that_a_takeover_has_only_partly_copied_is_not_used()
+    {
+        var copy = new MvccStore();
+        copy.BeginCopy();
+        var partial = Store.LocalState with { Kv = copy.Publish() };
+        Assert.Equal(new StoreError(KvError.TakeoverCopying), (await StoreClient.AuthorizeAsync(Store.Member, partial)).Error);
+        var monitor = NewMonitor();
+        monitor.Refresh(partial, null);
+        Assert.False(monitor.TryStartWrite(out _));
+    }
+
+    void IHealthLog.ServiceRemoved(string service, string id) => Assert.Fail($"{id} was removed");
+
+    void IHealthLog.WriteFailed(string key, AdapterError error) => Assert.Fail($"{key}: {error}");
+
+    void IHealthLog.Failed(Exception failure) => Assert.Fail(failure.ToString());
+
+    private static ServiceRecord Instance(string id) => new(id, "web", "a", "10.0.0.1", 80, Checks: [new CheckDefinition(id, id, "")]);
+
+    private HealthMonitor NewMonitor() => new("a", new CheckSchedule(1, new Prng(1)), TimeProvider.System, this, maxWrites: 1);
+
+    private async Task FillAsync(int from, int to)
+    {
+        var txn = new TxnRequest();
+        for (var i = from; i < to; i++)
+        {
+            var session = new Session($"{i}", "", "a", default, Session.Releases, "", [CheckDefinition.Member], []);
+            txn.Success.Add(Changes.Register(Instance($"web-{i}"), CatalogChanges.NoLeases, node: new NodeRecord($"node-{i}", "10.0.0.2"))!.Success);
+            txn.Success.Add(TxnParts.Put(CatalogKeys.Bytes($"consul/session/{i}"), session.ToJson()));
+        }
+
+        await CommitAsync(txn);
+    }
+
+    private async Task CommitAsync(TxnRequest txn) => Assert.True((await Store.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn })).Ok);
+
+    /// <summary>Returns the bytes that planning some changes allocates, together with the monitor's reaction to them.</summary>
+    private async Task<double> MeasureAsync(string id)
+    {
+        var (monitor, bytes) = (NewMonitor(), 0L);
+        monitor.Refresh(Store.LocalState, null);
+        var reported = new ReportedCheck(new CheckDefinition("disk", "", ""), new CheckState(CheckDefinition.Passing, id, Now), "");
+        Func<TxnRequest?>[] changes =
+        [
+            () => Consul.Agent.PlanRegistration(View, Instance(id), replacesChecks: false, CatalogChanges.NoLeases).Plan.Txn,
+            () => Changes.Update(Consul.Agent.CatalogIn(View).FindWritableOwner(id)!.Key, id, CheckDefinition.Passing, ""),
+            () => Changes.Update(Consul.Agent.CatalogIn(View).FindWritableOwner(id)!.Key, id, CheckDefinition.Critical, ""),
+            () => Consul.ExternalServices.PlanRegistration(View, new(new NodeRecord(id, "10.0.0.3"), false, Instance(id) with { Node = id }, [])).Txn,
+            () => Consul.ExternalServices.PlanRegistration(View, new(new NodeRecord("a", ""), true, null, [reported])).Txn,
+            () => Changes.Remove(Consul.Agent.CatalogIn(View).FindWritableService(id)!),
+        ];
+        foreach (var change in changes)
+        {
+            TxnRequest txn = null!;
+            Count(() => txn = change()!);
+            Assert.NotNull(txn);
+            await CommitAsync(txn);
+            Count(() => monitor.Refresh(Store.LocalState, txn.Success.Select(static op => (op.RequestPut?.Key ?? op.RequestDeleteRange.Key).ToByteArray())));
+        }
+
+        Count(() => Assert.Null(Consul.Agent.CatalogIn(View).FindWritableOwner("unknown")));
+        return bytes;
+
+        void Count(Action work)
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            work();
+            bytes += GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+}
