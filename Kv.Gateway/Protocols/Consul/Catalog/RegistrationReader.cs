@@ -24,6 +24,11 @@ internal static class RegistrationReader
         var name = json.TextOrNull("Name") ?? throw ConsulRefusal.BadRequest("Missing service name");
         var service = Instance(json, name, node, json.TextOrNull("Address") ?? caller?.ToString());
         var checks = CheckReader.ChecksIn(json);
+        if (checks.Exists(check => check.WithoutUnderscores().TextOrNull("ServiceID") is { } other && other != service.Id))
+        {
+            throw ConsulRefusal.BadRequest("Invalid check: ServiceID names another service");
+        }
+
         return service with
         {
             TaggedAddresses = Tagged(json, service.Address, service.Port),

@@ -100,7 +100,9 @@ internal sealed class CheckCaller : ICheckCaller, IDisposable
     private async Task<CallResult> CallTcpAsync(CheckDefinition check, CancellationToken cancel)
     {
         var (host, port) = CheckUrl.SplitHostPort(check.Target!);
-        var stream = await (check.UseTls ? ConnectTlsAsync(check, host, port, null, cancel) : ConnectAsync(host, port, cancel)).ConfigureAwait(false);
+        var stream = check.UseTls
+            ? await ConnectTlsAsync(check, host, port, null, cancel).ConfigureAwait(false)
+            : await ConnectAsync(host, port, cancel).ConfigureAwait(false);
         await stream.DisposeAsync().ConfigureAwait(false);
         return new CallResult(CheckDefinition.Passing, $"{(check.UseTls ? "TCP+TLS" : "TCP")} connect {check.Target}: Success");
     }

@@ -65,7 +65,7 @@ internal sealed class ResponseBuffer(ResponseBudget? budget) : IBufferWriter<byt
         if (_used > 0)
         {
             // The JSON writer asks for room for the worst case, so an array can be mostly unused.
-            _last = new Segment(_used < _current.Length * 3L / 4 ? _current[.._used] : _current.AsMemory(0, _used), _last);
+            _last = new Segment(_used < _current.Length * 3L / 4 ? _current.AsSpan(0, _used).ToArray() : _current.AsMemory(0, _used), _last);
             _first ??= _last;
         }
 
