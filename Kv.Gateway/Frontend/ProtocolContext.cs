@@ -3,6 +3,7 @@ using Kv.Actors.Node;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Config;
+using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 
@@ -26,7 +27,7 @@ internal sealed class ProtocolContext : IDisposable
         if (options.Audit is { } audit)
         {
             var (file, authors) = (AuditLog.Open(audit, metrics, log), new ChangeAuthors());      // opened at once, so that a member cannot start without it
-            (_auditLog, Authors, Audit) = (file, authors, new(() => new AuditTrail(file, authors, node(), Authorizer, Clock)));
+            (_auditLog, Authors, Audit) = (file, authors, new(() => new AuditTrail(file, authors, node(), Authorizer, Clock, ErrorMap.Text)));
         }
     }
 
@@ -68,9 +69,9 @@ internal sealed class ProtocolContext : IDisposable
 
     /// <summary>Wraps an HTTP handler so that the changes it makes are written to the audit log, if there is one.</summary>
     /// <param name="handler">Serves the requests.</param>
-    /// <param name="changesByGet">Whether a GET of a path asks for a change; null if no GET does.</param>
-    public RequestDelegate Audited(RequestDelegate handler, Func<string, bool>? changesByGet = null) =>
-        Audit is { } audit ? http => audit.Value.RecordAsync(http, handler, changesByGet) : handler;
+    /// <param name="rules">The rules of its API; null for <see cref="AuditRules.Default"/>.</param>
+    public RequestDelegate Audited(RequestDelegate handler, AuditRules? rules = null) =>
+        Audit is { } audit ? http => audit.Value.RecordAsync(http, handler, rules ?? AuditRules.Default) : handler;
 
     /// <inheritdoc/>
     public void Dispose()

@@ -4,7 +4,6 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Google.Protobuf;
-using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -27,10 +26,8 @@ namespace Kv.Gateway.Audit;
 /// </remarks>
 internal static class AuditLine
 {
-    /// <summary>Characters kept of the name in a failed login, which any client can send.</summary>
-    private const int MaxLoginName = 256;
-
-    private static readonly string[] _servicePrefixes = [CatalogKeys.Services, CatalogKeys.StatesOf(CatalogKeys.Services)];
+    /// <summary>Characters kept of the name in a failed login, and of a service, because a client without permissions can send them.</summary>
+    private const int MaxName = 256;
 
     private static readonly JsonWriterOptions _format = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
@@ -154,7 +151,8 @@ internal static class AuditLine
     /// <param name="method">The HTTP method.</param>
     /// <param name="path">Without the query, which may contain a value or a token.</param>
     /// <param name="status">The response status; null if the request ended without a response.</param>
-    public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, AuditScope scope, string method, string path, int? status) =>
+    /// <param name="rules">Find the services among the changed keys.</param>
+    public static ReadOnlyMemory<byte> OfHttp(DateTimeOffset at, AuditScope scope, string method, string path, int? status, AuditRules rules) =>
         Line(at, scope, method.ToLowerInvariant(), json =>
         {
             json.WriteString("path", path);
@@ -167,9 +165,10 @@ internal static class AuditLine
                 json.WriteString("error", "the request ended without a response");
             }
 
-            if (scope.Changes.Select(static change => ServiceOf(change.Key)).OfType<string>().Distinct().ToList() is { Count: > 0 } services)
+            var services = scope.Changes.Select(change => rules.ServiceOf(change.Key)).Prepend(scope.Service).OfType<string>().Distinct().ToList();
+            if (services.Count > 0)
             {
-                WriteTexts(json, "services", services);
+                WriteTexts(json, "services", services.Select(Shorten));
             }
 
             WriteChanges(json, scope.Changes, scope.Omitted);
@@ -186,7 +185,7 @@ internal static class AuditLine
     /// <param name="error">Why it failed.</param>
     public static ReadOnlyMemory<byte> OfLogin(DateTimeOffset at, AuditScope scope, string name, string error) => Line(at, scope, "authenticate", json =>
     {
-        json.WriteString("name", name.Length <= MaxLoginName ? name : name[..(char.IsLowSurrogate(name[MaxLoginName]) ? MaxLoginName - 1 : MaxLoginName)]);
+        json.WriteString("name", Shorten(name));
         json.WriteString("error", error);
     });
 
@@ -268,14 +267,7 @@ internal static class AuditLine
         }
     }
 
-    /// <summary>Returns the Consul service whose instance or check result has this key; null for other keys.</summary>
-    private static string? ServiceOf(ByteString key)
-    {
-        var text = CatalogKeys.Text(key.Span);
-        return Array.Find(_servicePrefixes, prefix => text.StartsWith(prefix, StringComparison.Ordinal)) is { } found
-            ? CatalogKeys.Unescape(text[found.Length..].Split('/')[0])
-            : null;
-    }
+    private static string Shorten(string name) => name.Length <= MaxName ? name : name[..(char.IsLowSurrogate(name[MaxName]) ? MaxName - 1 : MaxName)];
 
     private static void Write(Utf8JsonWriter json, RequestOp change)
     {

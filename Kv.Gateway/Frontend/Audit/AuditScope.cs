@@ -40,6 +40,9 @@ internal sealed class AuditScope(string from, Func<string> findUser)
     /// <summary>The name in a refused login: empty if it must not be logged, and null if no login was refused.</summary>
     public string? RefusedName { get; private set; }
 
+    /// <summary>The service that the request names in its body; null if there is none.</summary>
+    public string? Service { get; set; }
+
     /// <summary>The revision of the last change of keys; 0 if there was none.</summary>
     public long Revision { get; private set; }
 

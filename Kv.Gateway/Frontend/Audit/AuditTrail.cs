@@ -17,6 +17,7 @@ internal sealed class AuditTrail
     private readonly KvNode _node;
     private readonly RequestAuthorizer _authorizer;
     private readonly TimeProvider _clock;
+    private readonly Func<KvError, string> _errorText;
 
     /// <summary>Starts observing the member's proposals. A member has one trail.</summary>
     /// <param name="log">Takes the lines.</param>
@@ -24,10 +25,11 @@ internal sealed class AuditTrail
     /// <param name="node">The member.</param>
     /// <param name="authorizer">Finds the user of a call.</param>
     /// <param name="clock">Timestamps the lines.</param>
-    public AuditTrail(AuditLog log, ChangeAuthors authors, KvNode node, RequestAuthorizer authorizer, TimeProvider clock)
+    /// <param name="errorText">Returns the text that clients get for an error.</param>
+    public AuditTrail(AuditLog log, ChangeAuthors authors, KvNode node, RequestAuthorizer authorizer, TimeProvider clock, Func<KvError, string> errorText)
     {
-        (_log, _node, _authorizer, _clock) = (log, node, authorizer, clock);
-        node.ProposalObserver = new ProposalRecorder(() => node.PublishedState.Current.Kv, authors);
+        (_log, _node, _authorizer, _clock, _errorText) = (log, node, authorizer, clock, errorText);
+        node.ProposalObserver = new ProposalRecorder(() => node.PublishedState.Current.Kv, authors, errorText);
     }
 
     /// <summary>Binds services so that their changes are recorded.</summary>
@@ -36,8 +38,8 @@ internal sealed class AuditTrail
     /// <summary>Serves a request of an HTTP API. Records it if it has changed something, or if it asks for a change.</summary>
     /// <param name="http">The request.</param>
     /// <param name="handler">Serves it.</param>
-    /// <param name="changesByGet">Whether a GET of a path asks for a change; null if no GET does.</param>
-    public async Task RecordAsync(HttpContext http, RequestDelegate handler, Func<string, bool>? changesByGet)
+    /// <param name="rules">The rules of its API.</param>
+    public async Task RecordAsync(HttpContext http, RequestDelegate handler, AuditRules rules)
     {
         var (method, path) = (http.Request.Method, http.Request.Path.Value ?? "");
         var from = http.Connection.RemoteIpAddress is { } address ? new IPEndPoint(address, http.Connection.RemotePort).ToString() : "unix";
@@ -54,13 +56,13 @@ internal sealed class AuditTrail
             scope.Close();
             if (scope.RefusedName is { } name)
             {
-                await _log.AddAsync(AuditLine.OfLogin(_clock.GetUtcNow(), scope, name, ErrorMap.Text(KvError.AuthFailed))).ConfigureAwait(false);
+                await _log.AddAsync(AuditLine.OfLogin(_clock.GetUtcNow(), scope, name, _errorText(KvError.AuthFailed))).ConfigureAwait(false);
             }
 
             var isRead = HttpMethods.IsGet(method) || HttpMethods.IsHead(method);
-            if (!isRead || scope.Changes.Count > 0 || (status >= StatusCodes.Status400BadRequest && changesByGet?.Invoke(path) == true))
+            if (!isRead || scope.Changes.Count > 0 || (status >= StatusCodes.Status400BadRequest && rules.ChangesByGet(path)))
             {
-                await _log.AddAsync(AuditLine.OfHttp(_clock.GetUtcNow(), scope, method, path, status)).ConfigureAwait(false);
+                await _log.AddAsync(AuditLine.OfHttp(_clock.GetUtcNow(), scope, method, path, status, rules)).ConfigureAwait(false);
             }
         }
     }
@@ -103,7 +105,7 @@ internal sealed class AuditTrail
         {
             return await login().ConfigureAwait(false);
         }
-        catch (RpcException refused) when (refused.Status.Detail != ErrorMap.Text(KvError.AuthNotEnabled))
+        catch (RpcException refused) when (refused.Status.Detail != _errorText(KvError.AuthNotEnabled))
         {
             var scope = new AuditScope(FromOf(context), () => context.CertificateName() ?? "");
             await _log.AddAsync(AuditLine.OfLogin(_clock.GetUtcNow(), scope, name, refused.Status.Detail)).ConfigureAwait(false);

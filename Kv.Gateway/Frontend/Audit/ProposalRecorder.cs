@@ -6,14 +6,14 @@ using Kv.Actors.Mvcc;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
-using Kv.Gateway.Grpc;
 
 namespace Kv.Gateway.Audit;
 
 /// <summary>Adds the changes that the store has applied to the <see cref="AuditScope"/> of their request, and notes the author of each revision.</summary>
 /// <param name="keys">Returns the newest state of the keys.</param>
 /// <param name="authors">Takes the authors.</param>
-internal sealed class ProposalRecorder(Func<MvccRoot> keys, ChangeAuthors authors) : IProposalObserver
+/// <param name="errorText">Returns the text that clients get for an error.</param>
+internal sealed class ProposalRecorder(Func<MvccRoot> keys, ChangeAuthors authors, Func<KvError, string> errorText) : IProposalObserver
 {
     /// <inheritdoc/>
     public Task<Outcome<TResponse>> ObserveAsync<TResponse>(InternalRaftRequest request, Func<Task<Outcome<TResponse>>> propose)
@@ -35,7 +35,7 @@ internal sealed class ProposalRecorder(Func<MvccRoot> keys, ChangeAuthors author
         }
         else if (!StoreClient.HasAuthChanged(outcome.Error) && outcome.Error != KvError.LeaseNotFound)             // adapters retry after these errors
         {
-            var error = ErrorMap.Text(outcome.Error);
+            var error = errorText(outcome.Error);
             scope.Add(Requested(request).Select(change => change with { Error = error }), 0);
         }
 

@@ -40,7 +40,7 @@ internal sealed class ConsulProtocol(ProtocolContext context, ConsulOptions opti
     private RequestDelegate CreatePipeline()
     {
         RequestDelegate serve = _api.ServeAsync;
-        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(serve, ConsulAudit.ChangesByGet));
+        var guarded = new HttpAccess([], context.Options.HostWhitelist).Guard(context.Audited(serve, ConsulAudit.Rules));
         return http => HttpMethods.IsOptions(http.Request.Method) ? serve(http) : guarded(http);
     }
 }

@@ -20,6 +20,7 @@ internal sealed class CatalogWriteEndpoints(ConsulStore store) : IConsulEndpoint
     private async Task<ConsulAnswer> RegisterAsync(ConsulRequest request)
     {
         var registration = await request.ReadJsonAsync(Undecodable, MaxBodyBytes, Read).ConfigureAwait(false);
+        ConsulAudit.Registers(registration.Service);
         return await store.Adapter.ExternalServices.RegisterAsync(store.CallerOf(request), registration).AnswerAsync(ConsulAnswer.True).ConfigureAwait(false);
     }
 

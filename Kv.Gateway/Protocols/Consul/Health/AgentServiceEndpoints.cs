@@ -83,6 +83,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     {
         var service = await request.ReadJsonAsync(
             Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request.Http.Connection))).ConfigureAwait(false);
+        ConsulAudit.Registers(service);
         foreach (var check in service.Checks ?? [])
         {
             RefuseTarget(check);

@@ -151,6 +151,7 @@ public sealed class AuditTrailTests : IDisposable
             await SendAsync("PUT", $"kv/c?acquire={session}&token=alice:alice");
             await SendAsync("PUT", $"session/destroy/{session}?token=alice:alice");
             await SendAsync("PUT", "kv/a?token=none:none", Secret);
+            await SendAsync("PUT", "agent/service/register?token=none:none", """{"Name":"db"}""");
             await SendAsync("GET", $"kv/a?token=alice:{Secret}");
             await SendAsync("GET", $"kv/a?token={Secret}:{Secret}");
         }
@@ -161,7 +162,8 @@ public sealed class AuditTrailTests : IDisposable
                 "alice put /v1/kv/a 200", "alice put /v1/kv/a 200", "alice put /v1/txn 200", "alice put /v1/agent/service/register 200 web",
                 "alice get /v1/agent/check/pass/service:w1 200 web", "get /v1/agent/service/deregister/w1 403",
                 "alice get /v1/agent/service/deregister/w1 200 web", "alice put /v1/session/create 200", "alice put /v1/kv/c 200",
-                $"alice put /v1/session/destroy/{session} 200", "none put /v1/kv/a 403", "authenticate alice", "authenticate",
+                $"alice put /v1/session/destroy/{session} 200", "none put /v1/kv/a 403", "none put /v1/agent/service/register 403 db",
+                "authenticate alice", "authenticate",
             ],
             lines.Select(static line => Summary(line).Split(" [")[0]));
         Assert.Contains("put consul/kv/a", Summary(lines[0]), StringComparison.Ordinal);
