@@ -26,8 +26,11 @@ internal sealed class PrefixSums
 
     private const int MaxFolders = 4096;
 
+    /// <summary>Number of top-level folders that are kept however small their share is.</summary>
+    private const int MaxTopLevel = 10;
+
     private readonly List<Open> _open = [new Open(0)];
-    private readonly List<FolderSum> _closed = [];
+    private readonly List<FolderSum> _closed = [], _topLevel = [];
     private byte[] _last = [];
 
     /// <summary>Adds a key.</summary>
@@ -64,6 +67,18 @@ internal sealed class PrefixSums
         return [.. Split(whole, notable).OrderByDescending(static folder => folder.Weight).Take(most)];
     }
 
+    /// <summary>
+    /// Returns the heaviest top-level folders. If one of them has most of the weight, as <c>/</c> has for Kubernetes, its heaviest subfolders follow. No keys
+    /// can be added afterwards.
+    /// </summary>
+    public IReadOnlyList<FolderSum> Overview(int mostSubfolders)
+    {
+        var heaviest = Heaviest(mostSubfolders);
+        return _topLevel is [var first, ..] && first.Weight > _closed[^1].Weight / 2
+            ? [.. _topLevel, .. heaviest.Where(one => one.Prefix.Length > first.Prefix.Length && one.Prefix.AsSpan().StartsWith(first.Prefix))]
+            : _topLevel;
+    }
+
     private static IEnumerable<FolderSum> Split(FolderSum folder, List<FolderSum> notable)
     {
         var inner = notable.Where(one => one.Prefix.Length > folder.Prefix.Length && one.Prefix.AsSpan().StartsWith(folder.Prefix)).ToList();
@@ -78,6 +93,15 @@ internal sealed class PrefixSums
         var folder = _open[^1];
         _open.RemoveAt(_open.Count - 1);
         _closed.Add(new FolderSum(_last[..folder.Length], folder.Keys, folder.Weight));
+        if (_open.Count == 1 && (_topLevel.Count < MaxTopLevel || folder.Weight > _topLevel[^1].Weight))
+        {
+            _topLevel.Insert(_topLevel.FindLastIndex(one => one.Weight >= folder.Weight) + 1, _closed[^1]);
+            if (_topLevel.Count > MaxTopLevel)
+            {
+                _topLevel.RemoveAt(MaxTopLevel);
+            }
+        }
+
         if (_open.Count > 0)
         {
             _open[^1].Keys += folder.Keys;

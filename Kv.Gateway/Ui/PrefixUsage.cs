@@ -6,7 +6,7 @@ using Kv.Actors.Node;
 namespace Kv.Gateway.Ui;
 
 /// <summary>A key prefix with a large share of the store's size or writes.</summary>
-/// <param name="Prefix">The prefix; empty for all keys.</param>
+/// <param name="Prefix">The prefix, which ends with a slash.</param>
 /// <param name="Keys">Number of keys.</param>
 /// <param name="Bytes">Size of keys and values; null when there are too many keys to measure now.</param>
 /// <param name="WritesPerMinute">Changes in the last minute; null until revision times are known.</param>
@@ -20,6 +20,9 @@ internal sealed record PrefixLoad(byte[] Prefix, long Keys, long? Bytes, double?
 internal sealed class PrefixUsage
 {
     private const int MaxPrefixes = 10, MaxChanges = 10_000, MaxCounted = 20_000, MaxFolders = 1000;
+
+    /// <summary>Changes in a period up to this length are counted as they are. Revision times are ten seconds apart, so a minute is not exact.</summary>
+    private const double MaxCountedMinutes = 1.25;
 
     private static readonly TimeSpan _lifetime = TimeSpan.FromMinutes(5), _cacheTime = TimeSpan.FromSeconds(5),
         _firstScanWait = TimeSpan.FromMilliseconds(400), _minute = TimeSpan.FromMinutes(1);
@@ -70,7 +73,9 @@ internal sealed class PrefixUsage
             busy.Add(key, 1);
         }
 
-        return [.. sizes.Select(static folder => folder.Prefix).Concat(busy.Heaviest(MaxPrefixes).Select(static folder => folder.Prefix))
+        var busiest = busy.Heaviest(MaxPrefixes).Where(folder => folder.Weight * MaxPrefixes >= changes?.Keys.Count);          // a tenth of all changes
+        return [.. sizes.Concat(busiest).Select(static folder => folder.Prefix)
+            .Where(static prefix => prefix.Length > 0)
             .DistinctBy(static prefix => Convert.ToBase64String(prefix))
             .Select(prefix => new PrefixLoad(
                 prefix, kv.Count(KeyRange.Prefix(prefix)),
@@ -93,7 +98,7 @@ internal sealed class PrefixUsage
             sums.Add(version.Key, SizeOf(version));
             return false;
         });
-        return sums.Heaviest(MaxPrefixes);
+        return sums.Overview(MaxPrefixes);
     }
 
     private static long? Weigh(MvccRoot kv, byte[] prefix)
@@ -133,11 +138,11 @@ internal sealed class PrefixUsage
         }
 
         keys.Sort(static (a, b) => a.AsSpan().SequenceCompareTo(b));
-        return minutes <= 0 ? null : new Sample(keys, step / minutes);
+        return new Sample(keys, minutes < MaxCountedMinutes ? step : step / minutes);
     }
 
     private sealed record Sample(List<byte[]> Keys, double Each)
     {
-        public double PerMinute(byte[] prefix) => Each * Keys.Count(key => key.AsSpan().StartsWith(prefix));
+        public double PerMinute(byte[] prefix) => Math.Round(Each * Keys.Count(key => key.AsSpan().StartsWith(prefix)));
     }
 }

@@ -6,27 +6,27 @@ import { folderLink } from './path.js';
 import { poll } from './poll.js';
 import { state } from './state.js';
 import { table } from './table.js';
-import { bytes, count, known, short, span } from './units.js';
+import { bytes, count, known, span } from './units.js';
 
 const EVERY = 15_000;
-const number = (value) => known(value, short);
+const number = (value) => known(value, count);
 const nameOf = (id) => state.overview?.members.find((member) => member.id === id)?.name ?? id ?? null;
 
 const column = (head, of, show = number) => ({ head, numeric: true, value: (item) => show(of(item)), by: of });
 
 function clients() {
-  const writes = column('Writes/min', (client) => client.writesPerMinute);
+  const writes = column('Writes', (client) => client.writesPerMinute);
   return table({
     className: 'stack',
     keyOf: (client) => `${client.client} ${client.member} ${client.user} ${client.agent}`,
     order: writes,
-    empty: 'No client has called in the last few minutes.',
+    empty: 'No client has called in the last minute.',
     columns: [
       { head: 'Client', isHead: true, value: ({ client, user, agent }) => [client, user, agent], cell: ({ client, user = null, agent = null }) => [h('bdi', client), h('span.who', [user, agent].filter(Boolean).map((part) => h('bdi', part)))] },
       { head: 'Connected to', value: ({ member }) => nameOf(member) },
       writes,
-      column('Reads/min', (client) => client.readsPerMinute),
-      column('Calls/min', (client) => client.callsPerMinute),
+      column('Reads', (client) => client.readsPerMinute),
+      column('Calls', (client) => client.callsPerMinute),
     ],
   });
 }
@@ -40,18 +40,18 @@ function folders() {
     columns: [
       { head: 'Folder', isHead: true, value: ({ prefix }) => prefix, cell: ({ prefix }) => h('a', { href: folderLink(fromBase64(prefix)) }, keyText(fromBase64(prefix))) },
       size,
-      column('Keys', (folder) => folder.keys, (value) => known(value, count)),
-      column('Writes/min', (folder) => folder.writesPerMinute),
+      column('Keys', (folder) => folder.keys),
+      column('Writes, last minute', (folder) => folder.writesPerMinute),
     ],
   });
 }
 
 function methods() {
-  const calls = column('Calls/min', (method) => method.callsPerMinute);
+  const calls = column('Calls', (method) => method.callsPerMinute);
   return table({
     keyOf: (method) => method.method,
     order: calls,
-    empty: 'No calls in the last few minutes.',
+    empty: 'No calls in the last minute.',
     columns: [
       { head: 'Call', isHead: true, value: ({ method }) => method },
       calls,
@@ -92,8 +92,8 @@ function akka() {
     columns: [
       { head: 'Sharded type', isHead: true, value: ({ type }) => type },
       { head: 'Node', value: ({ node }) => node },
-      column('Shards', (shard) => shard.shards, (value) => known(value, count)),
-      column('Entities', (shard) => shard.entities, (value) => known(value, count)),
+      column('Shards', (shard) => shard.shards),
+      column('Entities', (shard) => shard.entities),
     ],
   });
   const singletons = h('ul.plain');
@@ -119,7 +119,7 @@ export function loadView() {
   const views = { clients: clients(), prefixes: folders(), methods: methods(), watchers: watchers() };
   const actors = akka();
   const note = h('p.quiet', { hidden: true });
-  const tables = h('div.pairs', part('Clients', views.clients), part('Largest folders', views.prefixes), part('Calls', views.methods), part('Watchers that are behind', views.watchers));
+  const tables = h('div.pairs', part('Clients, last minute', views.clients), part('Largest folders', views.prefixes), part('Calls, last minute', views.methods), part('Watchers that are behind', views.watchers));
   let asking = null;
   return {
     element: [note, tables, actors.element],

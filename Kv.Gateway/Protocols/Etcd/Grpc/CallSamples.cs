@@ -3,7 +3,7 @@ using Kv.Gateway.Http2.Calls;
 
 namespace Kv.Gateway.Grpc;
 
-/// <summary>Calls of one client in a minute.</summary>
+/// <summary>Calls of one client in the last minute.</summary>
 /// <param name="Client">Its address, with the port while it has few connections.</param>
 /// <param name="User">Its user; null when that is not known.</param>
 /// <param name="Agent">The user agent; empty when the requests have none.</param>
@@ -13,7 +13,7 @@ namespace Kv.Gateway.Grpc;
 /// <param name="Reads">Ranges.</param>
 internal sealed record ClientCalls(string Client, string? User, string Agent, int Connections, double Calls, double Writes, double Reads);
 
-/// <summary>Calls of one method in a minute.</summary>
+/// <summary>Calls of one method in the last minute.</summary>
 /// <param name="Calls">Number of calls.</param>
 /// <param name="Times">Calls by duration: see <see cref="CallSamples.Quantile"/>. Empty for streams.</param>
 internal sealed record MethodCalls(string Path, double Calls, double[] Times);
@@ -40,7 +40,6 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
 
     private readonly Lock _gate = new();
     private readonly Queue<Window> _windows = new();
-    private readonly long _began = clock.GetTimestamp();
     private Window _current = new(0);
     private uint _mask;                                        // a call is skipped if its hash has any of these bits
     private long _second;
@@ -123,15 +122,15 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     {
         lock (_gate)
         {
-            var minutes = DropOldWindows();
+            DropOldWindows();
             return [.. _windows.SelectMany(static window => window.Clients)
                 .GroupBy(static client => client.Key, static client => client.Value, StringComparer.Ordinal)
                 .GroupBy(static connection => (Address: connection.First().Address?.ToString() ?? connection.Key, connection.First().Agent))
                 .SelectMany(host => host.Count() <= MaxConnections
-                    ? host.Select(connection => Sum(connection.Key, connection, 1, minutes))
+                    ? host.Select(connection => Sum(connection.Key, connection, 1))
                     : [Sum(
                         $"{host.Key.Address} ({host.Count()} × {(host.Key.Agent.Length > 0 ? host.Key.Agent : "unnamed program")})",
-                        host.SelectMany(static connection => connection), host.Count(), minutes)])
+                        host.SelectMany(static connection => connection), host.Count())])
                 .OrderByDescending(static client => client.Calls).ThenBy(static client => client.Client, StringComparer.Ordinal).Take(most)];
         }
     }
@@ -141,7 +140,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     {
         lock (_gate)
         {
-            var minutes = DropOldWindows();
+            DropOldWindows();
             return [.. _windows.SelectMany(static window => window.Methods)
                 .GroupBy(static method => method.Key, static method => method.Value, StringComparer.Ordinal).Select(method =>
                 {
@@ -150,21 +149,21 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
                     {
                         for (var i = 0; i < Times; i++)
                         {
-                            times[i] += part.Times[i] / minutes;
+                            times[i] += part.Times[i];
                         }
                     }
 
-                    return new MethodCalls(method.Key, method.Sum(static part => part.Calls) / minutes, times);
+                    return new MethodCalls(method.Key, method.Sum(static part => part.Calls), times);
                 })];
         }
     }
 
-    private static ClientCalls Sum(string name, IEnumerable<Client> parts, int connections, double minutes)
+    private static ClientCalls Sum(string name, IEnumerable<Client> parts, int connections)
     {
         var all = parts.ToList();
         return new ClientCalls(
-            name, all[0].User, all[0].Agent, connections, all.Sum(static part => part.Calls) / minutes,
-            all.Sum(static part => part.Writes) / minutes, all.Sum(static part => part.Reads) / minutes);
+            name, all[0].User, all[0].Agent, connections, all.Sum(static part => part.Calls),
+            all.Sum(static part => part.Writes), all.Sum(static part => part.Reads));
     }
 
     private Client? Find(string connection)
@@ -211,13 +210,7 @@ internal sealed class CallSamples(Func<ICallClient, string?> userOf, TimeProvide
     }
 
     /// <summary>Drops the windows older than a minute.</summary>
-    /// <returns>The time that the remaining windows cover, in minutes.</returns>
-    private double DropOldWindows()
-    {
-        var now = clock.GetTimestamp();
-        At(now);
-        return Math.Clamp(clock.GetElapsedTime(_began, now) / (Windows * _window), 1 / 60.0, 1);
-    }
+    private void DropOldWindows() => At(clock.GetTimestamp());
 
     private sealed class Window(long began)
     {

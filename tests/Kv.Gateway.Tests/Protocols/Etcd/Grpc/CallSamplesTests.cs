@@ -26,6 +26,15 @@ public sealed class CallSamplesTests
         Assert.Empty(samples.Clients(10));
     }
 
+    [Fact]
+    public void The_calls_of_a_members_first_minute_are_not_extrapolated()
+    {
+        var samples = new CallSamples(static _ => null, _clock);
+        _clock.Advance(TimeSpan.FromSeconds(38));
+        Call(samples, Put, "10.0.0.1:1", 1);
+        Assert.Equal((1, 1), (Assert.Single(samples.Clients(10)).Calls, Assert.Single(samples.Methods()).Calls));
+    }
+
     /// <summary>5,000 calls a second for a minute, a fifth of them from the second client. Only a few are sampled.</summary>
     [Fact]
     public void Frequent_calls_are_sampled()
