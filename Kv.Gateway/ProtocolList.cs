@@ -28,7 +28,7 @@ internal sealed class ProtocolList : IAsyncDisposable
         _all.Add(Etcd);
         if (context.Options.EnableUi)
         {
-            _all.Add(new UiProtocol(context, Etcd));
+            _all.Add(new UiProtocol(context, Etcd, new ConsulInventory()));
         }
 
         if (context.Options.Consul is { } consul)

@@ -58,7 +58,7 @@ internal sealed class ClusterEndpoints
         await UiResponse.WriteAsync(http, json => UsageJson.Write(json, found, known)).ConfigureAwait(false);
     }
 
-    /// <summary>Serves the state of the cluster and of each member. Like <c>/metrics</c>, it needs no login.</summary>
+    /// <summary>Serves the state of the cluster and of each member. Like <c>/metrics</c>, it needs no login, but then shows only their health.</summary>
     public async Task OverviewAsync(HttpContext http)
     {
         var user = await UiUser.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
@@ -108,7 +108,7 @@ internal sealed class ClusterEndpoints
         var newest = members.Max(static member => member.Figures?.CommitIndex);
         foreach (var member in members)
         {
-            Write(json, node, member, AnswersOf(member.Member.Id, members), newest, now);
+            Write(json, node, user, member, AnswersOf(member.Member.Id, members), newest, now);
         }
 
         json.WriteEndArray();
@@ -123,12 +123,16 @@ internal sealed class ClusterEndpoints
         json.WriteNumber("bytes", node.Settings.QuotaBytes is > 0 and < long.MaxValue and var quota ? quota : (long?)null);
         json.WriteNumber("used", root.Kv.Stats.SizeBytesWithoutEvents);
         json.WriteEndObject();
-        WriteBackup(json, members);
-        WriteAkka(json, members);
+        if (!user.IsAnonymous)
+        {
+            WriteBackup(json, members, user.IsAdmin);
+            WriteAkka(json, members);
+        }
     }
 
     /// <summary>Writes the newest backup known to any member, and the error if a member fails to write a newer one.</summary>
-    private static void WriteBackup(Utf8JsonWriter json, MemberReport[] members)
+    /// <remarks>Only administrators get the file's name and the error's text, which names the directory.</remarks>
+    private static void WriteBackup(Utf8JsonWriter json, MemberReport[] members, bool isAdmin)
     {
         var known = members.Where(static member => member.Figures?.Backup is not null)
             .Select(static member => (member.Member.Id, member.Figures!.Backup)).ToList();
@@ -143,9 +147,9 @@ internal sealed class ClusterEndpoints
         json.WriteStartObject("backup");
         json.WriteNumber("at", newest.HasAtMs ? newest.AtMs : (long?)null);
         json.WriteString("member", (failed.Backup is null ? id : failed.Id).ToString());
-        json.WriteString("file", newest.Name.Length > 0 ? newest.Name : null);
+        json.WriteString("file", isAdmin && newest.Name.Length > 0 ? newest.Name : null);
         json.WriteNumber("bytes", newest.HasBytes ? newest.Bytes : (long?)null);
-        json.WriteString("error", failed.Backup?.Error);
+        json.WriteString("error", failed.Backup is null ? null : isAdmin ? failed.Backup.Error : "Log in as root to see the cause.");
         json.WriteEndObject();
     }
 
@@ -221,7 +225,7 @@ internal sealed class ClusterEndpoints
         .Where(answers => answers.Member == member.Value)
         .MinBy(static answers => (answers.LateSeconds, answers.LongestMs));
 
-    private static void Write(Utf8JsonWriter json, KvNode node, MemberReport report, AnswerFigures? answers, ulong? newest, DateTimeOffset now)
+    private static void Write(Utf8JsonWriter json, KvNode node, UiUser user, MemberReport report, AnswerFigures? answers, ulong? newest, DateTimeOffset now)
     {
         var (member, figures) = report;
         var state = StateOf(node, member);
@@ -233,8 +237,8 @@ internal sealed class ClusterEndpoints
         json.WriteStartObject();
         json.WriteString("id", member.Id.ToString());
         json.WriteString("name", member.Name);
-        json.WriteStrings("clientUrls", member.ClientUrls);
-        json.WriteStrings("peerUrls", member.PeerUrls);
+        json.WriteStrings("clientUrls", user.IsAnonymous ? [] : member.ClientUrls);
+        json.WriteStrings("peerUrls", user.IsAnonymous ? [] : member.PeerUrls);
         json.WriteString("state", state);
         json.WriteString("version", figures?.Version);
         json.WriteNumber("lag", figures is null ? (long?)null : Math.Max(0, (long)(newest ?? 0) - (long)figures.AppliedIndex));

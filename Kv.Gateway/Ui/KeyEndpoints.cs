@@ -6,16 +6,13 @@ using Kv.Actors.Mvcc;
 namespace Kv.Gateway.Ui;
 
 /// <summary>The web UI's endpoints for keys. They read this member's local state, with the user's permissions.</summary>
-internal sealed class KeyEndpoints(UiSetup setup)
+internal sealed class KeyEndpoints(UiSetup setup, MemberReports reports)
 {
     /// <summary>Maximum bytes of a value in one response.</summary>
     private const int MaxValueBytes = 4 << 20;
 
     /// <summary>Maximum bytes of each value in a history response, and of all its values together.</summary>
     private const int MaxOldValueBytes = 64 << 10, MaxHistoryBytes = 2 << 20;
-
-    /// <summary>Timeout for getting a lease's remaining TTL from the leader.</summary>
-    private static readonly TimeSpan _leaseLimit = TimeSpan.FromSeconds(1);
 
     /// <summary>Lists one folder.</summary>
     public async Task TreeAsync(HttpContext http)
@@ -63,7 +60,7 @@ internal sealed class KeyEndpoints(UiSetup setup)
         }
 
         var version = found[0];
-        var lease = version.Lease.IsNone ? null : await LeaseAsync(version.Lease).ConfigureAwait(false);
+        var lease = version.Lease.IsNone ? default((long?, long?)?) : await LeaseTimes.AskAsync(setup, version.Lease).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json =>
         {
             json.WriteBase64String("key", key);
@@ -110,8 +107,10 @@ internal sealed class KeyEndpoints(UiSetup setup)
             bytes += Math.Min(version.ValueLength, MaxOldValueBytes);
         }
 
+        var authors = await reports.FindAuthorsAsync(versions.Select(static version => version.ModRevision)).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json =>
         {
+            authors.WriteSources(json);
             json.WriteNumber("compactRevision", keys.CompactRevision);
             json.WriteBoolean("complete", keys.CompactRevision <= 1);          // a compaction leaves no trace of the versions it removes
             json.WriteStartArray("versions");
@@ -121,6 +120,7 @@ internal sealed class KeyEndpoints(UiSetup setup)
                 json.WriteNumber("revision", version.ModRevision);
                 json.WriteNumber("at", times.TimeOf(version.ModRevision));
                 json.WriteBoolean("deleted", version.IsTombstone);
+                authors.WriteAuthor(json, version.ModRevision, user);
                 WriteValue(json, version, MaxOldValueBytes);
                 json.WriteEndObject();
             }
@@ -163,19 +163,5 @@ internal sealed class KeyEndpoints(UiSetup setup)
         json.WriteNumber("size", version.ValueLength);
         json.WriteBase64String("value", version.ReadValue().Span[..Math.Min(version.ValueLength, most)]);
         json.WriteBoolean("cut", version.ValueLength > most);
-    }
-
-    /// <summary>Returns a lease's granted and remaining seconds; nulls if the leader does not report them in time.</summary>
-    private async Task<(long? Ttl, long? Remaining)?> LeaseAsync(LeaseId lease)
-    {
-        try
-        {
-            var time = await setup.Node().Leases.TimeToLiveAsync(lease, withKeys: false).WaitAsync(_leaseLimit, setup.Clock).ConfigureAwait(false);
-            return time.Ok ? (time.Value.GrantedSeconds, Math.Max(0, time.Value.RemainingSeconds)) : (null, null);
-        }
-        catch (TimeoutException)
-        {
-            return (null, null);
-        }
     }
 }

@@ -40,6 +40,10 @@ internal sealed class MemberReports(UiSetup setup, MetricsHistory history)
             : await AskAsync(member.Id, body).ConfigureAwait(false))));
     }
 
+    /// <summary>Asks all members for the authors of some revisions.</summary>
+    public async Task<AuthorReport> FindAuthorsAsync(IEnumerable<long> revisions) =>
+        new(await AskAsync(new MemberFiguresRequest { Authors = true, Revisions = { revisions } }).ConfigureAwait(false));
+
     private async Task<MemberFigures?> AskAsync(NodeId member, byte[] request)
     {
         var reply = await setup.Insight.AskAsync(member, PeerRpc.Figures, request, _timeout).ConfigureAwait(false);
@@ -49,6 +53,11 @@ internal sealed class MemberReports(UiSetup setup, MetricsHistory history)
     /// <summary>Returns this member's own metrics.</summary>
     private async Task<MemberFigures> OwnAsync(MemberFiguresRequest request)
     {
+        if (request.Authors)
+        {
+            return new MemberFigures { Authors = setup.Authors is { } authors ? MetricsMessages.Of(authors.Find(request.Revisions)) : null };
+        }
+
         var (node, insight) = (setup.Node(), setup.Insight);
         var stats = node.PublishedState.Current.Kv.Stats;
         var figures = new MemberFigures

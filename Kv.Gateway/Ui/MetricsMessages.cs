@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Kv.Actors.Node;
 using Kv.Actors.Watch;
+using Kv.Gateway.Audit;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Protos.Kvactorspb;
 
@@ -39,6 +40,15 @@ internal static class MetricsMessages
             akka.Shards.Select(static shards => new AkkaShardFigures { Type = shards.Type, Shards = shards.Shards, Entities = shards.Entities }));
         return figures;
     }
+
+    public static AuthorsFigures Of(IEnumerable<ChangeAuthor> authors) => new()
+    {
+        Known =
+        {
+            authors.Select(static author =>
+                new AuthorFigures { Revision = author.Revision, User = author.User, Client = author.From, IsInferred = author.IsInferred }),
+        },
+    };
 
     public static ClientFigures Of(ClientCalls client) => new()
     {

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Grpc.Core;
 using Kv.Actors.Model;
 
 namespace Kv.Gateway.Ui;
@@ -8,11 +7,7 @@ namespace Kv.Gateway.Ui;
 /// <summary>The web UI's search endpoint. A search is limited to a second, and only a few run at once; the others wait.</summary>
 internal sealed class SearchEndpoint(UiSetup setup)
 {
-    private const int MaxConcurrent = 2, MaxTextBytes = 1024;
-
-    private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(900), _queueTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly SemaphoreSlim _slots = new(MaxConcurrent);
+    private readonly UiScans _scans = new(setup.Clock, "too many searches are running: try again");
 
     /// <summary>Searches.</summary>
     public async Task SearchAsync(HttpContext http)
@@ -25,35 +20,12 @@ internal sealed class SearchEndpoint(UiSetup setup)
             throw UiQuery.Invalid("in", "must be keys, values or both");
         }
 
-        var text = Encoding.UTF8.GetBytes(query.Text("text") ?? throw UiQuery.Invalid("text", "is missing"));
-        if (text.Length > MaxTextBytes)
-        {
-            throw UiQuery.Invalid("text", $"has more than {MaxTextBytes} bytes");
-        }
-
+        var text = query.SearchText("text") ?? throw UiQuery.Invalid("text", "is missing");
         var user = await UiUser.FindAsync(http, setup).ConfigureAwait(false);
         var (keys, range) = (user.Keys(), KeyRange.Prefix(prefix));
         range = after is not null && after.AsSpan().SequenceCompareTo(range.Key) >= 0 ? new KeyRange([.. after, 0], range.End) : range;
-        var search = new KeySearch(new AsciiText(text), places != "values", places != "keys", limit);
-        if (!await _slots.WaitAsync(_queueTimeout, http.RequestAborted).ConfigureAwait(false))
-        {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, "too many searches are running: try again"));
-        }
-
-        KeySearchResult found;
-        try
-        {
-            var began = setup.Clock.GetTimestamp();
-            found = await UiWork.RunAsync(() =>
-                search.Run(
-                    keys, user.Access, range,
-                    () => setup.Clock.GetElapsedTime(began) >= _limit || http.RequestAborted.IsCancellationRequested)).ConfigureAwait(false);
-        }
-        finally
-        {
-            _slots.Release();
-        }
-
+        var search = new KeySearch(text, places != "values", places != "keys", limit);
+        var found = await _scans.RunAsync(isTimeUp => search.Run(keys, user.Access, range, isTimeUp), http.RequestAborted).ConfigureAwait(false);
         await UiResponse.WriteAsync(http, json => Write(json, found, text.Length)).ConfigureAwait(false);
     }
 

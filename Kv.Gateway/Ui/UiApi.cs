@@ -8,10 +8,23 @@ internal sealed class UiApi
     private readonly ClusterEndpoints _cluster;
     private readonly KeyEndpoints _keys;
     private readonly SearchEndpoint _search;
+    private readonly LeaseEndpoints _leases;
+    private readonly ServiceEndpoints _services;
 
     /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
-    public UiApi(UiSetup setup, MemberReports reports) =>
-        (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup), new SearchEndpoint(setup));
+    public UiApi(UiSetup setup, MemberReports reports)
+    {
+        (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup, reports), new SearchEndpoint(setup));
+        var lists = new UiScans(setup.Clock, "too many lists are being read: try again");
+        (_leases, _services) = (new LeaseEndpoints(setup, reports, lists), new ServiceEndpoints(setup, lists));
+    }
+
+    /// <summary>Frees the indexes of views that no user has open. Call it periodically.</summary>
+    public void DropIdleIndexes()
+    {
+        _leases.DropIfIdle();
+        _services.DropIfIdle();
+    }
 
     /// <summary>Handles a request.</summary>
     /// <param name="name">Name of the endpoint.</param>
@@ -33,6 +46,10 @@ internal sealed class UiApi
             "history" => _keys.HistoryAsync(http),
             "search" => _search.SearchAsync(http),
             "revision" => _keys.RevisionAsync(http),
+            "services" => _services.ServicesAsync(http),
+            "instances" => _services.InstancesAsync(http),
+            "leases" => _leases.LeasesAsync(http),
+            "locks" => _leases.LocksAsync(http),
             _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
         };
     }

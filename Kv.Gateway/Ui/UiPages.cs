@@ -68,6 +68,7 @@ internal sealed class UiPages : IAsyncDisposable
     private void Sample()
     {
         _history.Take();
+        _api.DropIdleIndexes();
         _ = _setup.Insight.NoteAsync();
     }
 

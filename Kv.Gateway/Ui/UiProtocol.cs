@@ -5,7 +5,8 @@ namespace Kv.Gateway.Ui;
 /// <summary>Serves the web UI under <c>/ui/</c> on the client port.</summary>
 /// <param name="context">The member's shared services.</param>
 /// <param name="etcd">The web UI shows its calls and watches, and makes changes through its JSON API.</param>
-internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd) : IProtocol
+/// <param name="inventory">Reads the services, sessions and locks that the web UI lists.</param>
+internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, IInventory inventory) : IProtocol
 {
     private readonly UiPages _pages = new(new UiSetup
     {
@@ -13,6 +14,8 @@ internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd) : I
         Samples = etcd.Samples!,
         Watches = etcd.Watches!,
         CallsOf = path => etcd.Calls.Find(path)?.Calls ?? 0,
+        Authors = context.Authors,
+        Inventory = inventory,
         Authorizer = () => context.Authorizer,
         Calls = etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true).Handle,
         HostWhitelist = context.Options.HostWhitelist,

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using System.Text;
 using Grpc.Core;
 
 namespace Kv.Gateway.Ui;
@@ -7,6 +8,8 @@ namespace Kv.Gateway.Ui;
 /// <summary>Parses the query string of a web UI request.</summary>
 internal readonly struct UiQuery(IQueryCollection query)
 {
+    private const int MaxSearchBytes = 1024;
+
     /// <summary>Bytes in base64url; null when they are missing.</summary>
     /// <exception cref="RpcException">The parameter is not base64url.</exception>
     public byte[]? Bytes(string name)
@@ -39,6 +42,13 @@ internal readonly struct UiQuery(IQueryCollection query)
 
     /// <summary>A string; null when it is missing or empty.</summary>
     public string? Text(string name) => query[name] is [{ Length: > 0 } text, ..] ? text : null;
+
+    /// <summary>A text to search for; null when it is missing or empty.</summary>
+    /// <exception cref="RpcException">The text is too long.</exception>
+    public AsciiText? SearchText(string name) =>
+        Text(name) is not { } text ? null
+        : Encoding.UTF8.GetBytes(text) is { Length: <= MaxSearchBytes } bytes ? new AsciiText(bytes)
+        : throw Invalid(name, $"has more than {MaxSearchBytes} bytes");
 
     /// <summary>Returns the error for an invalid parameter.</summary>
     public static RpcException Invalid(string name, string problem) => new(new Status(StatusCode.InvalidArgument, $"{name} {problem}"));

@@ -1,4 +1,5 @@
 using Kv.Actors.Node;
+using Kv.Gateway.Audit;
 using Kv.Gateway.Auth;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Services;
@@ -24,6 +25,12 @@ internal sealed record UiSetup
 
     /// <summary>Returns the number of calls of a method so far, by its path.</summary>
     public required Func<string, long> CallsOf { get; init; }
+
+    /// <summary>The authors of this member's newest changes; null when the audit log is off.</summary>
+    public required ChangeAuthors? Authors { get; init; }
+
+    /// <summary>Reads services, sessions and their locks.</summary>
+    public required IInventory Inventory { get; init; }
 
     /// <summary>Identifies the caller.</summary>
     public required Func<RequestAuthorizer> Authorizer { get; init; }

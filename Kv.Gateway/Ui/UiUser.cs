@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.State;
@@ -13,6 +14,9 @@ namespace Kv.Gateway.Ui;
 /// <param name="IsAdmin">Whether the user has the role root, or auth is off.</param>
 internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bool IsAdmin)
 {
+    /// <summary>Whether auth is on and the user is not logged in.</summary>
+    public bool IsAnonymous => Root.Auth.IsEnabled && Name is null;
+
     /// <summary>Authenticates a request.</summary>
     /// <param name="setup">Provides the authorizer.</param>
     /// <param name="needsUser">Whether a request without a login is refused.</param>
@@ -36,6 +40,10 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
     /// <summary>Returns the state of the keys.</summary>
     /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
     public Actors.Mvcc.MvccRoot Keys() => Root.Kv.IsPartial ? throw UiResponse.Exception(KvError.TakeoverCopying) : Root.Kv;
+
+    /// <summary>Returns the state with the user's permissions, as the rules of Consul's adapter take it.</summary>
+    /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
+    public StoreView View() => Root.Kv.IsPartial ? throw UiResponse.Exception(KvError.TakeoverCopying) : new StoreView(Root, Access) { User = Name ?? "" };
 
     /// <summary>Presents an HTTP request's credentials as a gRPC call context, which the authorizer expects.</summary>
     private sealed class Credentials : ServerCallContext

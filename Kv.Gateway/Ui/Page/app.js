@@ -10,6 +10,8 @@ const views = new Map();
 const makers = {
   '': async () => clusterView,
   keys: async () => (await import('./keys.js')).keysView,
+  services: async () => (await import('./services.js')).servicesView,
+  locks: async () => (await import('./locks.js')).locksView,
   admin: async () => (await import('./admin.js')).adminView,
 };
 let current = null;
@@ -94,7 +96,7 @@ const isTyping = (target) => target.isContentEditable || /^(INPUT|TEXTAREA|SELEC
 
 /** Handles a global shortcut; returns false if the key has none. */
 function shortcut(key) {
-  const address = { 1: '#/', 2: '#/keys/', 3: '#/admin/' }[key];
+  const address = { 1: '#/', 2: '#/keys/', 3: '#/admin/', s: '#/services/', l: '#/locks/' }[key];
   if (address) location.hash = address;
   else if (key === '?') import('./help.js').then(({ help }) => help());
   else if (key === 'r') {

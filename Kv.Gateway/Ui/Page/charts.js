@@ -1,10 +1,11 @@
-// Small line charts of the last hour. The main line (the sum, or the highest member) has the accent colour, and the others are grey. The pointer or the arrow
+// Small line charts of up to an hour. The main line (the sum, or the highest member) has the accent colour, and the others are grey. The pointer or the arrow
 // keys select the same point in time in all charts.
 import { fill, h, list, put, svg } from './dom.js';
 import { clock, figure, text } from './units.js';
 
 const WIDTH = 600;
 const HEIGHT = 120;
+const SHORT = 600_000;                                     // ms; the axis of a shorter range shows seconds
 const shared = new EventTarget();                          // announces the selected point in time to all charts
 
 /** Rounds up to a round number. With `thousand` = 1024, the result is round in KiB, MiB and so on. */
@@ -27,13 +28,20 @@ function pathOf(values, top) {
     }
     const point = `${(i * step).toFixed(1)} ${(HEIGHT - (value / top) * HEIGHT).toFixed(1)}`;
     const isAlone = !isDown && (values[i + 1] ?? null) === null;
-    path += isAlone ? `M${point}h2` : `${isDown ? 'L' : 'M'}${point}`;
+    path += isAlone ? `M${point}h0` : `${isDown ? 'L' : 'M'}${point}`;
     isDown = true;
   });
   return path;
 }
 
 const lastKnown = (values) => values.findLast((value) => value !== null && value !== undefined) ?? null;
+
+/** The number of leading samples that no series knows. The charts leave them out, so their range grows with the data; two samples always remain. */
+export function emptyLead(allValues) {
+  const length = Math.max(0, ...allValues.map((values) => values.length));
+  const firsts = allValues.map((values) => values.findIndex((value) => value !== null)).filter((first) => first >= 0);
+  return Math.max(0, Math.min(length - 2, ...firsts));
+}
 
 /** Adds the members' values; null where none is known. */
 export function sum(series) {
@@ -104,14 +112,14 @@ export function chart({ title, show, isSum, thousand = 1000 }) {
       const highest = Math.max(0, ...[...series, main].flatMap(({ values }) => values.map((number) => number ?? 0)));
       const limit = ceiling(highest, thousand);
       put(top, highest > 0 ? text(show(limit)) : '');
-      put(from, main.values.length > 0 ? clock(begin).slice(0, 5) : '');
+      put(from, main.values.length > 0 ? clock(begin).slice(0, main.values.length * everyMs < SHORT ? 8 : 5) : '');
       list(lines, series.length > 1 ? series.filter((one) => one !== main) : [], (one) => one.name, () => {
         const path = svg('path');
         return { element: path, update: (one) => path.setAttribute('d', pathOf(one.values, limit)) };
       });
       subject.setAttribute('d', pathOf(main.values, limit));
       const now = lastKnown(main.values);
-      drawing.setAttribute('aria-label', `${title} in the last hour: ${now === null ? 'no data' : `now ${text(show(now))}, highest ${text(show(highest))}`}. Use the arrow keys to read single values.`);
+      drawing.setAttribute('aria-label', `${title} since ${clock(begin)}: ${now === null ? 'no data' : `now ${text(show(now))}, highest ${text(show(highest))}`}. Use the arrow keys to read single values.`);
       describe();
     },
   };

@@ -1,6 +1,6 @@
-// The Cluster view: a one-sentence status, then the members, the last hour, and the sources of load.
+// The Cluster view: a one-sentence status, then the members, charts of up to an hour, and the sources of load.
 import { ask } from './api.js';
-import { chart } from './charts.js';
+import { chart, emptyLead } from './charts.js';
 import { commandLine, fill, h, list, put } from './dom.js';
 import { poll } from './poll.js';
 import { state, stateText, watchState } from './state.js';
@@ -71,9 +71,10 @@ function banner() {
 /** The small line below the status, as [name, text, address]. */
 function factsOf({ revision, term, quota, backup }) {
   const store = `${text(bytes(quota.used))}${quota.bytes ? ` of ${text(bytes(quota.bytes))}` : ''} used`;
-  const saved = backup === null ? ['none', 'no backups are set up', '#/admin/data'] : ['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`];
+  const saved = backup === undefined ? []                  // not sent before a login
+    : backup === null ? [['none', 'no backups are set up', '#/admin/data']] : [['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`]];
   const heard = state.silentSince === null ? [] : [['heard', `last heard at ${clock(state.at)}`]];
-  return [['revision', `revision ${count(revision)}`], ['term', `term ${count(term)}`], ['store', store], saved, ...heard];
+  return [['revision', `revision ${count(revision)}`], ['term', `term ${count(term)}`], ['store', store], ...saved, ...heard];
 }
 
 function charts() {
@@ -88,7 +89,9 @@ function charts() {
     update(figures) {
       const members = (state.overview?.members ?? []).map(({ id, name }) => [name, figures.members.find((member) => member.id === id)]).filter(([, member]) => member);
       if (members.length === 0) return;
-      for (const [name, one] of all) one.update({ ...figures, series: members.map(([member, values]) => ({ name: member, values: values[name] ?? [] })) });
+      const skipped = emptyLead(members.flatMap(([, values]) => all.map(([name]) => values[name] ?? [])));
+      const from = figures.from + (skipped + 1) * figures.everyMs;                           // a sample is taken at the end of its interval
+      for (const [name, one] of all) one.update({ from, everyMs: figures.everyMs, series: members.map(([member, values]) => ({ name: member, values: values[name]?.slice(skipped) ?? [] })) });
     },
   };
 }
@@ -100,7 +103,7 @@ export function clusterView() {
   const more = h('div.more');
   const element = h('div.view.cluster', top.element, h('div.inner',
     h('section', { 'aria-labelledby': 'members' }, h('h2', { id: 'members' }, 'Members'), members.element),
-    h('section', { 'aria-labelledby': 'hour' }, h('h2', { id: 'hour' }, 'The last hour'), hour.element),
+    h('section', { 'aria-labelledby': 'hour' }, h('h2', { id: 'hour' }, 'Metrics'), hour.element),
     more));
   let figures = null;
   let load = null;

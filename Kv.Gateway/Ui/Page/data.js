@@ -92,6 +92,7 @@ function disarm({ member, name }) {
 }
 
 function backupText(backup) {
+  if (backup === undefined) return 'Log in to see the backups.';
   if (backup === null) return 'No backups are set up. To schedule backups, start each member with an existing backup directory:';
   const newest = backup.at === null ? 'There is no backup yet.' : `The newest backup was written ${ago(backup.at, state.now)}${backup.file ? `: ${backup.file}` : ''}.`;
   return backup.error ? `${newest} The last attempt failed: ${backup.error}` : newest;

@@ -7,7 +7,7 @@ const SWITCH = 'kv-shortcuts';
 const shortcutsAreOn = () => localStorage.getItem(SWITCH) !== 'off';
 
 const groups = [
-  ['Everywhere', [['1, 2, 3', 'Cluster, Keys, Admin'], ['/', 'search'], ['r', 'refresh'], ['?', 'this list'], ['Esc', 'close a dialog, leave a field']]],
+  ['Everywhere', [['1, 2, 3', 'Cluster, Keys, Admin'], ['s, l', 'Services, Leases and locks'], ['/', 'search'], ['r', 'refresh'], ['?', 'this list'], ['Esc', 'close a dialog, leave a field']]],
   ['Tree of keys', [['↑ ↓', 'move'], ['→ ←', 'open and close a folder'], ['Enter', 'show'], ['Home, End', 'first and last']]],
   ['A key', [['e', 'edit'], ['h', 'history'], ['v', 'value'], ['n', 'new key in this folder'], ['Ctrl Enter', 'show the difference, then save']]],
   ['Charts', [['← →', 'read single values']]],

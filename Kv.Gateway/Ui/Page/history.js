@@ -1,5 +1,6 @@
 // The versions of a key that have not been compacted, each with a diff against the previous version.
 import { ask } from './api.js';
+import { authorText, sourcesText } from './authors.js';
 import { fromBase64 } from './bytes.js';
 import { diffView } from './diff.js';
 import { changeButton, fill, h } from './dom.js';
@@ -24,11 +25,13 @@ export function historyView(key, { restore }) {
   const found = h('ol.versions');
   const more = h('button', { type: 'button', hidden: true }, 'Older versions');
   const end = h('p.quiet');
+  const sources = h('p.hint');
   const detail = h('div.content', { 'aria-live': 'polite' });
   let versions = [];
   let next = null;
   let chosen = null;
   let isComplete = false;
+  let hasAuthors = false;
 
   async function choose(version) {
     chosen = version;
@@ -58,13 +61,15 @@ export function historyView(key, { restore }) {
 
   function entry(version, before) {
     const what = version.deleted ? 'deleted' : `${before === undefined && next === null && !isComplete ? 'oldest remaining' : before === undefined || before.deleted ? 'created' : 'changed'}, ${text(bytes(version.size))}`;
-    return h('li', h('a', { href: linkTo(key, { history: version.revision }), 'data-revision': version.revision }, h('span.when', timeOf(version)), h('span.quiet', `${what} · revision ${count(version.revision)}`)));
+    return h('li', h('a', { href: linkTo(key, { history: version.revision }), 'data-revision': version.revision }, h('span.when', timeOf(version)), h('span.quiet', `${what} · revision ${count(version.revision)}`), hasAuthors ? h('span.quiet.by', version.by ? ['by ', authorText(version.by)] : 'author not known') : null));
   }
 
   async function load() {
     const page = await ask('history', { key, before: next });
     versions = [...versions, ...page.versions];
     [next, isComplete] = [page.next, page.complete];
+    hasAuthors ||= page.audit.on.length > 0;
+    fill(sources, versions.some((version) => version.by === null) ? sourcesText(page.audit) : null);
     fill(found, versions.map((version, i) => entry(version, versions[i + 1])));
     mark();
     more.hidden = next === null;
@@ -87,5 +92,5 @@ export function historyView(key, { restore }) {
     }
   }
   more.addEventListener('click', load);
-  return { element: h('div.history', h('div', found, more, end), detail), show };
+  return { element: h('div.history', h('div', found, more, end, sources), detail), show };
 }

@@ -69,10 +69,10 @@ function remove(member) {
 function lead(member) {
   const leader = state.leader;
   action({
-    title: `Make ${nameOf(member)} the leader?`,
+    title: `Transfer leadership to ${nameOf(member)}?`,
     about: [h('p', `${leader ? nameOf(leader) : 'The leader'} transfers its leadership. Writes pause briefly.`)],
     command: () => [{ ...here(), endpoint: leader?.clientUrls[0] ?? location.origin }, ['move-leader', member.id]],
-    submit: 'Move the leader',
+    submit: 'Transfer leadership',
     async perform() {
       await call('maintenance/transfer-leadership', { targetID: decimal(member.id) });
       refreshState();
@@ -110,7 +110,7 @@ export function membersPart() {
         head: 'Actions', value: (member) => member.state, cell: (member) => h('span.buttons',
           button('URLs …', move, member), button('Remove …', remove, member),
           member.state === 'learner' ? button('Promote …', promote, member) : null,
-          member.state === 'follower' ? button('Make leader …', lead, member) : null),
+          member.state === 'follower' ? button('Transfer leadership …', lead, member) : null),
       },
     ],
   });

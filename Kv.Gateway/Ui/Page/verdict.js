@@ -59,7 +59,7 @@ function findings(overview) {
     look(`The disk of ${names([member])} is slow.`, `One sync in a hundred takes ${text(span(member.syncP99Ms))} or more. Give its data a faster disk, or find out what else uses this one.`);
   }
   for (const member of slowMembers(members)) {
-    const effect = member.id === overview.leader ? 'All writes wait for the leader: make another member the leader (Admin, Members).' : `The clients of ${names([member])} are delayed.`;
+    const effect = member.id === overview.leader ? 'All writes wait for the leader: transfer leadership to another member (Admin, Members).' : `The clients of ${names([member])} are delayed.`;
     look(`${names([member])} answers slowly at times: up to ${text(span(member.roundTripMs))}.`, `${effect} Possible causes: other programs on its machine, a CPU limit, too little memory, or the network.`);
   }
   for (const member of members.filter((one) => one.diskFreeBytes !== null && one.diskFreeBytes < LOW_DISK)) {

@@ -12,15 +12,23 @@ public sealed class UiPageTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(3);
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-ui-").FullName;
+    private readonly string _consulUrl = Free();
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [InteropFact("chromium", "etcdctl", IsSlow = true)]
     public async Task The_web_ui_works_with_three_members()
     {
-        var members = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4", "--max-txn-ops=20000");
+        KvServer[] members = [KvServer.Prepare("a"), KvServer.Prepare("b"), KvServer.Prepare("c")];
+        var cluster = string.Join(',', members.Select(static member => $"{member.Name}={member.PeerUrl}"));
         try
         {
+            foreach (var member in members)
+            {
+                member.UseFlags([.. Flags(member.Name, member == members[0] ? _consulUrl : Free()), $"--initial-cluster={cluster}"]);
+            }
+
+            await Task.WhenAll(members.Select(static member => member.LaunchAsync()));
             await VisitAsync("three", members);
         }
         finally
@@ -37,7 +45,7 @@ public sealed class UiPageTests : IDisposable
     {
         using var authority = new Certificates();
         var (cert, key) = authority.Make("member", "127.0.0.1");
-        await using var server = await KvServer.StartAsync("--bcrypt-cost=4", "--max-txn-ops=20000", $"--cert-file={cert}", $"--key-file={key}");
+        await using var server = await KvServer.StartAsync([.. Flags("default", _consulUrl), $"--cert-file={cert}", $"--key-file={key}"]);
         await VisitAsync("one", [server]);
     }
 
@@ -58,13 +66,20 @@ public sealed class UiPageTests : IDisposable
         {
             plan,
             url = members[0].Url,
-            members = members.Select(static member => new { name = member.Name, pid = member.Id }),
+            consulUrl = _consulUrl,
+            members = members.Select(static member => new { name = member.Name, pid = member.Id, url = member.Url }),
             spare = new { peerUrl = Free(), clientUrl = Free(), folder = _folder, command = $"{KvServer.Host} {KvServer.Assembly()}" },
         });
         var result = await Command.RunAsync("node", [Script("page.js"), setting], limit: _patience);
         TestContext.Current.TestOutputHelper?.WriteLine(result.Output);
         result.Succeeded();
     }
+
+    private string[] Flags(string member, string consulUrl) =>
+    [
+        "--bcrypt-cost=4", "--max-txn-ops=20000", $"--audit-log-path={_folder}/audit-{member}.log",
+        "--enable-consul", $"--listen-consul-urls={consulUrl}", "--listen-consul-dns=",
+    ];
 
     private static string Free() => $"http://127.0.0.1:{FreePorts.Next()}";
 

@@ -26,11 +26,11 @@ module.exports = {
     if (setting.members.length === 1) return;
     for (let i = 0; i < 2; i++) {                          // in at least one of the two rounds, the member that serves the UI is not the leader
       await visitor.open('#/admin/members');
-      const lead = page.getByRole('button', { name: /^Make leader: / }).first();
+      const lead = page.getByRole('button', { name: /^Transfer leadership: / }).first();
       const name = (await lead.getAttribute('aria-label')).split(': ')[1];
       await lead.click();
       assert.match(await visitor.dialog.locator('code').textContent(), /^etcdctl --endpoints=\S+ move-leader [0-9a-f]+$/);
-      await visitor.confirm('Move the leader');
+      await visitor.confirm('Transfer leadership');
       await visitor.hear(`${name} is now the leader.`);
       await visitor.open('#/');
       await page.getByRole('heading', { level: 1, name: `All is well. ${name} leads 3 members.` }).waitFor();

@@ -12,6 +12,7 @@ module.exports = {
     await visitor.open();
     await page.getByRole('heading', { level: 1, name: /^All is well\. \w+ (leads 3 members|runs alone)\.$/ }).waitFor();
     assert.strictEqual(await page.getByRole('table').first().getByRole('row').count(), 1 + setting.members.length);
+    await visitor.link('KvActors', page.getByRole('banner')).waitFor();
     await visitor.see('Largest folders');
     page.off('requestfinished', weigh);                    // otherwise a request is still pending when the browser closes
     const bytes = (await Promise.all(answers)).reduce((sum, one) => sum + one.responseBodySize + one.responseHeadersSize, 0);
@@ -30,6 +31,7 @@ module.exports = {
     await found('127.0.0.1');
     await found('load/');
     await visitor.see('KV.Put');
+    assert.match(await visitor.page.getByRole('row', { name: /^KV\.Put/ }).getByRole('cell').first().textContent(), /^\d+$/);
   },
 
   async 'each member tells how soon the others answer'(visitor) {
@@ -46,7 +48,10 @@ module.exports = {
   },
 
   async 'charts are read with the arrow keys'(visitor) {
-    const chart = visitor.page.getByRole('img', { name: /^Writes in the last hour/ });
+    const chart = visitor.page.getByRole('img', { name: /^Writes since / });
+    const [hours, minutes, seconds] = (await chart.getAttribute('aria-label')).match(/\d\d/g).map(Number);
+    const age = (Date.now() - new Date().setHours(hours, minutes, seconds) + 86_400_000) % 86_400_000;
+    assert.ok(age < 600_000, `the chart of a new member spans ${age} ms`);
     await chart.focus();
     await visitor.page.keyboard.press('ArrowLeft');
     await visitor.page.locator('figcaption').first().getByText(/\d\d:\d\d:\d\d/).waitFor();
@@ -64,7 +69,7 @@ module.exports = {
 
   async 'shortcuts lead to all views, and the list of them can turn them off'(visitor) {
     const { page } = visitor;
-    for (const [key, name] of [['2', 'Keys'], ['3', 'Admin'], ['1', 'Cluster']]) {
+    for (const [key, name] of [['2', 'Keys'], ['s', 'Services'], ['l', 'Leases and locks'], ['3', 'Admin'], ['1', 'Cluster']]) {
       await page.keyboard.press(key);
       await page.locator('nav').first().getByRole('link', { name, exact: true }).and(page.locator('[aria-current=page]')).waitFor();
     }

@@ -1,6 +1,7 @@
 // Checks each view and some dialogs on a desktop and a phone, light and dark: axe finds no violation, and nothing is wider than the screen.
 const sights = [
   ['#/', 'Largest folders'], ['#/keys/', /^\d[\d,]* keys?$/], ['#/keys/look/json', '"a"'], ['#/keys/look/json?history=', 'Changed at revision'], ['#/keys/?find=look&in=both', /^\d+ match/],
+  ['#/services/', '1–50 of'], ['#/services/?service=web', 'disk full'], ['#/locks/', 'patroni'], ['#/locks/leases', 'patroni'],
   ['#/admin/members', 'Add a member …'], ['#/admin/data', 'There are no alarms.'], ['#/admin/users', /^Authentication is/], ['#/admin/roles', 'Add a role …'],
 ];
 

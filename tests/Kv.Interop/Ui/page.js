@@ -3,10 +3,10 @@ const { Visitor, run } = require('./visitor.js');
 
 const setting = JSON.parse(process.argv[2]);
 const { on, off } = require('./users.js');
-const [cluster, keys, admin] = ['cluster', 'keys', 'admin'].map((name) => require(`./${name}.js`));
+const [cluster, keys, admin, lists] = ['cluster', 'keys', 'admin', 'lists'].map((name) => require(`./${name}.js`));
 const plans = {
-  three: [cluster, keys, require('./commands.js'), admin, on, off, require('./losses.js')],
-  one: [cluster, require('./parts.js'), on, keys, require('./values.js'), admin, require('./looks.js'), off],
+  three: [cluster, keys, require('./commands.js'), admin, on, lists, off, require('./losses.js')],
+  one: [cluster, require('./parts.js'), on, keys, require('./values.js'), lists, admin, require('./looks.js'), off],
 };
 
 async function main() {

@@ -61,8 +61,13 @@ exports.on = {
     await page.getByRole('heading', { level: 1, name: /^All is well/ }).waitFor();
     await visitor.see('Only root can see which clients and keys are busy.');
     await visitor.button('Log in').click();
+    await visitor.field('User', visitor.dialog).waitFor();
+    await page.keyboard.press('Escape');
+    await visitor.link('Services').click();
+    await visitor.button('Log in …').click();
     await logIn(visitor, 'alice');
     await visitor.button('Log out alice').waitFor();
+    await visitor.see(/^There is no service that you may read/);
     await visitor.open('#/keys/secret');
     await visitor.see('permission denied');
     await visitor.open('#/keys/app/own');

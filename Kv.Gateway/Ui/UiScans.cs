@@ -1,0 +1,37 @@
+using Grpc.Core;
+
+namespace Kv.Gateway.Ui;
+
+/// <summary>Bounds the cost of requests that scan many entries: each is limited to a second, and only a few run at once. The others wait.</summary>
+/// <param name="clock">Measures the time limit.</param>
+/// <param name="busy">The error for a request that has waited too long.</param>
+internal sealed class UiScans(TimeProvider clock, string busy)
+{
+    private const int MaxConcurrent = 2;
+
+    private static readonly TimeSpan _limit = TimeSpan.FromMilliseconds(900), _queueTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly SemaphoreSlim _slots = new(MaxConcurrent);
+
+    /// <summary>Runs a scan on a low-priority thread.</summary>
+    /// <param name="scan">Gets a function that tells whether its time is up.</param>
+    /// <param name="aborted">Cancelled when the client has gone.</param>
+    /// <exception cref="RpcException">Too many scans are running.</exception>
+    public async Task<T> RunAsync<T>(Func<Func<bool>, T> scan, CancellationToken aborted)
+    {
+        if (!await _slots.WaitAsync(_queueTimeout, aborted).ConfigureAwait(false))
+        {
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, busy));
+        }
+
+        try
+        {
+            var began = clock.GetTimestamp();
+            return await UiWork.RunAsync(() => scan(() => clock.GetElapsedTime(began) >= _limit || aborted.IsCancellationRequested)).ConfigureAwait(false);
+        }
+        finally
+        {
+            _slots.Release();
+        }
+    }
+}
