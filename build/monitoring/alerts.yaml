@@ -43,6 +43,12 @@ groups:
         annotations:
           summary: "The {{ $labels.directory }} disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: A member whose disk is full stops.
+      - alert: KvSegmentDamaged
+        expr: increase(kvactors_segments_damaged_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged checkpoint segment on its disk"
+          description: "Its log names the file. The member writes it again if it can, and stops otherwise. See \"Damaged files\" in docs/operating/recovery.md."
       - alert: KvNearlyFull
         expr: (etcd_mvcc_db_total_size_in_bytes - kvactors_events_bytes) / etcd_server_quota_backend_bytes > 0.8
         for: 1m

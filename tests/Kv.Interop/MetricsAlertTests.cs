@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net.Http.Json;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -135,13 +134,9 @@ public sealed partial class MetricsAlertTests : IDisposable
 
             await prometheus.FindsAsync("kvactors_differing_members_total == 0");      // increase() needs a first sample
             var differing = members[2];
-            using (var saved = await _http.PostAsync($"{differing.Url}/v3/maintenance/defragment", new StringContent("{}")))
-            {
-                saved.EnsureSuccessStatusCode();               // it has written a checkpoint
-            }
-
+            await CheckpointAsync(differing);
             await differing.TerminateAsync();
-            ChangeValue(Directory.GetFiles(Path.Combine(differing.DataDir, "member", "snap"), "*.db").Order(StringComparer.Ordinal).Last(), "app/4");
+            new DataFiles(differing.DataDir).ChangeValue("app/4");
             await differing.LaunchAsync();
             Assert.Equal(1, await differing.EndAsync());
             Assert.Contains("its next start sets the data aside", differing.Log, StringComparison.Ordinal);
@@ -164,6 +159,25 @@ public sealed partial class MetricsAlertTests : IDisposable
         {
             await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
         }
+    }
+
+    /// <summary>The store is small, so the value is still in memory.</summary>
+    [InteropFact("prometheus")]
+    public async Task An_alert_fires_when_the_scrub_finds_a_damaged_segment_and_the_segment_is_written_again()
+    {
+        var hocon = Path.Combine(_folder, "scrub.conf");
+        await File.WriteAllTextAsync(hocon, "kv.store.scrub-interval = 1s");
+        await using var server = await KvServer.StartAsync("--hocon", hocon);
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+        await PutAsync(server.Url, bytes: 100);
+        await CheckpointAsync(server);
+        await prometheus.FindsAsync("kvactors_segments_damaged_total == 0");           // increase() needs a first sample
+        var files = new DataFiles(server.DataDir);
+        var intact = await File.ReadAllBytesAsync(files.Find("*.kvseg").Single());
+        var segment = files.DamageValue("k");
+        await prometheus.FiredAsync("KvSegmentDamaged");
+        Assert.Contains(segment, server.Log, StringComparison.Ordinal);
+        Assert.True(await files.WaitAsync(_ => File.ReadAllBytes(segment).AsSpan().SequenceEqual(intact)), server.Log);
     }
 
     /// <summary>The member's disk is rolled back to before its last backup.</summary>
@@ -199,17 +213,6 @@ public sealed partial class MetricsAlertTests : IDisposable
         Assert.All(alerts, alert => Assert.Contains($"`{alert}`", page, StringComparison.Ordinal));
     }
 
-    /// <summary>Changes a key's value in a checkpoint, and the checksum at its end accordingly.</summary>
-    private static void ChangeValue(string checkpoint, string key)
-    {
-        var file = File.ReadAllBytes(checkpoint);
-        var at = file.AsSpan().LastIndexOf(Encoding.UTF8.GetBytes(key));
-        Assert.True(at > 0, $"{checkpoint} does not have {key}");
-        file[at + 60] ^= 1;                                    // the 100-byte value follows a few numeric fields
-        SHA256.HashData(file.AsSpan(0, file.Length - SHA256.HashSizeInBytes), file.AsSpan(file.Length - SHA256.HashSizeInBytes));
-        File.WriteAllBytes(checkpoint, file);
-    }
-
     /// <summary>Starts Prometheus with the minutes in the rules shortened to seconds.</summary>
     private static async Task<PrometheusServer> StartPrometheusAsync(IEnumerable<string> targets) =>
         await PrometheusServer.StartAsync(Minutes.Replace(await File.ReadAllTextAsync(In("alerts.yaml")), "$1s"), targets);
@@ -221,6 +224,12 @@ public sealed partial class MetricsAlertTests : IDisposable
         using var answer = await _http.PostAsJsonAsync(
             $"{url}/v3/kv/put",
             new JsonObject { ["key"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(key)), ["value"] = Convert.ToBase64String(new byte[bytes]) });
+    }
+
+    private async Task CheckpointAsync(KvServer member)
+    {
+        using var saved = await _http.PostAsync($"{member.Url}/v3/maintenance/defragment", new StringContent("{}"));
+        saved.EnsureSuccessStatusCode();
     }
 
     private async Task WriteAsync(string url, CancellationToken over, int bytes = 1)
