@@ -21,15 +21,19 @@ public sealed class CheckpointStallTests(ITestOutputHelper output)
     [Fact]
     public async Task No_put_waits_for_a_checkpoint()
     {
-        await using var server = await KvServer.StartAsync();
+        await using var server = KvServer.Prepare("default");
+        var hocon = Path.Combine(server.Scratch, "rare.conf");
+        await File.WriteAllTextAsync(hocon, "kv.raft.checkpoint-min-log-bytes = 1GiB");        // an automatic checkpoint would leave little to write
+        server.UseFlags("--hocon", hocon);
+        await server.LaunchAsync();
         using var channel = GrpcChannel.ForAddress($"http://{server.Endpoint}");
         var (kv, maintenance) = (new KV.KVClient(channel), new Maintenance.MaintenanceClient(channel));
-        await Parallel.ForAsync(0, Keys, async (key, cancel) => await kv.PutAsync(Put(key), cancellationToken: cancel));
 
         // Other load on the machine may delay a put once, but not during every checkpoint.
         var shares = new List<double>();
         while (shares.Count < Checkpoints && !shares.Exists(static share => share <= MaxShare))
         {
+            await Parallel.ForAsync(0, Keys, async (key, cancel) => await kv.PutAsync(Put(key), cancellationToken: cancel));   // it writes only new records
             shares.Add(await CheckpointAsync(kv, maintenance));
         }
 

@@ -308,8 +308,8 @@ public sealed class StartTests : IDisposable
     {
         var data = Path.Combine(_scratch, "later");
         Directory.CreateDirectory(Path.Combine(data, "member"));
-        await File.WriteAllTextAsync(Path.Combine(data, "member", "kvactors-format"), "kvactors-data 2\n");
-        Assert.Contains("its format is 2, this program reads 1", await RefusedAsync("--data-dir", data), StringComparison.Ordinal);
+        await File.WriteAllTextAsync(Path.Combine(data, "member", "kvactors-format"), "kvactors-data 3\n");
+        Assert.Contains("its format is 3, this program reads 1 and 2", await RefusedAsync("--data-dir", data), StringComparison.Ordinal);
     }
 
     [Fact]
