@@ -3,4 +3,5 @@ using System.Runtime.CompilerServices;
 [assembly: InternalsVisibleTo("Kv.Actors")]
 [assembly: InternalsVisibleTo("Kv.Gateway")]
 [assembly: InternalsVisibleTo("Kv.Persistence.Tests")]
+[assembly: InternalsVisibleTo("Kv.Simulation")]
 [assembly: InternalsVisibleTo("Kv.Testing")]

@@ -91,6 +91,8 @@ internal static class SimBatch
         List(reports.SelectMany(static r => r.Faults), output);
         output.WriteLine("answered writes and linearizable reads");
         List(reports.SelectMany(static r => r.Served), output);
+        output.WriteLine("storage");
+        List(reports.SelectMany(static r => r.Storage), output);
     }
 
     private static void List(IEnumerable<KeyValuePair<string, int>> counts, TextWriter output)

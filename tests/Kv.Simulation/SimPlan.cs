@@ -72,6 +72,14 @@ internal enum FaultKinds
     /// </summary>
     Recovery = 8192,
 
+    /// <summary>
+    /// Manifests, segments and their markers are damaged, also while their member runs. Not in <see cref="All"/>, because a member may have to be replaced.
+    /// </summary>
+    Damage = 16384,
+
+    /// <summary>Not a fault: the cluster begins in data format 1, and migrates after a rolling update. Not in <see cref="All"/>.</summary>
+    Update = 32768,
+
     /// <summary>All faults that a member must tolerate without help.</summary>
     All = Crashes | Disks | Network | Time | Members | Stops,
 }
@@ -100,6 +108,12 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>Three self-managing members whose disks lose data.</summary>
     public static SimPlan Managed { get; } = Accidents with { Faults = Accidents.Faults | FaultKinds.Managed };
+
+    /// <summary>Three members whose checkpoint files are damaged.</summary>
+    public static SimPlan Damage { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Damage };
+
+    /// <summary>Three members that migrate from data format 1 under all faults.</summary>
+    public static SimPlan Update { get; } = Cluster with { Faults = FaultKinds.All | FaultKinds.Update };
 
     /// <summary>Three members that detect diverged data by themselves.</summary>
     public static SimPlan Differing { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Memory };

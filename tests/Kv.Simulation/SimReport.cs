@@ -16,4 +16,7 @@ internal sealed record SimReport(
 {
     /// <summary>Answered writes and linearizable reads, by the member's role and the number of voters.</summary>
     public IReadOnlyDictionary<string, int> Served { get; init; } = new Dictionary<string, int>();
+
+    /// <summary>The number of each of the <see cref="StorageEvents"/>.</summary>
+    public IReadOnlyDictionary<string, int> Storage { get; init; } = new Dictionary<string, int>();
 }

@@ -121,6 +121,7 @@ internal sealed class SimRun
             _callers.Sum(static c => c.Answers), _history.Count, _world.Links.Counts.Sent, _backups!.Taken, _faults.Counts)
         {
             Served = _world.Served,
+            Storage = _world.Storage,
         };
     }
 

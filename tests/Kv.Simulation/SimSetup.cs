@@ -24,7 +24,25 @@ internal sealed record SimSetup(
         CatchUpEntries: 5 << random.NextInt(6),
         LogLevel: plan.WaitsForDisks ? "ERROR" : "OFF",
         StrictReconfigCheck: random.NextBool(0.5),
-        MaxLearners: random.NextInt(1, 3));
+        MaxLearners: random.NextInt(1, 3))
+    {
+        StoreSegmentBytes = random.NextBool(0.15) ? 64 << 20 : 512 << random.NextInt(6),
+        ValueMemoryBytes = random.NextInt(4) switch { 0 => 4096, 1 => 1 << 20, _ => 0 },
+        RewriteBytesPerSecond = 512 << (4 * random.NextInt(4)),
+        ScrubSeconds = 2 << random.NextInt(4),
+    };
+
+    /// <summary>Size of a checkpoint's segment: mostly a few records, so that segments become sparse and are rewritten.</summary>
+    public int StoreSegmentBytes { get; init; }
+
+    /// <summary>Bytes of values in memory: none, the newest values, or all.</summary>
+    public int ValueMemoryBytes { get; init; }
+
+    /// <summary>The rate at which segments are rewritten.</summary>
+    public int RewriteBytesPerSecond { get; init; }
+
+    /// <summary>The time between two scrubs.</summary>
+    public int ScrubSeconds { get; init; }
 
     /// <summary>The limit of bytes that a member applies ahead of its disk: none, a few entries, or the default.</summary>
     public long MaxUnsyncedBytes => (Seed % 7) switch { 0 => 0, 1 or 2 => 512, _ => 16 << 20 };
@@ -98,7 +116,11 @@ internal sealed record SimSetup(
             first-segment-bytes = 4096
             {{(Plan.WaitsForDisks ? "" : "circuit-breaker.call-timeout = 1h")}}
           }
-          store.value-memory-bytes = {{(Seed % 4 == 0 ? 4096 : 0)}}
+          store.value-memory-bytes = {{ValueMemoryBytes}}
+          store.segment-bytes = {{StoreSegmentBytes}}
+          store.rewrite-bytes-per-second = {{RewriteBytesPerSecond}}
+          store.scrub-bytes-per-second = 4096
+          store.scrub-interval = {{ScrubSeconds}}s
           store.apply-turn = {{(Seed % 3 == 0 ? "0s" : "5ms")}}
           raft {
             catch-up-entries = {{CatchUpEntries}}

@@ -80,6 +80,12 @@ internal sealed class SimWorld
     /// <summary>Answered writes and linearizable reads, by the member's role and the number of voters.</summary>
     public SortedDictionary<string, int> Served { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The number of each of the <see cref="StorageEvents"/>.</summary>
+    public SortedDictionary<string, int> Storage { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Called within the turn in which a member writes a part of a leader's segment.</summary>
+    public Action<SimMachine> ReceivesSegment { get; set; } = static _ => { };
+
     /// <summary>Called when a machine's process has ended.</summary>
     public Action<SimMachine> ProcessEnded { get; set; } = static _ => { };
 
@@ -131,6 +137,9 @@ internal sealed class SimWorld
         Fingerprint.Add(what, a, b, c);
         Trace?.Hash(Fingerprint.Value);
     }
+
+    /// <summary>Counts one of the <see cref="StorageEvents"/>.</summary>
+    public void Count(string storageEvent) => Storage[storageEvent] = Storage.GetValueOrDefault(storageEvent) + 1;
 
     /// <summary>The member that has a machine's address, regardless of the machine's data; null if there is none.</summary>
     public ClusterMember? MemberOn(SimMachine machine) => Members.All.FirstOrDefault(member => member.PeerUrls.Contains(machine.Url));

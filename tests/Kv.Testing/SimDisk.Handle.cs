@@ -93,7 +93,7 @@ public sealed partial class SimDisk
                     throw new SimCrashException();
                 }
 
-                if (!disk.LiesAboutSync)
+                if (!disk.LiesAboutSync && disk.SkipsSyncOf?.Invoke(path) != true)
                 {
                     live.Sync();
                 }

@@ -48,6 +48,9 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
     /// <summary>Syncs of files succeed and do nothing: a disk that lies.</summary>
     public bool LiesAboutSync { get; set; }
 
+    /// <summary>Selects files and directories, by path, whose syncs do nothing, as if the program had left them out.</summary>
+    public Predicate<string>? SkipsSyncOf { get; set; }
+
     /// <summary>Whether a file has an identity that its copies do not have.</summary>
     public bool TellsCopies { get; set; } = true;
 
@@ -404,7 +407,10 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
         lock (_lock)
         {
             Count(directory, "sync directory");
-            _directories[Normal(directory)].Sync();
+            if (SkipsSyncOf?.Invoke(directory) != true)
+            {
+                _directories[Normal(directory)].Sync();
+            }
         }
     }
 

@@ -13,7 +13,7 @@ namespace Kv.Simulation.Checkers;
 /// <remarks>It is decoded from the synced bytes of the simulated disk, so it does not depend on what the member believes to be durable.</remarks>
 internal sealed class DurableLog
 {
-    private static readonly string _checkpointSuffix = $"-{CheckpointFile.IdOf(RaftActor.Id)}.db";
+    private static readonly string _checkpointId = $"-{CheckpointFile.IdOf(RaftActor.Id)}";
     private readonly SimDisk _disk;
     private readonly string _segments;
     private readonly List<ulong> _terms = [];                  // of the entries after _base
@@ -40,8 +40,9 @@ internal sealed class DurableLog
     /// <summary>The index of the last durable entry.</summary>
     public ulong LastIndex => _base + (ulong)_terms.Count;
 
-    /// <summary>Whether a path is that of a complete checkpoint.</summary>
-    public static bool IsCheckpoint(string path) => path.EndsWith(_checkpointSuffix, StringComparison.Ordinal);
+    /// <summary>Whether a path is that of a complete checkpoint: a bbolt file or a manifest.</summary>
+    public static bool IsCheckpoint(string path) => Path.GetExtension(path.AsSpan()) is ".db" or CheckpointFile.ManifestSuffix
+        && Path.GetFileNameWithoutExtension(path.AsSpan()).EndsWith(_checkpointId, StringComparison.Ordinal);
 
     /// <summary>Returns the last journal event that a checkpoint file claims to contain, and its Raft state.</summary>
     public static (long SequenceNr, RaftEvent.Checkpoint Raft) ReadCheckpoint(string path, ReadOnlyMemory<byte> bytes)

@@ -411,7 +411,7 @@ internal sealed class InvariantChecker
         }
 
         Changes.Take(root.Kv);
-        var hash = StateOf.Root(root);
+        var hash = StateOf.Root(root, readsFiles: machine.DamagedFiles.Count == 0);
         if (!_states.TryAdd(root.AppliedIndex, (root.Kv.CurrentRevision, hash, root.ConfState, machine.Number)))
         {
             var other = _states[root.AppliedIndex];

@@ -60,11 +60,20 @@ internal sealed class MajorityChecker
     }
 
     /// <summary>Follows a member's disk after a turn, and checks the checkpoint that got its final name in that turn.</summary>
-    /// <exception cref="ViolationException">The checkpoint is ahead of the log.</exception>
+    /// <exception cref="ViolationException">The checkpoint is ahead of the log, or a manifest is ahead of its segments.</exception>
     public void Look(SimMachine machine, ulong member)
     {
         var log = _logs[member];
         log.Refresh();
+        CheckNewCheckpoint(machine, log);
+        if (machine.Segments.Violation is { } violation)
+        {
+            throw violation;
+        }
+    }
+
+    private static void CheckNewCheckpoint(SimMachine machine, DurableLog log)
+    {
         if (machine.TakeNewCheckpoint() is not { } path || !machine.Disk.FileExists(path))
         {
             return;

@@ -6,6 +6,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.State;
+using Kv.Persistence.Io;
 using RangeRequest = Kv.Actors.Protos.Etcdserverpb.RangeRequest;
 
 namespace Kv.Simulation.Checkers;
@@ -23,16 +24,18 @@ internal static class StateOf
     public static KeyVersion[] Keys(MvccRoot root) => root.Range(_all) is { Ok: true } found ? found.Value.Kvs.ToArray() : [];
 
     /// <summary>Hashes the live data. O(keys), but simulations have few keys.</summary>
-    public static uint Root(StoreRoot root) => Of(root.Kv, root.Leases.InOrder(), root.Members);
+    /// <param name="root">The state.</param>
+    /// <param name="readsFiles">Whether values in files are read. Otherwise their stored checksums count, and the member has to find damage itself.</param>
+    public static uint Root(StoreRoot root, bool readsFiles = true) => Of(root.Kv, root.Leases.InOrder(), root.Members, readsFiles);
 
     /// <summary>Hashes a state that was read from a file.</summary>
-    public static uint Of(MvccRoot keys, IReadOnlyList<LeaseInfo> leases, MemberSet members)
+    public static uint Of(MvccRoot keys, IReadOnlyList<LeaseInfo> leases, MemberSet members, bool readsFiles = true)
     {
         var print = new Fingerprint();
         foreach (var kv in Keys(keys))
         {
             print.Add(kv.Key);
-            print.Add(kv.ReadValue().Span);
+            print.Add(Happening.Disk, kv.ValueLength, readsFiles ? Crc32C.Compute(kv.ReadValue().Span) : kv.ValueChecksum(), 0);
             print.Add(Happening.Disk, kv.CreateRevision, kv.ModRevision, (kv.Version << 32) ^ kv.Lease.Value);
         }
 

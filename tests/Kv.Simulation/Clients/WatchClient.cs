@@ -105,7 +105,7 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
             {
                 if (session.IsOpen && caller.World.Passes(response))
                 {
-                    Take(response, over);
+                    TakeUnlessDamaged(from, response, over);
                 }
             }
 
@@ -115,6 +115,19 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
             }
         });
         return taken.Task;
+    }
+
+    /// <summary>A gateway reads the values while it encodes a response, and ends the stream if that fails.</summary>
+    private void TakeUnlessDamaged(SimMachine from, WatchResponse response, TaskCompletionSource over)
+    {
+        try
+        {
+            Take(response, over);
+        }
+        catch (IOException failure) when (from.DamagedFiles.Any(name => failure.Message.Contains(name, StringComparison.Ordinal)))
+        {
+            over.TrySetResult();
+        }
     }
 
     private void Take(WatchResponse response, TaskCompletionSource over)

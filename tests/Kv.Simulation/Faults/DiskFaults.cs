@@ -70,8 +70,15 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
 
         machine.PowerFail();
         var disk = machine.Disk;
-        var files = disk.Files()
-            .Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal) || path.EndsWith(".db", StringComparison.Ordinal)).ToList();
+        var files = disk.Files().Where(static path => Path.GetExtension(path) is ".kvwal" or ".db" or CheckpointFile.ManifestSuffix).ToList();
+        var segments = StoredFiles.Manifests(machine).SelectMany(static listed => listed ?? []).ToList();
+        var segment = segments.Count == 0 ? null : segments[random.NextInt(segments.Count)];
+        var segmentPath = $"{StoredFiles.DirectoryOf(machine)}/{segment?.Name}";
+        if (disk.FileExists(segmentPath))
+        {
+            files.Add(segmentPath);
+        }
+
         // Avoid the end of the log: damage there is treated as a torn write and truncated.
         if (files.Where(static path => path.EndsWith(".kvwal", StringComparison.Ordinal)).Max(StringComparer.Ordinal) is { } newest)
         {
@@ -90,7 +97,9 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
             return;
         }
 
-        var (offset, bit, isUnreadable) = (random.NextInt(bytes.Length), (byte)(1 << random.NextInt(8)), random.NextBool(0.3));
+        // A start does not read all values of a segment. FileDamage damages those.
+        var first = path == segmentPath ? (int)segment!.IndexOffset : 0;
+        var (offset, bit, isUnreadable) = (random.NextInt(first, bytes.Length), (byte)(1 << random.NextInt(8)), random.NextBool(0.3));
         count(isUnreadable ? "unreadable sector" : "bit rot", machine.Number);
         world.Trace?.Write($"n{machine.Number} {path} at {offset}");
         var was = bytes[offset];
@@ -126,7 +135,8 @@ internal sealed class DiskFaults(SimWorld world, Prng random, Action<string, int
             }
 
             machine.Kill();
-            if (disk.FileExists(path + CheckpointFile.BrokenSuffix))
+            // A manifest is set aside only if the older one is usable, and its own segments may have been deleted since.
+            if (!CheckpointFile.IsManifest(path) && disk.FileExists(path + CheckpointFile.BrokenSuffix))
             {
                 disk.Rename(path + CheckpointFile.BrokenSuffix, path);
             }

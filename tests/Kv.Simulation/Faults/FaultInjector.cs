@@ -14,6 +14,8 @@ internal sealed class FaultInjector
     private readonly Partitions _network;
     private readonly MembershipFaults _members;
     private readonly DiskAccidents _accidents;
+    private readonly FileDamage _damage;
+    private readonly RollingUpdate? _update;
     private readonly Operator _operator;
     private readonly MemoryFaults _memory;
     private readonly SizeFaults? _sizes;
@@ -32,7 +34,8 @@ internal sealed class FaultInjector
         _network = new Partitions(world, random, Count);
         _members = new MembershipFaults(world, random, Count);
         _accidents = new DiskAccidents(world, random, Count);
-        _operator = new Operator(world, random, _accidents, _members);
+        _damage = new FileDamage(world, random, Count);
+        _operator = new Operator(world, random, _accidents, _damage, _members);
         _memory = new MemoryFaults(world, Count);
         _longestGap = 500 << random.NextInt(4);
         if (kinds.HasFlag(FaultKinds.Crashes))
@@ -89,6 +92,18 @@ internal sealed class FaultInjector
             _makers.AddRange([(1, _memory.Change)]);
         }
 
+        if (kinds.HasFlag(FaultKinds.Damage))
+        {
+            world.ReceivesSegment = _damage.Interrupt;
+            _makers.Add((40, _damage.Damage));                 // most attempts find a member that is down, or still has the previous damage
+        }
+
+        if (kinds.HasFlag(FaultKinds.Update))
+        {
+            _update = new RollingUpdate(world, random, Count);
+            world.Rewrite = _update.Rewrite;
+        }
+
         if (kinds.HasFlag(FaultKinds.Accidents))
         {
             _makers.AddRange(
@@ -136,8 +151,9 @@ internal sealed class FaultInjector
         }
     }
 
-    /// <summary>Whether no member needs an operator, no member has diverged, and the cluster has its wanted size.</summary>
-    public bool IsMended => _operator.IsDone && _sizes?.IsDone != false && !_world.Machines.Any(machine => machine.Differs && _world.IsMember(machine));
+    /// <summary>Whether no member needs an operator, no member has diverged or uses a damaged segment, and the cluster has its wanted size.</summary>
+    public bool IsMended =>
+        _operator.IsDone && _damage.IsMended && _sizes?.IsDone != false && !_world.Machines.Any(machine => machine.Differs && _world.IsMember(machine));
 
     /// <summary>Begins.</summary>
     public void Begin()
@@ -148,6 +164,7 @@ internal sealed class FaultInjector
             _members.FollowAll();
             _sizes?.LookAtMembers();
         };
+        _update?.Begin();
         Next();
     }
 
@@ -158,6 +175,7 @@ internal sealed class FaultInjector
         _world.Links.Heal();
         _cuts?.End();
         _disks.End();
+        _damage.End();
         _members.End();
         _sizes?.End();
         foreach (var machine in _world.Machines)
@@ -289,6 +307,7 @@ internal sealed class FaultInjector
         }
 
         machine.Disk.FailAt = long.MaxValue;
+        _damage.ProcessEnded(machine);
         _operator.Look(machine);
         var isLong = _world.Setup.Plan.Faults.HasFlag(FaultKinds.Absences) && !_ended && _random.NextBool(0.3);
         _world.Timeline.After(_cuts?.TakeDowntime(machine) ?? TimeSpan.FromMilliseconds(_random.NextInt(5, isLong ? 30_000 : 4000)), machine.Start);

@@ -4,7 +4,7 @@ using Kv.Simulation.Machines;
 namespace Kv.Simulation.Faults;
 
 /// <summary>Acts as an operator who reads why a member does not start with its remaining data, and follows the message until it starts.</summary>
-internal sealed class Operator(SimWorld world, Prng random, DiskAccidents disks, MembershipFaults members)
+internal sealed class Operator(SimWorld world, Prng random, DiskAccidents disks, FileDamage damage, MembershipFaults members)
 {
     private readonly HashSet<SimMachine> _helped = [];
 
@@ -29,7 +29,7 @@ internal sealed class Operator(SimWorld world, Prng random, DiskAccidents disks,
             return;
         }
 
-        if (!disks.MountAgain(machine))
+        if (!disks.MountAgain(machine) && !damage.PutBack(machine))
         {
             members.Replace(machine);
         }

@@ -29,6 +29,7 @@ internal sealed class SimMachine
         Url = world.Setup.UrlOf(number);
         _random = random;
         Clock = new SimClock(this);
+        Segments = new SegmentChecker(this);
         Drive = new SimDrive(this, random.Fork());
         Disk = NewDisk();
         IsUsed = number <= world.Setup.Plan.Members;
@@ -94,6 +95,12 @@ internal sealed class SimMachine
     /// <summary>Whether bits were flipped on its disk.</summary>
     public bool IsRotten { get; set; }
 
+    /// <summary>The names of the files that <see cref="FileDamage"/> has damaged on its disk. A process may end if its message names one of them.</summary>
+    public HashSet<string> DamagedFiles { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Checks the manifests that its processes store.</summary>
+    public SegmentChecker Segments { get; }
+
     /// <summary>The Raft of the last process that had a Raft, which shows what was on disk when that process ended.</summary>
     public RaftCore? LastRaft { get; set; }
 
@@ -141,6 +148,7 @@ internal sealed class SimMachine
         World.Happened(Happening.Start, Number, -1, 0);
         (Disk, IsUsed, Founds, Self, IsRotten) = (NewDisk(), true, false, null, false);
         (Refusal, LastRaft, LeftBehindAt) = (null, null, null);
+        DamagedFiles.Clear();
         Start();
     }
 
@@ -352,7 +360,8 @@ internal sealed class SimMachine
         else if (Process is { HasStopped: true } stopped)
         {
             // Its actors are gone. The rest, freeing names and the lock, runs on the pool and has no visible effect.
-            var why = stopped.IsStopping ? null : stopped.Refusal ?? (World.ExitedByItself is null ? null : stopped.StartError) ?? "its start failed";
+            var error = World.ExitedByItself is null && DamagedFiles.Count == 0 ? null : stopped.StartError;
+            var why = stopped.IsStopping ? null : stopped.Refusal ?? error ?? "its start failed";
             if (why is not null)
             {
                 HasReason(stopped, why);
@@ -385,6 +394,14 @@ internal sealed class SimMachine
             return;
         }
 
+        if (DamagedFiles.Any(name => why.Contains(name, StringComparison.Ordinal)))
+        {
+            var refuses = !IsServing && Checkers.Refusal.IsClear(why);
+            World.Count(refuses ? StorageEvents.RefusalForDamage : StorageEvents.StopForDamage);
+            Refusal = refuses && !isManaged ? why : Refusal;   // a managed member gets no help from an operator
+            return;
+        }
+
         if ((IsLeftBehind || (HasForgotten && !IsServing)) && Checkers.Refusal.IsClear(why))
         {
             Refusal = why;
@@ -410,10 +427,15 @@ internal sealed class SimMachine
     private void Observe(string path, string what, long offset, long length)
     {
         World.Happened(Happening.Disk, Number, Fingerprint.Of(what) ^ Fingerprint.Of(path), (offset << 20) ^ length);
+        Segments.Observe(path, what, length);
         if (what == "sync" && path.EndsWith(".kvwal", StringComparison.Ordinal))
         {
             World.Reached(this, WriteStage.LogSync);
             World.Reached(this, WriteStage.LogSynced);         // a cut for this stage takes effect after the turn
+        }
+        else if (what == "write" && path.EndsWith(StoredFiles.PartSuffix, StringComparison.Ordinal))
+        {
+            World.ReceivesSegment(this);
         }
         else if (what == "sync directory" && _newCheckpoint is not null)
         {

@@ -23,6 +23,11 @@ internal sealed class SimWorkers(SimProcess process) : BackgroundExecutor
                 return;
             }
 
+            if (name == "segment scrub")
+            {
+                process.Machine.World.Count(StorageEvents.Scrub);
+            }
+
             T result;
             try
             {

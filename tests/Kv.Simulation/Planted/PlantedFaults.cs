@@ -66,6 +66,7 @@ internal static class PlantedFaults
         new("reads are checked by remembered permissions", "roots for linearizable reads have the users and roles of an earlier one",
             Cluster(FaultKinds.Users, RemembersPermissions), 1),
         .. PlantedPipelineFaults.All,
+        .. PlantedStorageFaults.All,
         .. PlantedRecoveryFaults.All,
     ];
 
