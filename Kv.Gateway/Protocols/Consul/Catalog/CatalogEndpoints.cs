@@ -36,7 +36,8 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         routes.Add("/v1/health/state/", "GET", ReadStateAsync);
         foreach (var mesh in (ReadOnlySpan<string>)["/v1/catalog/connect/", "/v1/health/connect/"])
         {
-            routes.Add(mesh, "GET", request => ReadAsync(request, static _ => [_services], static (_, json) => json.Array<NodeEntry>([], static (_, _) => { })));
+            routes.Add(
+                mesh, "GET", request => ReadAsync(request, static _ => [_services], static (_, json) => json.Array<NodeEntry>([], static (_, _) => { })));
         }
     }
 
