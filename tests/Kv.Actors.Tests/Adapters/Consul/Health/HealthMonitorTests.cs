@@ -14,11 +14,11 @@ namespace Kv.Actors.Tests.Adapters.Consul.Health;
 /// <summary>Tests the work that a change causes, and the sessions that it ends. No actor runs.</summary>
 public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
 {
-    private static DateTimeOffset Now => DateTimeOffset.UnixEpoch;
+    private static DateTimeOffset Written => DateTimeOffset.UnixEpoch;
 
     private StoreView View => new(Store.LocalState, KeyAccess.All);
 
-    private CatalogChanges Changes => new(new ServiceCatalog(State), Now);
+    private CatalogChanges Changes => new(new ServiceCatalog(State), Written);
 
     /// <summary>Allocated bytes stand for work, because reading any record or session allocates.</summary>
     [Fact]
@@ -38,7 +38,7 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
     [InlineData("node")]
     public async Task A_member_that_starts_ends_the_sessions_whose_dependency_was_removed_before(string removed)
     {
-        var passing = new ReportedCheck(new CheckDefinition("c", "c", ""), new CheckState(CheckDefinition.Passing, "", Now), "web");
+        var passing = new ReportedCheck(new CheckDefinition("c", "c", ""), new CheckState(CheckDefinition.Passing, "", Written), "web");
         await Consul.ExternalServices.RegisterAsync(
             Store.Member, new CatalogRegistration(new NodeRecord("ext", "192.0.2.1"), false, new ServiceRecord("web", "web", "ext"), [passing]));
         var session = new Session(Guid.NewGuid().ToString(), "", "ext", default, Session.Releases, "", [], removed == "node" ? [] : ["c"]);
@@ -92,7 +92,7 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
     {
         var (monitor, bytes) = (NewMonitor(), 0L);
         monitor.Refresh(Store.LocalState, null);
-        var reported = new ReportedCheck(new CheckDefinition("disk", "", ""), new CheckState(CheckDefinition.Passing, id, Now), "");
+        var reported = new ReportedCheck(new CheckDefinition("disk", "", ""), new CheckState(CheckDefinition.Passing, id, Written), "");
         Func<TxnRequest?>[] changes =
         [
             () => Consul.Agent.PlanRegistration(View, Instance(id), replacesChecks: false, CatalogChanges.NoLeases).Plan.Txn,
