@@ -82,7 +82,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     private async Task<ConsulAnswer> RegisterAsync(ConsulRequest request)
     {
         var service = await request.ReadJsonAsync(
-            Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request.Http.Connection))).ConfigureAwait(false);
+            Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request))).ConfigureAwait(false);
         ConsulAudit.Registers(service);
         foreach (var check in service.Checks ?? [])
         {
@@ -201,7 +201,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
         }
     }
 
-    private static IPAddress? RemoteAddressOf(ConnectionInfo connection) =>
-        connection.RemoteIpAddress is not { } remote || IPAddress.IsLoopback(remote) || remote.Equals(connection.LocalIpAddress) ? null
-            : remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote;
+    /// <summary>Returns the client's address, or null if the client is on this machine.</summary>
+    private static IPAddress? RemoteAddressOf(ConsulRequest request) => ConsulStore.ClientAddressOf(request) is { } remote && !IPAddress.IsLoopback(remote)
+        && request.Http.Connection.LocalIpAddress?.MapToIPv6().Equals(remote.MapToIPv6()) != true ? remote : null;
 }

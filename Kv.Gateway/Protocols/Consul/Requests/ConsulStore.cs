@@ -40,6 +40,14 @@ internal sealed class ConsulStore
     /// <summary>The clock for all waits and timestamps.</summary>
     public TimeProvider Clock => _client.Clock;
 
+    /// <summary>Returns the client's IP address. A load balancer's <c>X-Forwarded-For</c> is trusted, because no permission depends on the address.</summary>
+    public static IPAddress? ClientAddressOf(ConsulRequest request)
+    {
+        var first = request.Http.Request.Headers["X-Forwarded-For"].ToString().Split(',', 2)[0].Trim();
+        var address = IPEndPoint.TryParse(first, out var forwarded) ? forwarded.Address : request.Http.Connection.RemoteIpAddress;
+        return address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address;
+    }
+
     /// <summary>Returns the sender of a request, for the adapter's methods.</summary>
     /// <exception cref="ConsulRefusal">The request is for another datacenter.</exception>
     public IStoreCaller CallerOf(ConsulRequest request) => request.Datacenter is { } other && other != Settings.Datacenter
@@ -81,14 +89,11 @@ internal sealed class ConsulStore
 
         public string User { get; private set; } = "";
 
-        /// <summary>A load balancer names its client in <c>X-Forwarded-For</c>. The header is trusted, because no permission depends on the address.</summary>
         public string? Address
         {
             get
             {
-                var first = request.Http.Request.Headers["X-Forwarded-For"].ToString().Split(',', 2)[0].Trim();
-                var address = IPEndPoint.TryParse(first, out var forwarded) ? forwarded.Address : request.Http.Connection.RemoteIpAddress;
-                address = address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address;
+                var address = ClientAddressOf(request);
                 return address is null || address.Equals(IPAddress.Loopback) || address.Equals(IPAddress.IPv6Loopback) ? null : address.ToString();
             }
         }

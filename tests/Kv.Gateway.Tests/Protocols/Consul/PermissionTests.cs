@@ -195,7 +195,7 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
     {
         foreach (var machine in (string[])["10.0.0.1", "10.0.0.2"])
         {
-            await host.DoAsync("root", $"PUT agent/service/register {{'Name':'shop','ID':'shop-8080','Address':'{machine}','Check':{{'TTL':'1h'}}}}", machine);
+            await host.DoAsync("root", "PUT agent/service/register {'Name':'shop','ID':'shop-8080','Check':{'TTL':'1h'}}", machine);
         }
 
         await host.DoAsync("root", "PUT agent/check/pass/service:shop-8080", "10.0.0.2");
