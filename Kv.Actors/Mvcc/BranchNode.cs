@@ -19,11 +19,8 @@ internal sealed class BranchNode : KeyNode
     internal BranchNode(long stamp)
         : base(stamp) => (_children, _separators, _live) = (new KeyNode[SparePlaces], new byte[SparePlaces][], new int[SparePlaces]);
 
-    private BranchNode(long stamp, BranchNode original)
-    {
-        BecomeCopyOf(original, stamp);
-        (_children, _separators, _live) = (original._children, original._separators, original._live);
-    }
+    /// <summary>Creates a blank branch for <see cref="BecomeCopyOf(BranchNode, long)"/>.</summary>
+    internal BranchNode() => (_children, _separators, _live) = ([], [], []);
 
     internal override int Live => LiveBefore(Count);
 
@@ -68,7 +65,12 @@ internal sealed class BranchNode : KeyNode
 
     internal void RemoveAt(int index) => RemovePlace(index);
 
-    internal BranchNode Copy(long stamp) => new(stamp, this);
+    /// <summary>Makes this blank branch a copy of <paramref name="original"/>, as the base class describes.</summary>
+    internal void BecomeCopyOf(BranchNode original, long stamp)
+    {
+        base.BecomeCopyOf(original, stamp);
+        (_children, _separators, _live) = (original._children, original._separators, original._live);
+    }
 
     internal override KeyNode SplitAt(int index, long stamp)
     {
@@ -114,7 +116,7 @@ internal sealed class BranchNode : KeyNode
 
     protected override void MoveEntries(ReadOnlySpan<byte> places, int length)
     {
-        var (children, separators, live) = (new KeyNode[length], new byte[length][], new int[length]);
+        var (children, separators, live) = (NewArray<KeyNode>(length), NewArray<byte[]>(length), NewArray<int>(length));
         for (var i = 0; i < places.Length; i++)
         {
             (children[i], separators[i], live[i]) = (_children[places[i]], _separators[places[i]], _live[places[i]]);

@@ -39,9 +39,16 @@ internal abstract class KeyNode
 
     internal long Stamp;
     internal int Count;
+
+    /// <summary>Whether new arrays are allocated on the pinned object heap. The nodes of a large tree set this.</summary>
+    /// <remarks>
+    /// Their arrays live long enough to reach the old generation. There each one leaves a gap among the keys, which is too small for the runs of survivors that
+    /// the collector moves as a whole: scattered puts left 100 bytes of gaps for each key. The pinned heap fills its gaps with the next arrays.
+    /// </remarks>
+    internal bool PinsArrays;
     private int _shared;
-    private int _used;                                         // places taken; those below the next number may be seen by published nodes
-    private int _published;
+    private short _used;                                       // places taken; those below the next number may be seen by published nodes
+    private short _published;
     private ulong[] _prefixes;
     private Order _order;                                      // the place of each entry
 
@@ -54,7 +61,7 @@ internal abstract class KeyNode
     /// <summary>Creates a node whose entries are in its first places, in order. The caller fills them and calls <see cref="ResetPrefixes"/>.</summary>
     protected KeyNode(long stamp, int count)
     {
-        (Stamp, Count, _used) = (stamp, count, count);
+        (Stamp, Count, _used) = (stamp, count, (short)count);
         _prefixes = new ulong[count + SparePlaces];
         for (var i = 0; i < count; i++)
         {
@@ -219,6 +226,9 @@ internal abstract class KeyNode
         ComputePrefixes();
     }
 
+    /// <summary>Allocates an array for entries: see <see cref="PinsArrays"/>.</summary>
+    protected T[] NewArray<T>(int length) => PinsArrays ? GC.AllocateArray<T>(length, pinned: true) : new T[length];
+
     /// <summary>Moves the entries at <paramref name="places"/> to the start of new arrays.</summary>
     /// <param name="places">The place of each entry, in order.</param>
     /// <param name="length">Length of the new arrays.</param>
@@ -230,10 +240,11 @@ internal abstract class KeyNode
     /// <summary>Clears the entry at a place.</summary>
     protected abstract void ClearEntry(int place);
 
-    private void Renew()
+    /// <summary>Moves the entries to new arrays with spare places.</summary>
+    protected void Renew()
     {
         Span<byte> places = _order;
-        var prefixes = new ulong[Count + SparePlaces];
+        var prefixes = NewArray<ulong>(Count + SparePlaces);
         for (var i = 0; i < Count; i++)
         {
             prefixes[i] = _prefixes[places[i]];
@@ -246,7 +257,7 @@ internal abstract class KeyNode
         }
 
         _prefixes = prefixes;
-        (_used, _published) = (Count, 0);
+        (_used, _published) = ((short)Count, 0);
     }
 
     /// <summary>Searches the entries from <paramref name="low"/> on, whose prefix is that of the key.</summary>
@@ -317,7 +328,7 @@ internal abstract class KeyNode
     {
         if (_published > 0)
         {
-            _prefixes = new ulong[_prefixes.Length];           // published nodes keep using the old array
+            _prefixes = NewArray<ulong>(_prefixes.Length);     // published nodes keep using the old array
         }
 
         for (var i = 0; i < Count; i++)

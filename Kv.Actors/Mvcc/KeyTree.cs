@@ -20,7 +20,8 @@ internal sealed class KeyTree
 
     private readonly BranchNode[] _path = new BranchNode[MaxDepth];
     private readonly int[] _at = new int[MaxDepth];
-    private readonly BlankLeaves _blanks;
+    private readonly BlankNodes<LeafNode> _leaves;
+    private readonly BlankNodes<BranchNode> _branches;
     private int _depth;
     private long _stamp = 1;
     private LeafNode _leaf;
@@ -28,10 +29,11 @@ internal sealed class KeyTree
     private bool _found;
 
     /// <summary>Creates an empty tree.</summary>
-    /// <param name="leavesAtOnce">The maximum number of leaves to allocate at a time.</param>
-    public KeyTree(int leavesAtOnce = BlankLeaves.MaxAtOnce)
+    /// <param name="leavesAtOnce">The maximum number of leaves, and of branches, to allocate at a time.</param>
+    public KeyTree(int leavesAtOnce = 1024)
     {
-        _blanks = new BlankLeaves(leavesAtOnce);
+        _leaves = new BlankNodes<LeafNode>(leavesAtOnce, static () => new LeafNode());
+        _branches = new BlankNodes<BranchNode>(leavesAtOnce, static () => new BranchNode());
         _leaf = new LeafNode(_stamp);
         Root = _leaf;
     }
@@ -196,10 +198,12 @@ internal sealed class KeyTree
 
         if (node is BranchNode branch)
         {
-            return branch.Copy(_stamp);
+            var blank = _branches.Take(Root);
+            blank.BecomeCopyOf(branch, _stamp);
+            return blank;
         }
 
-        var copy = _blanks.Take(Root);
+        var copy = _leaves.Take(Root);
         copy.BecomeCopyOf((LeafNode)node, _stamp);
         return copy;
     }

@@ -75,8 +75,14 @@ internal sealed class LeafNode : KeyNode
     {
         var right = new LeafNode(stamp);
         right.Append(this, index);
+        right.PinsArrays = PinsArrays;
         if (right.Count > 0)
         {
+            if (PinsArrays)
+            {
+                right.Renew();
+            }
+
             _dead &= Below(index);
             Truncate(index);
         }
@@ -88,7 +94,7 @@ internal sealed class LeafNode : KeyNode
 
     protected override void MoveEntries(ReadOnlySpan<byte> places, int length)
     {
-        var slots = new object[length];
+        var slots = NewArray<object>(length);
         for (var i = 0; i < places.Length; i++)
         {
             slots[i] = _slots[places[i]];

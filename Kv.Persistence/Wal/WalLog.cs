@@ -19,7 +19,7 @@ internal sealed class WalLog : IDisposable
 {
     private const int PageBytes = 4096;
     private const int KeptPagesBytes = 1 << 20;
-    private const int LargeWriteBytes = 32 << 10;
+    private const int LargeWriteBytes = 8 << 10;
     private const int PrepareAfterBytes = 64 << 10;
     private readonly IDisk _disk;
     private byte[] _pages = new byte[16 * PageBytes];
@@ -33,7 +33,7 @@ internal sealed class WalLog : IDisposable
     private WalPosition _next;
     private long _first;
     private (long Count, long Bytes) _writes;                  // into the current segment, since this log was opened
-    private volatile bool _hasLargeWrites;                     // the average write in the previous segment was 32 KiB or more
+    private volatile bool _hasLargeWrites;                     // the average write in the previous segment was 8 KiB or more
     private Guid _logId;
     private bool _hasUnsyncedRemoval;
 
