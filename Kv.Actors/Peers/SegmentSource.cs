@@ -73,7 +73,7 @@ internal sealed class SegmentSource : ISnapshotSource
         }
         catch (DamagedFileException damage)
         {
-            store.ReportDamage(damage.File);
+            store.ReportDamage(damage.Path);
             throw;
         }
     }

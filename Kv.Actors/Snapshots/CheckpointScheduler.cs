@@ -29,8 +29,8 @@ public enum CheckpointPhase
 /// A failed checkpoint is retried when the log has grown by the policy's minimum, then by twice as much, and so on up to the policy's
 /// regular threshold. The disk may have been full only briefly, or may stay full.
 /// <para>
-/// The log between the two newest checkpoints is kept, and in data format 1 is as large as the state. So when the store is idle after a load, one more checkpoint is
-/// written, which allows that log to be deleted. It needs a later entry, or it would only replace the newest checkpoint.
+/// The log between the two newest checkpoints is kept, and in data format 1 is as large as the state. So when the store is idle after a load, one more
+/// checkpoint is written, which allows that log to be deleted. It needs a later entry, or it would only replace the newest checkpoint.
 /// </para>
 /// </remarks>
 /// <param name="policy">Defines how much the log must grow between checkpoints.</param>

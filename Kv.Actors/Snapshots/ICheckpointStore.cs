@@ -64,7 +64,7 @@ internal interface ICheckpointStore
     /// <summary>Returns the bytes that a checkpoint of a state writes even if little has changed. O(1).</summary>
     long FixedBytes(StoreRoot root);
 
-    /// <summary>Says whether the files need a checkpoint although the log does not: to migrate them, to free space, or to replace a damaged one. O(1).</summary>
+    /// <summary>Says whether the files need a checkpoint although the log does not: to migrate, to free space, or to replace a damaged file.</summary>
     /// <returns>The time to wait after the last checkpoint; null if they need none.</returns>
     TimeSpan? WantedAfter(StoreRoot root);
 

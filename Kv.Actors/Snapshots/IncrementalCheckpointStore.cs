@@ -1,7 +1,6 @@
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
-using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;

@@ -196,7 +196,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         }
         catch (DamagedFileException damage)
         {
-            store.ReportDamage(damage.File);
+            store.ReportDamage(damage.Path);
             return false;
         }
     }

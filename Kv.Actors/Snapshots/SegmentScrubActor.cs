@@ -72,7 +72,7 @@ internal sealed class SegmentScrubActor : HandlerActor, IWithTimers
         {
             _log.Error("the scrub found a damaged segment, which the next checkpoint writes again if its values can still be read: {0}", damage.Message);
             _metrics.DamagedSegments.Add();
-            _store.ReportDamage(damage.File);
+            _store.ReportDamage(damage.Path);
         }
         else if (scrubbed.Failure is { } failure and not DamagedFileException)
         {

@@ -130,7 +130,7 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
             return;
         }
 
-        _disk.Delete(damage.File);
+        _disk.Delete(damage.Path);
         Offset = _range.Start;
         if (++_failures >= MaxFailures)
         {

@@ -46,6 +46,9 @@ public sealed class DamagedFileException(string file, long offset, string reason
     /// <summary>Offset in bytes of the first record or page that cannot be trusted.</summary>
     public long Offset { get; } = offset;
 
+    /// <summary>The same as <see cref="File"/>, under the name that the other storage exceptions use.</summary>
+    internal string Path => File;
+
     /// <summary>The description of the damage, without file and offset.</summary>
     internal string Reason { get; } = reason;
 }

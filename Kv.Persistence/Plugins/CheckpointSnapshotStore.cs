@@ -59,6 +59,11 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
                 throw new ConfigurationException($"the checkpoint store's keep must be at least 1, not {_keep}");
             }
 
+            if (config.GetString("compress-from-bytes", "off") != "off")
+            {
+                _log.Warning("the checkpoint store's compress-from-bytes is obsolete: checkpoints are no longer compressed");
+            }
+
             _disk.CreateDirectory(_directory);
             SnapshotCleanup.RemoveLeftovers(_disk, _directory);
         }
