@@ -56,7 +56,12 @@ internal abstract record StartPlan
 
         if (log.Failure is { } failure)
         {
-            var reason = failure is LostStateException { What: var what } ? what : failure.Message;
+            var reason = failure switch                        // without the advice, which a member that is repaired does not need
+            {
+                LostStateException lost => lost.What,
+                DamagedFileException { InnerException: DamagedFileException cause } => cause.Message,
+                _ => failure.Message,
+            };
             return MayRejoin(settings) ? new Rejoin(reason, new OldData(stored.Identity, MayBeLastCopy: true)) : new Refuse(failure);
         }
 
