@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -21,6 +21,8 @@ public sealed class DataFormatTests
             await using (var one = await StartAsync(format, "one", "one"))
             {
                 Assert.Equal(Expected(format, "one"), await DescribeAsync(one, "root:change-me"));
+                await MigrateAndRestartAsync(one);
+                Assert.Equal(Expected(format, "one"), await DescribeAsync(one, "root:change-me"));
                 Assert.Equal("OK\n", await CtlAsync(one, "alice:secret", "put", "app/more", "can be written"));
                 Assert.Equal("k0\nvalue 51\n", await CtlAsync(one, "alice:secret", "get", "k0"));
             }
@@ -29,12 +31,11 @@ public sealed class DataFormatTests
                 .Select(member => StartAsync(format, "three", member.Name, $"--listen-peer-urls=http://{member.Address}:23380", "--enable-v2")));
             try
             {
-                foreach (var member in three)
+                await AssertWholeAsync(format, three);
+                if (TestLength.IncludesSlow)
                 {
-                    Assert.Equal(Expected(format, "three"), await DescribeAsync(member, ""));
-                    Assert.Contains(
-                        "\"value\":\"green\"", (await Command.RunAsync("curl", ["-fsS", $"{member.Url}/v2/keys/tree/leaf"])).Succeeded(),
-                        StringComparison.Ordinal);
+                    await MigrateAndRestartAsync(three);
+                    await AssertWholeAsync(format, three);
                 }
 
                 Assert.Equal("OK\n", await CtlAsync(three[2], "", "put", "more", "can be written"));
@@ -49,13 +50,23 @@ public sealed class DataFormatTests
         }
     }
 
-    /// <summary>Members compress the older of their two checkpoints when it is large.</summary>
+    [InteropFact("tar")]
+    public async Task The_directory_of_format_2_has_several_segments_and_dead_records()
+    {
+        await using var one = await UnpackAsync(Path.Combine(_formats, "format-2"), "one", "one");
+        var files = new DataFiles(one.DataDir);
+        Assert.True(files.HasMigrated);
+        Assert.True(files.DeadRecords().Length > 2);
+        Assert.Contains(files.DeadRecords(), static dead => dead > 0);
+    }
+
+    /// <summary>Release 0.1.0 compresses the older of its two checkpoints when it is large.</summary>
     [InteropFact("etcdctl", "gzip")]
     public async Task A_compressed_checkpoint_is_read_when_the_newest_is_damaged()
     {
         var format = Path.Combine(_formats, "format-1");
         await using var one = await UnpackAsync(format, "one", "one");
-        var checkpoints = Directory.GetFiles(Path.Combine(one.DataDir, "member", "snap"), "*.db").Order(StringComparer.Ordinal).ToArray();
+        var checkpoints = new DataFiles(one.DataDir).Find("*.db");
         Assert.Equal(2, checkpoints.Length);
         (await Command.RunAsync("gzip", [checkpoints[0]])).Succeeded();
         var newest = await File.ReadAllBytesAsync(checkpoints[1]);
@@ -71,23 +82,41 @@ public sealed class DataFormatTests
     {
         await using var server = KvServer.Prepare("default", "--force-new-cluster");
         (await Command.RunAsync("tar", ["-xzf", Path.Combine(_formats, "unreleased.tar.gz"), "-C", server.Scratch])).Succeeded();
-        var before = Digest(server.DataDir);
+        var before = new DataFiles(server.DataDir).Digest();
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync);
         Assert.Contains(
             "in a format that no release reads. Nothing in it was changed. To keep its keys, start that build on it once more, save a snapshot",
             refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("--force-new-cluster", refused.Message, StringComparison.Ordinal);
-        Assert.Equal(before, Digest(server.DataDir));
+        Assert.Equal(before, new DataFiles(server.DataDir).Digest());
 
         var left = Path.Combine(server.DataDir, "member", "wal", "kvactors-lock.wal");
         await File.WriteAllTextAsync(left, "");                // left by the first release, which opened the log before it refused the data
         Assert.Contains($"(delete {left} first", (await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync)).Message, StringComparison.Ordinal);
     }
 
-    private static string Digest(string folder) =>
-        string.Join('\n', Directory.GetFileSystemEntries(folder, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
-            .Select(static path =>
-                $"{path} {File.GetLastWriteTimeUtc(path):O} {(File.Exists(path) ? Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))) : "")}"));
+    private static async Task AssertWholeAsync(string format, KvServer[] three)
+    {
+        foreach (var member in three)
+        {
+            Assert.Equal(Expected(format, "three"), await DescribeAsync(member, ""));
+            Assert.Contains(
+                "\"value\":\"green\"", (await Command.RunAsync("curl", ["-fsS", $"{member.Url}/v2/keys/tree/leaf"])).Succeeded(), StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>Waits until the members have checkpoints of the newest format, and starts them again from those.</summary>
+    private static async Task MigrateAndRestartAsync(params KvServer[] members)
+    {
+        foreach (var member in members)
+        {
+            Assert.True(await new DataFiles(member.DataDir).WaitAsync(static files => files.HasMigrated), member.Log);
+        }
+
+        await Task.WhenAll(members.Select(static member => member.KillAsync()));
+        await Task.WhenAll(members.Select(static member => member.LaunchAsync()));
+        Assert.All(members, static member => Assert.Empty(new DataFiles(member.DataDir).Find("*.broken")));
+    }
 
     private static string Expected(string format, string cluster) => File.ReadAllText(Path.Combine(format, $"{cluster}.txt"));
 
