@@ -1,3 +1,4 @@
+using Kv.Chaos.Faults;
 using Kv.Chaos.Servers;
 using Kv.Testing.History;
 
@@ -10,8 +11,9 @@ internal static class ChaosRun
     public static async Task<ChaosReport> RunAsync(ChaosOptions options, CancellationToken cancellation = default)
     {
         // A low count of entries between snapshots, so that a member that was away needs one.
+        string[] flags = options.UpdateTo is null ? ["--snapshot-count=1000"] : RollingUpdate.Flags;
         await using var cluster = await ChaosCluster.StartAsync(
-            options.Kind, proxies: true, options.FillDisk, options.PeerTls, options.SlowSyncs, options.Build, "--snapshot-count=1000");
+            options.Kind, proxies: true, options.FillDisk, options.PeerTls, options.SlowSyncs, options.Build, flags);
         options.Log(
             $"seed {options.Seed}, {options.Kind}{(options.PeerTls ? ", TLS between members" : "")}, "
                 + $"{options.Time.TotalSeconds:F0}s of faults{(cluster.Fillable is null ? ", no disk to fill" : "")}");

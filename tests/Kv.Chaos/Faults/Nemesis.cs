@@ -146,11 +146,17 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         await PauseAsync(lasts, cancellation);
         await member.KillAsync();
         File.Move(format, kept);                                   // a member detects a copy by this file's timestamp
+        var created = Path.Combine(member.DataFolder, "member", "kvactors-created");
+        var times = File.Exists(created) ? await File.ReadAllBytesAsync(created, CancellationToken.None) : null;
         Directory.Delete(member.DataFolder, recursive: true);
         await CopyAsync(copy, member.DataFolder);
         if (keepsTimes)
         {
             File.Move(kept, format, overwrite: true);
+            if (times is not null)
+            {
+                await File.WriteAllBytesAsync(created, times, CancellationToken.None);     // the format may have been raised since the copy
+            }
         }
 
         File.Delete(kept);

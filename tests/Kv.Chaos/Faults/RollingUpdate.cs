@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using Kv.Chaos.Clients;
 using Kv.Chaos.Servers;
+using Kv.Testing.Processes;
 
 namespace Kv.Chaos.Faults;
 
@@ -7,16 +9,24 @@ namespace Kv.Chaos.Faults;
 /// Updates the members in turn with the leader last, as the manual advises. Before the leader is updated, while rollback is still supported, another
 /// member is rolled back once.
 /// </summary>
+/// <remarks>
+/// Three steps require a snapshot: from the old build to the new one, from the new build to the old one, and from the new build to itself after the
+/// update. The directories must keep their format until the last member is updated, and then migrate.
+/// </remarks>
 /// <param name="cluster">Runs the old build.</param>
 /// <param name="from">Its Kv.Gateway.dll.</param>
 /// <param name="to">The new one's.</param>
 /// <param name="log">What was done and when.</param>
 internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to, Action<string> log) : IDisturbance
 {
+    private const int MissedRevisions = 40;
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
 
     private readonly SortedDictionary<string, int> _done = new(StringComparer.Ordinal);
     private readonly List<string> _complaints = [];
+
+    /// <summary>The members' flags: frequent checkpoints, and few entries for a member that was down.</summary>
+    public static string[] Flags => ["--snapshot-count=20", "--snapshot-catchup-entries=5"];
 
     /// <inheritdoc/>
     public IReadOnlyDictionary<string, int> Done => _done;
@@ -29,34 +39,88 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
     {
         var leader = await MemberStatus.LeaderAsync(cluster.Members);
         MemberProcess[] order = [.. cluster.Members.OrderBy(member => member == leader)];
-        foreach (var (member, build) in ((MemberProcess, string)[])[(order[0], to), (order[1], to), (order[1], from), (order[1], to), (order[2], to)])
+        var files = order.Select(static member => new DataFiles(member.DataFolder)).ToArray();
+        var format = files[0].Format;
+        (string Step, int Member, string Build, bool NeedsSnapshot)[] reversible =
+            [("update", 0, to, true), ("update", 1, to, false), ("go back", 1, from, false), ("update", 1, to, false), ("restart", 2, from, true)];
+        foreach (var (step, member, build, needsSnapshot) in reversible)
+        {
+            await ChangeAsync(step, order[member], build, needsSnapshot, cancellation);
+            if (files.Any(each => each.Format != format))
+            {
+                _complaints.Add($"a member has left the format \"{format}\" before all members were updated");
+            }
+        }
+
+        await ChangeAsync("update", order[2], to, needsSnapshot: false, cancellation);
+        foreach (var (member, directory) in order.Zip(files))
+        {
+            if (!await directory.WaitAsync(static each => each.HasMigrated && each.Find("*.db").Length == 0))
+            {
+                _complaints.Add($"{member.Name} has not migrated its checkpoints\n{member.LogTail(15)}");
+            }
+        }
+
+        await ChangeAsync("restart", await MemberStatus.LeaderAsync(cluster.Members) ?? order[0], to, needsSnapshot: true, cancellation);
+    }
+
+    private static int AppliedSnapshots(MemberProcess member) => member.LogTail(int.MaxValue).AsSpan().Count("applied snapshot");
+
+    private static async Task<long> RevisionAsync(IEnumerable<MemberProcess> members) =>
+        (await MemberStatus.AskAllAsync(members)).Select(static status => status.Revision).DefaultIfEmpty().Max();
+
+    /// <summary>Repeats a step that needs a snapshot until it gets one. A leader that has just sent a snapshot keeps its log for a while.</summary>
+    private async Task ChangeAsync(string step, MemberProcess member, string build, bool needsSnapshot, CancellationToken cancellation)
+    {
+        var snapshots = AppliedSnapshots(member);
+        do
         {
             if (cancellation.IsCancellationRequested)
             {
-                _complaints.Add("the round was over before all members were updated");
+                _complaints.Add($"the round was over before this step was complete: {step} ({member.Name})");
                 return;
             }
 
-            await ChangeAsync(member, build);
+            log($"{step} ({member.Name})");
+            await RestartAsync(member, build, needsSnapshot ? MissedRevisions : 0);
         }
+        while (needsSnapshot && AppliedSnapshots(member) == snapshots);
+        _done[step] = _done.GetValueOrDefault(step) + 1;
     }
 
-    private async Task ChangeAsync(MemberProcess member, string build)
+    private async Task RestartAsync(MemberProcess member, string build, int missedRevisions)
     {
-        var step = build == to ? "update" : "go back";
-        log($"{step} ({member.Name})");
         if (!await member.StopAsync(s_patience))
         {
             _complaints.Add($"{member.Name} did not end within {s_patience.TotalSeconds}s of SIGTERM");
         }
 
+        var revision = await RevisionAsync(cluster.Members) + missedRevisions;
+        if (!await UntilAsync(async () => await RevisionAsync(cluster.Members) >= revision))
+        {
+            _complaints.Add($"the others have not reached revision {revision} within {s_patience.TotalSeconds}s without {member.Name}");
+        }
+
         member.UseBuild(build);
         await member.StartAsync();
-        if (!await MemberStatus.HasCaughtUpAsync(cluster, member, s_patience))
+        if (!await MemberStatus.HasCaughtUpAsync(cluster, member, s_patience) || !await UntilAsync(async () => await RevisionAsync([member]) >= revision))
         {
             _complaints.Add($"{member.Name} has not caught up within {s_patience.TotalSeconds}s of its start with {build}\n{member.LogTail(15)}");
         }
+    }
 
-        _done[step] = _done.GetValueOrDefault(step) + 1;
+    private static async Task<bool> UntilAsync(Func<Task<bool>> isSo)
+    {
+        for (var clock = Stopwatch.StartNew(); !await isSo();)
+        {
+            if (clock.Elapsed > s_patience)
+            {
+                return false;
+            }
+
+            await ClientContext.RestAsync(Random.Shared, TimeSpan.FromMilliseconds(200), CancellationToken.None);
+        }
+
+        return true;
     }
 }

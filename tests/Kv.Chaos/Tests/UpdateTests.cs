@@ -30,8 +30,26 @@ public sealed class UpdateTests(ITestOutputHelper output)
         output.WriteLine(report.Summary());
         Assert.True(report.Violations.Count == 0, report.Summary());
         var round = Assert.Single(report.Rounds);
-        Assert.Equal((4, 1), (round.Faults["update"], round.Faults["go back"]));
+        Assert.Equal((4, 1, 2), (round.Faults["update"], round.Faults["go back"], round.Faults["restart"]));
         Assert.True(round.Known > 100, $"too little was done to prove anything: {round}");
+    }
+
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public async Task A_release_refuses_a_directory_of_format_2_and_changes_nothing(string release)
+    {
+        await using var server = KvServer.Prepare("one");
+        var archive = Path.Combine(KvServer.Repository(), "tests", "Kv.Interop", "DataFormats", "format-2", "one.tar.gz");
+        (await Command.RunAsync("tar", ["-xzf", archive, "-C", server.Scratch])).Succeeded();
+        Directory.Move(Path.Combine(server.Scratch, "one"), server.DataDir);
+        var files = new DataFiles(server.DataDir);
+        var before = files.Digest();
+
+        server.Build = await ReleasedBuild.AssemblyAsync(release);
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(server.LaunchAsync);
+        output.WriteLine(refused.Message);
+        Assert.Contains("its format is 2, this program reads 1", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(before, files.Digest());
     }
 
     /// <summary>The files <c>PublicApi.txt</c> list only the types that are meant for users, but every public type has shipped in a package.</summary>
