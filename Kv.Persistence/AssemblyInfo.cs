@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 
 [assembly: InternalsVisibleTo("Kv.Actors")]
+[assembly: InternalsVisibleTo("Kv.Actors.Tests")]
 [assembly: InternalsVisibleTo("Kv.Gateway")]
 [assembly: InternalsVisibleTo("Kv.Persistence.Tests")]
 [assembly: InternalsVisibleTo("Kv.Simulation")]

@@ -189,14 +189,14 @@ public static class CheckpointFile
                     WriteOwn(writer, info, payload, FormatOf(path));
                 },
                 sync);
+            disk.Rename(temporary, path);
         }
-        catch (DiskFullException) when (disk.FileExists(temporary))
+        catch (IOException) when (disk.FileExists(temporary))
         {
             disk.Delete(temporary);                // the log needs the space
             throw;
         }
 
-        disk.Rename(temporary, path);
         disk.SyncDirectory(directory);
         return path;
     }

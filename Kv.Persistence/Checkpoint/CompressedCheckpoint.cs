@@ -32,21 +32,20 @@ internal static class CompressedCheckpoint
             using var written = new SteadilySyncedStream(target, static file => file.Sync());
             using (var packed = new GZipStream(new BufferedStream(new DiskStream(source), 256 << 10), CompressionMode.Decompress))
             {
-                packed.CopyTo(written, PieceBytes);
+                var piece = new byte[PieceBytes];
+                while (Read(packed, piece, entry.Path) is var bytes and > 0)
+                {
+                    written.Write(piece.AsSpan(0, bytes));
+                }
             }
 
             written.Flush();
             target.Sync();
         }
-        catch (Exception failure) when (failure is InvalidDataException or IOException)
+        catch (IOException)
         {
             DeleteIfExists(disk, temporary);
-            if (failure is StorageException or FileNotFoundException)
-            {
-                throw;
-            }
-
-            throw new DamagedFileException(entry.Path, 0, $"it cannot be unpacked: {failure.Message}", failure);
+            throw;
         }
 
         disk.Rename(temporary, path);
@@ -54,6 +53,19 @@ internal static class CompressedCheckpoint
         disk.Delete(entry.Path);
         disk.SyncDirectory(directory);
         return entry with { Path = path };
+    }
+
+    /// <summary>Only a failed read is damage. After a failed write the checkpoint must stay, because it is the last one.</summary>
+    private static int Read(GZipStream packed, byte[] piece, string path)
+    {
+        try
+        {
+            return packed.Read(piece);
+        }
+        catch (Exception failure) when (failure is InvalidDataException or (IOException and not StorageException))
+        {
+            throw new DamagedFileException(path, 0, $"it cannot be unpacked: {failure.Message}", failure);
+        }
     }
 
     private static void DeleteIfExists(IDisk disk, string path)

@@ -38,7 +38,8 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
     /// <exception cref="IOException">The disk is full or failing, or files have arrived damaged three times.</exception>
     public void Append(ReadOnlySpan<byte> chunk)
     {
-        for (var start = Offset; Offset >= start && Offset < start + chunk.Length && !IsComplete;)
+        // After a wrong checksum the rest is sent again, because this chunk may be the damaged one.
+        for (var (start, failures) = (Offset, _failures); _failures == failures && Offset < start + chunk.Length && !IsComplete;)
         {
             var rest = chunk[(int)(Offset - start)..];
             if (Offset < _length.Length)
@@ -131,7 +132,7 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
         }
 
         _disk.Delete(damage.Path);
-        Offset = _range.Start;
+        Offset = _segments is null ? 0 : _range.Start;         // the manifest's length has no checksum of its own
         if (++_failures >= MaxFailures)
         {
             throw damage;

@@ -19,7 +19,6 @@ internal sealed class OutgoingSegments : IDisposable
     private readonly List<SegmentInfo> _segments;
     private readonly List<IDiskFile> _files = [];
     private readonly List<long> _ends = [];
-    private readonly HashSet<int> _verified = [];
     private readonly SegmentReader _reader = new();
 
     /// <summary>Opens the files.</summary>
@@ -63,17 +62,12 @@ internal sealed class OutgoingSegments : IDisposable
             var i = found < 0 ? ~found : found + 1;
             var left = _ends[i] - (offset + done);
             var piece = data.AsSpan(done, (int)Math.Min(bytes - done, left));
-            if (piece.Length == left && !_verified.Contains(i))
+            if (piece.Length == left)
             {
                 _reader.Verify(_files[i], _segments[i]);
-                _verified.Add(i);
             }
 
-            if (_files[i].Read(piece, _segments[i].Bytes - left) < piece.Length)
-            {
-                throw new DamagedFileException(_files[i].Path, _segments[i].Bytes - left, "the file ends before the segment does");
-            }
-
+            SegmentReader.Read(_files[i], piece, _segments[i].Bytes - left);
             done += piece.Length;
         }
 

@@ -103,6 +103,11 @@ internal sealed class SegmentDirectory(IDisk disk, string directory)
                     return 0;
                 }
 
+                if (!disk.FileExists($"{directory}/{name}"))
+                {
+                    return 0;                                  // a checkpoint has replaced it since the listing, and sweeps when it ends
+                }
+
                 listed.UnionWith(segments.Select(static segment => segment.Name));
             }
 

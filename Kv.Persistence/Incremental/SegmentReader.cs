@@ -41,7 +41,7 @@ internal sealed class SegmentReader
         }
 
         Span<byte> header = stackalloc byte[SegmentWriter.Header.Length];
-        Read(header, 0);
+        Read(_file, header, 0);
         if (!header.SequenceEqual(SegmentWriter.Header))
         {
             throw new DamagedFileException(file.Path, 0, "it does not begin with the header of a segment");
@@ -53,7 +53,7 @@ internal sealed class SegmentReader
         }
 
         var index = _index.AsSpan(0, segment.IndexBytes);
-        Read(index, segment.IndexOffset);
+        Read(_file, index, segment.IndexOffset);
         if (Crc32C.Compute(index) != segment.IndexChecksum)
         {
             throw new DamagedFileException(file.Path, segment.IndexOffset, "its index does not match the checksum in the manifest");
@@ -115,7 +115,7 @@ internal sealed class SegmentReader
                 _values = GC.AllocateUninitializedArray<byte>(bytes);
             }
 
-            Read(_values.AsSpan(0, bytes), ValueOffset);
+            Read(_file, _values.AsSpan(0, bytes), ValueOffset);
             _buffered = (ValueOffset, ValueOffset + bytes);
         }
 
@@ -133,6 +133,23 @@ internal sealed class SegmentReader
         while (MoveNext())
         {
             ReadValue();
+        }
+    }
+
+    /// <summary>Fills a buffer from a segment's file.</summary>
+    /// <exception cref="DamagedFileException">The file is too short, or cannot be read.</exception>
+    public static void Read(IDiskFile file, Span<byte> target, long offset)
+    {
+        try
+        {
+            if (file.Read(target, offset) < target.Length)
+            {
+                throw new DamagedFileException(file.Path, offset, "the file ends before the segment does");
+            }
+        }
+        catch (IOException failure) when (failure is not StorageException)
+        {
+            throw new DamagedFileException(file.Path, offset, $"it cannot be read: {failure.Message}", failure);
         }
     }
 
@@ -163,20 +180,5 @@ internal sealed class SegmentReader
         }
 
         (Fields, _at) = (new RecordFields(id, create, version, lease, length, BinaryPrimitives.ReadUInt32LittleEndian(index[at..])), at + sizeof(uint));
-    }
-
-    private void Read(Span<byte> target, long offset)
-    {
-        try
-        {
-            if (_file.Read(target, offset) < target.Length)
-            {
-                throw new DamagedFileException(_file.Path, offset, "the file ends before the segment does");
-            }
-        }
-        catch (IOException failure) when (failure is not StorageException)
-        {
-            throw new DamagedFileException(_file.Path, offset, $"it cannot be read: {failure.Message}", failure);
-        }
     }
 }

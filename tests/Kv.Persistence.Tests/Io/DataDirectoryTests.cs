@@ -21,6 +21,43 @@ public sealed class DataDirectoryTests
     }
 
     [Fact]
+    public void Power_loss_at_every_step_of_raising_the_format_keeps_the_creation_time_by_which_a_copy_is_detected()
+    {
+        var formats = new HashSet<string>();
+        for (var seed = 0; seed < 100; seed++)
+        {
+            var disk = new SimDisk(seed);
+            var madeAt = MadeAt(disk);
+            for (var attempt = 0; attempt < 2; attempt++)
+            {
+                disk.CrashAfter = disk.Operations + ((seed + (attempt * seed / 15)) % 15);
+                Assert.True(Record.Exception(() => DataDirectory.RaiseFormat(disk, "/data/member")) is null or SimCrashException);
+                disk.Crash();
+                Assert.True(MadeAt(disk) == madeAt, $"seed {seed}");
+                formats.Add(Format(disk));
+            }
+
+            DataDirectory.RaiseFormat(disk, "/data/member");
+            disk.Crash(keepNothing: true);
+            Assert.Equal(("kvactors-data 2\n", madeAt), (Format(disk), MadeAt(disk)));
+            Assert.Equal(["/data/member/kvactors-created", "/data/member/kvactors-format"], disk.Files());
+
+            SmallFile.Write(disk, "/data/member/kvactors-format", "kvactors-data 2\n"u8.ToArray());     // as a copy creates it
+            Assert.NotEqual(madeAt, MadeAt(disk));
+        }
+
+        Assert.Equal(["kvactors-data 1\n", "kvactors-data 2\n"], formats.Order(StringComparer.Ordinal));
+
+        static string Format(SimDisk disk) => System.Text.Encoding.ASCII.GetString(disk.ReadAll("/data/member/kvactors-format"));
+
+        static long MadeAt(SimDisk disk)
+        {
+            using var directory = DataDirectory.Open(disk, "/data");
+            return directory.MadeAt;
+        }
+    }
+
+    [Fact]
     public void Etcds_directory_another_format_and_a_lost_format_file_are_refused()
     {
         var etcd = new SimDisk(1);
@@ -31,9 +68,9 @@ public sealed class DataDirectoryTests
 
         var newer = new SimDisk(1);
         DataDirectory.Open(newer, "/data").Dispose();
-        newer.Overwrite("/data/member/kvactors-format", "kvactors-data 2\n"u8.ToArray());
+        newer.Overwrite("/data/member/kvactors-format", "kvactors-data 3\n"u8.ToArray());
         Assert.Contains(
-            "its format is 2", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(newer, "/data")).Message, StringComparison.Ordinal);
+            "its format is 3", Assert.Throws<ForeignDirectoryException>(() => DataDirectory.Open(newer, "/data")).Message, StringComparison.Ordinal);
 
         var lost = new SimDisk(1);
         DataDirectory.Open(lost, "/data").Dispose();
