@@ -20,6 +20,11 @@ internal static class BackupSearch
         {
             if (disk.FileExists(from))
             {
+                if (CheckpointFile.IsManifest(from))
+                {
+                    throw new InvalidDataException($"{from} cannot be restored: it is a checkpoint's manifest, which has no keys. Name a backup");
+                }
+
                 return CheckpointFile.IsWhole(disk, from) ? (BackupReader.Describe(disk, from), []) : throw new InvalidDataException(
                     $"{from} cannot be restored: it is damaged, or is not a file of \"etcdctl snapshot save\" (the SHA-256 at its end does not match). "
                     + "A database that was copied from a data directory has no checksum: use \"etcdutl snapshot restore --skip-hash-check\"");
