@@ -186,6 +186,7 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
             var preloaded = store._preload is var (path, keys) && path == file.Path ? keys.GetAwaiter().GetResult() : null;
             store.DropPreload();
             var machine = store.Complete(preloaded ?? SegmentLoader.Load(store.Segments, file.Reader), file.Reader, Raft.Meta, empty);
+            store.Segments.SavedIndex = Raft.Meta.Index;
             store.Segments.CheckOlder();
             return machine;
         }

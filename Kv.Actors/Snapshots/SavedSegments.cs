@@ -23,6 +23,9 @@ internal sealed record SavedSegments(IReadOnlyList<SegmentInfo> Segments, Revisi
     /// <summary>Whether segments were left for the next checkpoint to rewrite.</summary>
     public bool HasRewritesLeft { get; init; }
 
+    /// <summary>Whether rewrites were put off because the disk has no room for them.</summary>
+    public bool LacksRoom { get; init; }
+
     /// <summary>Converts a segment's revision.</summary>
     public static Revision RevisionOf(RecordId id) => new(id.Main, id.Sub);
 

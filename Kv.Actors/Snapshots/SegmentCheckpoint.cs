@@ -34,6 +34,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     private byte[] _value = [];
     private long _rewrittenBytes;
     private long _manifestBytes;
+    private bool _lacksRoom;
 
     /// <inheritdoc/>
     /// <exception cref="IOException">The disk is full or failing.</exception>
@@ -77,7 +78,13 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     public void Stored()
     {
         var inUse = _segments.Select(static segment => segment.Name).Where(name => _previous.InUse.Contains(name) && !_written.ContainsKey(name)).ToHashSet();
-        var saved = new SavedSegments(_segments, _last, _kv.RemovalCount) { InUse = inUse, HasRewritesLeft = store.Planner.Choose(_segments, 0).Count > 0 };
+        var saved = new SavedSegments(_segments, _last, _kv.RemovalCount)
+        {
+            InUse = inUse,
+            HasRewritesLeft = !_lacksRoom && store.Planner.Choose(_segments, 0).Count > 0,
+            LacksRoom = _lacksRoom,
+        };
+        store.SavedIndex = root.AppliedIndex;
         store.Saved(_kv, saved, _written.Keys, _rewrittenBytes, _manifestBytes);
         if (store.Values is not { } values)
         {
@@ -131,11 +138,11 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         return ([], _kv.StoredAfter(default));
     }
 
-    /// <summary>Chooses the damaged segments, and as many others as the budget and the disk allow.</summary>
+    /// <summary>Chooses the damaged and missing segments, and as many others as the budget and the disk allow.</summary>
     /// <remarks>The budget grows with the new records, so that rewriting keeps up with any rate of writes.</remarks>
     private bool[] ChooseRewrites(List<SegmentInfo> kept, long addedBytes)
     {
-        var chosen = kept.Select(store.IsDamaged).ToArray();
+        var chosen = kept.Select(segment => store.IsDamaged(segment) || !store.Files.Disk.FileExists(store.Files.PathOf(segment))).ToArray();
         var runs = store.Planner.Choose(kept, addedBytes);
         var room = runs.Count == 0 ? 0 : LogReserve.Available(store.Files.Disk, store.Files.Path) - addedBytes;
         foreach (var run in runs)
@@ -146,6 +153,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
             }
         }
 
+        _lacksRoom = runs.Count > 0 && room < 0;
         return chosen;
     }
 
@@ -243,7 +251,8 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     {
         var value = record.InFile is null ? record.ReadValue().Span : Read(record);
         var (id, weight) = (new RecordId(record.ModRevision, record.Sub), KvWire.BoltBytes(record));
-        writer.Add(record.Key, new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, Crc32C.Compute(value)), value, weight);
+        var fields = new RecordFields(id, record.CreateRevision, record.Version, record.Lease.Value, value.Length, Crc32C.Compute(value));
+        writer.Add(record.Key, fields, value, weight);
         return weight;
     }
 

@@ -18,8 +18,12 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>The time after a checkpoint at which another one frees space. Under load, the regular one comes first.</summary>
     private static readonly TimeSpan _reclaimDelay = TimeSpan.FromSeconds(5);
 
+    /// <summary>The time after which a rewrite that found no room is tried again.</summary>
+    private static readonly TimeSpan _roomDelay = TimeSpan.FromMinutes(5);
+
     private readonly ConditionalWeakTable<RemovalLog, SavedSegments> _saved = [];      // a leader's snapshot replaces the store, and with it the log
     private readonly Lock _gate = new();
+    private readonly Lock _raising = new();                    // a checkpoint and a transfer may both be the first to need format 2
     private readonly HashSet<string> _damaged = [];
     private volatile SavedSegments _newest = SavedSegments.None;
     private volatile bool _hasFormat1Checkpoint, _olderHoldsSpace;
@@ -45,6 +49,9 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
 
     /// <summary>Size of the newest manifest: the part of the state that every checkpoint writes again.</summary>
     public long ManifestBytes => Interlocked.Read(ref _manifestBytes);
+
+    /// <summary>The Raft index of the newest checkpoint.</summary>
+    public ulong SavedIndex { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Whether the newest checkpoint is a bbolt file with all keys.</summary>
     public bool HasFormat1Checkpoint { get => _hasFormat1Checkpoint; set => _hasFormat1Checkpoint = value; }
@@ -97,12 +104,14 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
         CheckOlder();
     }
 
-    /// <summary>Checks whether the older checkpoint keeps files that the newest one does not need.</summary>
+    /// <summary>Checks whether the older checkpoint, or a snapshot that the next one removes, keeps files that the newest checkpoint does not need.</summary>
     public void CheckOlder()
     {
         var (needed, all) = (Newest.Select(static segment => segment.Name).ToHashSet(), CheckpointFile.List(files.Disk, files.Path, persistenceId));
-        _olderHoldsSpace = all is [{ HasSegments: true }, _, ..] && all.Skip(1).Any(older => !older.HasSegments
-            || files.TryReadManifest(older.Path) is not { } listed
+        var received = ReceivedManifest.List(files.Disk, files.Path).Where(snapshot => snapshot.Index <= SavedIndex).Select(static snapshot => snapshot.Path);
+        _olderHoldsSpace = all is [{ HasSegments: true }, ..] && all.Skip(1).Select(static older => older.Path).Concat(received).Any(path =>
+            !CheckpointFile.IsManifest(path)
+            || files.TryReadManifest(path) is not { } listed
             || listed.Where(segment => !needed.Contains(segment.Name)).Sum(static segment => segment.Bytes) >= Planner.SmallBytes);
     }
 
@@ -126,6 +135,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
         var hasShrunk = root.FinishedCompactRevision == root.CompactRevision && saved.LiveWeight - root.Stats.RecordBytes >= Planner.SmallBytes;
         return saved.HasRewritesLeft && pause > TimeSpan.Zero ? pause
             : saved.HasRewritesLeft || hasShrunk || _olderHoldsSpace ? pause + _reclaimDelay
+            : saved.LacksRoom ? _roomDelay
             : null;
     }
 
@@ -171,7 +181,10 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     {
         if (CanRaiseFormat)
         {
-            DataDirectory.RaiseFormat(files.Disk, MemberFolder);
+            lock (_raising)
+            {
+                DataDirectory.RaiseFormat(files.Disk, MemberFolder);
+            }
         }
     }
 
