@@ -49,7 +49,7 @@ public sealed class FullDiskTests : IDisposable
         var disk = new FullDisk();
         await using var node = await KvNodeTests.StartAsync(_dir, disk: disk);
         await KvNodeTests.PutAsync(node, "a", "1");
-        disk.IsFullFor = static path => path.EndsWith(".db.tmp", StringComparison.Ordinal);
+        disk.IsFullFor = static path => path.Contains("/snap/", StringComparison.Ordinal);
         disk.IsFull = true;
         await Assert.ThrowsAsync<DiskFullException>(() => node.OpenSnapshotAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20)));
         Assert.Empty(Directory.GetFiles(Path.Combine(_dir, "member", "snap"), "stream-*"));

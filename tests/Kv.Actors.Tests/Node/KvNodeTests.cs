@@ -23,7 +23,7 @@ public sealed class KvNodeTests : IDisposable
 
     private string WalDir => Path.Combine(_dir, "member", "wal");
 
-    private static Task<KvNode> OpenAsync(string dataDir, string more = "", IDisk? disk = null) => KvNode.StartAsync(
+    internal static Task<KvNode> OpenAsync(string dataDir, string more = "", IDisk? disk = null) => KvNode.StartAsync(
         [
             more, $"kv.data-dir = \"{dataDir}\", kv.peer.listen-urls = [], akka.loglevel = OFF, kv.persistence.journal.segment-bytes = 64 KiB, "
                 + "kv.persistence.journal.first-segment-bytes = 64 KiB",
@@ -96,7 +96,7 @@ public sealed class KvNodeTests : IDisposable
             }
         }
 
-        Assert.Equal(2, Directory.GetFiles(SnapDir, "*.db").Length);
+        Assert.Equal(2, Directory.GetFiles(SnapDir, "*.manifest").Length);
         Assert.DoesNotContain(Directory.GetFiles(WalDir), static file => Path.GetFileName(file).StartsWith("0000000000000001", StringComparison.Ordinal));
         await using (var node = await StartAsync(_dir))
         {
@@ -170,11 +170,13 @@ public sealed class KvNodeTests : IDisposable
     /// Checkpoints without a write between them. Regression (simulation, seed 1289): two checkpoints with the same sequence number counted as two
     /// fallbacks, and the events between the older and the newer file were removed.
     /// </param>
+    /// <param name="files">The damaged file is the last of these.</param>
     [Theory]
-    [InlineData(1, 1)]
-    [InlineData(2, 1)]
-    [InlineData(3, 2)]
-    public async Task A_damaged_newest_checkpoint_falls_back_to_the_older_one_and_loses_nothing(int seed, int times)
+    [InlineData(1, 1, "*.manifest")]
+    [InlineData(2, 1, "*.db")]
+    [InlineData(3, 2, "*.manifest")]
+    [InlineData(4, 1, "*.kvseg")]
+    public async Task A_damaged_newest_checkpoint_falls_back_to_the_older_one_and_loses_nothing(int seed, int times, string files)
     {
         var random = new Random(seed);
         await using (var node = await StartAsync(_dir))
@@ -195,7 +197,12 @@ public sealed class KvNodeTests : IDisposable
             await PutAsync(node, "last", "after");
         }
 
-        var newest = Directory.GetFiles(SnapDir, "*.db").Order(StringComparer.Ordinal).Last();
+        if (files == "*.db")
+        {
+            Format1Directory.Convert(_dir);
+        }
+
+        var newest = Directory.GetFiles(SnapDir, files).Order(StringComparer.Ordinal).Last();
         var bytes = await File.ReadAllBytesAsync(newest);
         bytes[random.Next(bytes.Length)] ^= 0x40;
         await File.WriteAllBytesAsync(newest, bytes);
@@ -214,8 +221,10 @@ public sealed class KvNodeTests : IDisposable
     }
 
     /// <summary>Otherwise the node would restart with old terms and votes.</summary>
-    [Fact]
-    public async Task A_node_whose_checkpoints_are_all_damaged_does_not_start()
+    [Theory]
+    [InlineData("*.manifest")]
+    [InlineData("*.db")]
+    public async Task A_node_whose_checkpoints_are_all_damaged_does_not_start(string files)
     {
         await using (var node = await StartAsync(_dir))
         {
@@ -228,9 +237,22 @@ public sealed class KvNodeTests : IDisposable
             await PutAsync(node, "last", "after");
         }
 
-        foreach (var checkpoint in Directory.GetFiles(SnapDir, "*.db"))
+        if (files == "*.db")
+        {
+            Format1Directory.Convert(_dir);
+        }
+
+        var checkpoints = Directory.GetFiles(SnapDir, files);
+        foreach (var checkpoint in checkpoints)
         {
             await DamageAsync(checkpoint);
+        }
+
+        if (files == "*.manifest")
+        {
+            Assert.Equal(checkpoints.Max(StringComparer.Ordinal), (await Assert.ThrowsAsync<DamagedFileException>(() => OpenAsync(_dir))).File);
+            Assert.All(checkpoints, static checkpoint => Assert.True(File.Exists(checkpoint)));
+            return;
         }
 
         await using var again = await OpenAsync(_dir);
@@ -269,14 +291,14 @@ public sealed class KvNodeTests : IDisposable
             }
         }
 
-        await DamageAsync(Directory.GetFiles(SnapDir, "*.db").Max(StringComparer.Ordinal)!);
+        await DamageAsync(Directory.GetFiles(SnapDir, "*.manifest").Max(StringComparer.Ordinal)!);
         await using (var node = await StartAsync(_dir))
         {
             Assert.Single(Directory.GetFiles(SnapDir, "*.broken"));
-            await TestCluster.UntilAsync(() => Directory.GetFiles(SnapDir, "*.db").Length == 2);
+            await TestCluster.UntilAsync(() => Directory.GetFiles(SnapDir, "*.manifest").Length == 2);
         }
 
-        await DamageAsync(Directory.GetFiles(SnapDir, "*.db").Max(StringComparer.Ordinal)!);
+        await DamageAsync(Directory.GetFiles(SnapDir, "*.manifest").Max(StringComparer.Ordinal)!);
         await using var again = await StartAsync(_dir);
         Assert.Equal("1", Value(again.PublishedState.Current, "k"));
     }
@@ -298,7 +320,7 @@ public sealed class KvNodeTests : IDisposable
         }
 
         await node.CheckpointAsync(CancellationToken.None);     // behind those that were due
-        Assert.Equal(2, Directory.GetFiles(SnapDir, "*.db").Length);
+        Assert.Equal(2, Directory.GetFiles(SnapDir, "*.manifest").Length);
     }
 
     [Fact]

@@ -51,8 +51,18 @@ public sealed class OutgoingSnapshotsTests : IDisposable
         Add(index: 50, id: 2, members: [1, 2]);
         Add(index: 50, id: 3, members: [1, 2]);
         _snapshots.CheckTimeouts(At(100));
-        Assert.Equal(0UL, _snapshots.HeldIndex);
+        Assert.Equal(1000UL, _snapshots.HeldIndex);                // for the waiting transfer: both files are gone
         Assert.NotNull(_snapshots.TakeNextId(published: 1000));
+    }
+
+    [Fact]
+    public void The_log_is_held_from_the_request_until_the_transfer_fails()
+    {
+        _snapshots.Want(Wanted(2, index: 5), At(0));
+        Assert.Equal(5UL, _snapshots.HeldIndex);
+        _snapshots.TakeNextId(published: 10);
+        _snapshots.GiveUp(null, "no room", At(0));
+        Assert.Equal(0UL, _snapshots.HeldIndex);
     }
 
     [Fact]

@@ -101,6 +101,42 @@ public sealed class CheckpointSchedulerTests
     }
 
     [Fact]
+    public void A_checkpoint_that_the_files_need_is_due_at_their_time_after_the_end_of_the_last_one()
+    {
+        var wanted = TimeSpan.FromSeconds(5);
+        _schedule.Passed(TimeSpan.FromHours(1));
+        Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+        _schedule.Passed(TimeSpan.Zero, wanted);
+        _schedule.Begin();
+        _schedule.Passed(TimeSpan.FromHours(1), TimeSpan.Zero);
+        Assert.Equal(CheckpointPhase.Writing, _schedule.Phase);
+        _schedule.End(isStored: true);
+        _schedule.Passed(TimeSpan.FromSeconds(4), wanted);
+        Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+        _schedule.Passed(TimeSpan.FromSeconds(1), wanted);
+        Assert.Equal(CheckpointPhase.Due, _schedule.Phase);
+    }
+
+    [Fact]
+    public void Each_failure_delays_a_checkpoint_that_the_files_need_up_to_eight_minutes()
+    {
+        _schedule.Ask();
+        for (var failures = 1; failures <= 40; failures++)
+        {
+            _schedule.Begin();
+            _schedule.End(isStored: false);
+            _schedule.Passed(TimeSpan.FromSeconds(Math.Min(15 * failures, 480) - 1), TimeSpan.Zero);
+            Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+            _schedule.Passed(TimeSpan.FromSeconds(1), TimeSpan.Zero);
+        }
+
+        _schedule.Begin();
+        _schedule.End(isStored: true);
+        _schedule.Passed(TimeSpan.Zero, TimeSpan.Zero);
+        Assert.Equal(CheckpointPhase.Due, _schedule.Phase);
+    }
+
+    [Fact]
     public void A_stopping_node_cancels_waiting_callers()
     {
         var (first, second) = (new TaskCompletionSource(), new TaskCompletionSource());

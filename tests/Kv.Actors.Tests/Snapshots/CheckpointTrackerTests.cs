@@ -27,6 +27,15 @@ public sealed class CheckpointTrackerTests
     }
 
     [Fact]
+    public void A_manifest_with_the_same_number_makes_the_last_checkpoint_the_fallback()
+    {
+        Save(number: 100, index: 90);
+        Save(number: 200, index: 180);
+        Assert.Equal(new CheckpointTracker.Obsolete(200, 180), Save(number: 200, index: 190, isManifest: true));
+        Assert.Equal(new CheckpointTracker.Obsolete(200, 190), Save(number: 300, index: 270, isManifest: true));
+    }
+
+    [Fact]
     public void A_start_continues_from_the_checkpoint_that_it_loaded()
     {
         _ledger.Begin(100, new SnapshotMeta(90, 1, new ConfState([1])));
@@ -45,9 +54,9 @@ public sealed class CheckpointTrackerTests
         _ledger.Replayed(50);                              // the checkpoint holds it: nothing is missing
     }
 
-    private CheckpointTracker.Obsolete Save(long number, ulong index)
+    private CheckpointTracker.Obsolete Save(long number, ulong index, bool isManifest = false)
     {
         _ledger.Saving(new SnapshotMeta(index, 1, new ConfState([1])));
-        return _ledger.Saved(number);
+        return _ledger.Saved(number, isManifest);
     }
 }
