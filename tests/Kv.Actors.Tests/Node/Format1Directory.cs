@@ -15,12 +15,12 @@ internal static class Format1Directory
     public static void Convert(string dataDir)
     {
         var (disk, snap) = (PhysicalDisk.Instance, $"{dataDir}/member/snap");
-        foreach (var entry in CheckpointFile.List(disk, snap, RaftActor.Id))
+        foreach (var entry in CheckpointFile.List(disk, snap, RaftActor.Id).DistinctBy(static entry => entry.SequenceNr))
         {
             var file = CheckpointFile.Open(disk, entry.Path);
             using var recovered = ICheckpointStore.For(disk, snap, RaftActor.Id).Open(file);
             var root = recovered.Load(new StateMachine(new NodeId(1), 0), BackgroundExecutor.Threads).Root;
-            CheckpointFile.Write(disk, snap, file.Info, new NodeCheckpoint(root, recovered.Raft).WriteTo);      // deletes the manifest
+            CheckpointFile.Write(disk, snap, file.Info, new NodeCheckpoint(root, recovered.Raft).WriteTo);      // deletes the manifests of that number
         }
 
         Array.ForEach(Directory.GetFiles(snap, "*.kvseg"), File.Delete);

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
-using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.State;

@@ -72,7 +72,7 @@ public sealed class SegmentScrubActorTests()
         return path;
     }
 
-    private Task StartAsync(long memoryBytes)
+    private Task<ActorIdentity> StartAsync(long memoryBytes)
     {
         _member = new SegmentMember(memoryBytes: memoryBytes);
         _member.Limits = _member.Limits with { ScrubBytesPerSecond = 1 };
