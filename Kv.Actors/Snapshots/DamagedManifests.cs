@@ -11,6 +11,7 @@ namespace Kv.Actors.Snapshots;
 ///  the newest manifest                         it is set aside: the older checkpoint and the log have the same state
 ///  a segment that only the newest one lists    the same
 ///  a segment that both list                    no file is changed, and the start is refused or the member is repaired
+///  a leader's snapshot after the checkpoint    the same, because the log continues from it
 /// </code>
 /// The indexes are verified. Values are verified if the start is going to read them into memory, or if a read of their segment has failed.
 /// </remarks>
@@ -21,32 +22,44 @@ internal static class DamagedManifests
     {
         var (disk, directory) = (store.Files.Disk, store.Files.Path);
         var damaged = new List<(CheckpointFile.Entry Entry, DamagedFileException Damage)>();
-        var usable = 0L;
+        CheckpointFile.Entry? usable = null;
         foreach (var entry in CheckpointFile.List(disk, directory, persistenceId))
         {
             if (!entry.HasSegments || FindDamage(store, entry.Path) is not { } damage)
             {
-                usable = entry.SequenceNr;                     // the snapshot store verifies a file of format 1
+                usable = entry;                                // the snapshot store verifies a file of format 1
                 break;
             }
 
             damaged.Add((entry, damage));
         }
 
-        if (damaged is not [var (_, first), ..])
-        {
-            return [];
-        }
-
-        // The log after the older checkpoint may continue from a leader's snapshot.
-        if (usable < leastSequenceNr
-            || ReceivedManifest.List(disk, directory).Exists(other => !ReceivedManifest.IsPartial(other.Path) && FindDamage(store, other.Path) is not null))
+        if (damaged is [var (_, first), ..] && (usable?.SequenceNr ?? 0) < leastSequenceNr)
         {
             throw first;
         }
 
+        if (leastSequenceNr != long.MaxValue && FindReceivedDamage(store, usable) is { } received)      // otherwise the log is given up
+        {
+            throw received;
+        }
+
         return [.. damaged.Select(bad => $"skipping checkpoint {bad.Entry.Path} in favor of the next older one, and keeping it as "
             + $"{CheckpointFile.SetAside(disk, directory, persistenceId, bad.Entry)}: {bad.Damage.Message}")];
+    }
+
+    /// <summary>Verifies the leader's snapshots that are newer than a checkpoint. The log after that checkpoint may continue from them.</summary>
+    private static DamagedFileException? FindReceivedDamage(SegmentStore store, CheckpointFile.Entry? checkpoint)
+    {
+        var received = ReceivedManifest.List(store.Files.Disk, store.Files.Path).FindAll(static found => !ReceivedManifest.IsPartial(found.Path));
+        var index = 0UL;
+        if (received.Count > 0 && checkpoint is { HasSegments: true, Path: var path })
+        {
+            using var manifest = CheckpointFile.Open(store.Files.Disk, path);
+            index = NodeCheckpoint.ReadRaft(manifest).Meta.Index;
+        }
+
+        return received.Where(found => found.Index > index).Select(found => FindDamage(store, found.Path)).FirstOrDefault(static damage => damage is not null);
     }
 
     private static DamagedFileException? FindDamage(SegmentStore store, string path)
