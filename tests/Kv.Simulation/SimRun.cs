@@ -160,6 +160,12 @@ internal sealed class SimRun
             _working.Add(Caller().AskAsync(_world.Machines[0], new KvRequest.Put(MemoryFaults.Key, "value")));
         }
 
+        if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Damage))
+        {
+            // This value makes one segment longer than two chunks of a transfer.
+            _working.Add(Caller().AskAsync(_world.Machines[0], new KvRequest.Put("large", new string('v', 10_000))));
+        }
+
         var lessee = new LeaseClient(Caller());
         _lessees.Add(lessee);
         _working.Add(lessee.RunAsync(() => _workEnds));

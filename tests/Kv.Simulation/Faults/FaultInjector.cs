@@ -95,7 +95,7 @@ internal sealed class FaultInjector
         if (kinds.HasFlag(FaultKinds.Damage))
         {
             world.ReceivesSegment = _damage.Interrupt;
-            _makers.Add((40, _damage.Damage));                 // most attempts find a member that is down, or still has the previous damage
+            _makers.Add((90, _damage.Damage));                 // most attempts find a member that is down, or still has the previous damage
         }
 
         if (kinds.HasFlag(FaultKinds.Update))

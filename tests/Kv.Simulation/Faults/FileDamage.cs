@@ -12,11 +12,13 @@ namespace Kv.Simulation.Faults;
 /// <remarks>A file is damaged only when no member depends on the previous one any more. So a majority has intact data, and no write may be lost.</remarks>
 internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int> count)
 {
+    private const int MaxInterruptions = 3;
     private Original? _last;
+    private int _interruptions;
     private bool _ended;
 
     /// <summary>Whether the segments of the damaged member's current state are intact. Without clients, only the scrub can bring that about.</summary>
-    public bool IsMended => _last is not { Machine: var machine } last || machine.Disk != last.Disk
+    public bool IsMended => _last is not { Machine: var machine } last || machine.Disk != last.Disk || !world.IsMember(machine)
         || !last.Path.EndsWith(SegmentInfo.Suffix, StringComparison.Ordinal)
         || (!machine.Disk.HasCrashed && (StoredFiles.Manifests(machine) is not [.., var newest] || AreIntact(machine, newest)));
 
@@ -34,7 +36,7 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
             return;
         }
 
-        machine = world.Used.FirstOrDefault(each => StoredFiles.Received(each).Count > 0 && random.NextBool(0.5)) ?? machine;
+        machine = world.Used.FirstOrDefault(each => StoredFiles.Received(each).Count > 0 && random.NextBool(0.8)) ?? machine;
         var (isLeader, isRunning) = (machine.Process!.Raft!.Role == Role.Leader, random.NextBool(0.5));
         if (!isRunning)
         {
@@ -67,19 +69,20 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
     /// <summary>Sometimes kills a member in the middle of a leader's segment, and damages what it has received.</summary>
     public void Interrupt(SimMachine machine)
     {
-        if (_ended || !random.NextBool(0.2))
+        if (_ended || !random.NextBool(0.5))
         {
             return;
         }
 
         world.Timeline.After(TimeSpan.Zero, () =>
         {
-            if (machine.Process is null
+            if (machine.Process is null || _interruptions == MaxInterruptions
                 || StoredFiles.With(machine, StoredFiles.PartSuffix).Find(path => machine.Disk.ReadAll(path).Length > 0) is not { } part)
             {
                 return;
             }
 
+            _interruptions++;
             count("kill within a segment transfer", machine.Number);
             machine.Kill();
             if (random.NextBool(0.5))
@@ -147,7 +150,7 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
 
         if (StoredFiles.Received(machine) is [.., var received])
         {
-            targets.AddRange(Enumerable.Repeat((DamagedFile.ReceivedManifest, received, (SegmentInfo?)null), 3));
+            targets.AddRange(Enumerable.Repeat((DamagedFile.ReceivedManifest, received, (SegmentInfo?)null), 6));
         }
 
         if (StoredFiles.Manifests(machine).SelectMany(static listed => listed ?? []).ToList() is { Count: > 0 } segments)

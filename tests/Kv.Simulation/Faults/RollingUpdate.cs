@@ -28,7 +28,7 @@ internal sealed class RollingUpdate(SimWorld world, Prng random, Action<string, 
 
         if (consensus.Message is RaftMessage.Propose propose)
         {
-            message = consensus with { Message = propose with { Entries = [.. propose.Entries.Select(WithOldVersion)] } };
+            message = consensus with { Message = propose with { Entries = [.. propose.Entries.SelectMany(WithOldVersion)] } };
         }
 
         return [message.Lineage == Lineage.Empty.Tag ? message with { Lineage = Lineage.None.Tag } : message];
@@ -48,14 +48,15 @@ internal sealed class RollingUpdate(SimWorld world, Prng random, Action<string, 
         }
     }
 
-    private static Entry WithOldVersion(Entry entry)
+    /// <summary>The original entry stays, because its proposer waits for exactly these bytes. It raises the version only if no other member is old.</summary>
+    private static IEnumerable<Entry> WithOldVersion(Entry entry)
     {
         if (entry.IsConfChange || InternalRaftRequest.Parser.ParseFrom(entry.Data.Span) is not { MemberAttributes: { } attributes } request)
         {
-            return entry;
+            return [entry];
         }
 
         attributes.DataVersion = DataVersion.HasSegments - 1;
-        return new Entry(entry.Term, entry.Index, entry.Type, request.ToByteArray());
+        return [entry, new Entry(entry.Term, entry.Index, entry.Type, request.ToByteArray())];
     }
 }

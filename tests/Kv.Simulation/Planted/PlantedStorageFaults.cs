@@ -15,7 +15,7 @@ internal static class PlantedStorageFaults
         new("a segment's name is not durable before its manifest", "a disk that skips the syncs of the checkpoints' directory",
             SkipsSyncs("/member/snap", FaultKinds.None), 1) { Rule = SegmentChecker.Rule },
         new("a received segment is not synced", "a disk that skips the syncs of segments that come from a leader",
-            SkipsSyncs(StoredFiles.PartSuffix, FaultKinds.Network), 1) { Rule = SegmentChecker.Rule },
+            SkipsSyncs(StoredFiles.PartSuffix, FaultKinds.Network), 9) { Rule = SegmentChecker.Rule },
     ];
 
     private static SimPlan SkipsSyncs(string suffix, FaultKinds faults) => SimPlan.Cluster with
