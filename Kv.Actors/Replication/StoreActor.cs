@@ -68,7 +68,9 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
                 break;
             case StoreCommand.Recovered recovered:
                 (_raft, _committedBefore) = (from, recovered.Committed);
-                if (_unreportedBytes > 0)
+
+                // Raft needs the state even if no entry follows the checkpoint: as the leader it may have to send a snapshot before it can commit one.
+                if (_unreportedBytes > 0 || _setup.Member.Checkpoints.UsesSegments(_machine.Root))
                 {
                     ReportApplied();
                 }
