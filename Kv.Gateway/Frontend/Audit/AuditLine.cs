@@ -171,6 +171,11 @@ internal static class AuditLine
                 WriteTexts(json, "services", services.Select(Shorten));
             }
 
+            if (scope.Targets.Count > 0 && status is not < StatusCodes.Status400BadRequest)
+            {
+                WriteTargets(json, scope.Targets);
+            }
+
             WriteChanges(json, scope.Changes, scope.Omitted);
             if (scope.Revision > 0)
             {
@@ -265,6 +270,19 @@ internal static class AuditLine
         {
             json.WriteNumber("omitted-changes", omitted);
         }
+    }
+
+    private static void WriteTargets(Utf8JsonWriter json, IReadOnlyList<(string Kind, string Name)> targets)
+    {
+        json.WriteStartArray("targets");
+        foreach (var (kind, name) in targets)
+        {
+            json.WriteStartObject();
+            json.WriteString(kind, Shorten(name));
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
     }
 
     private static string Shorten(string name) => name.Length <= MaxName ? name : name[..(char.IsLowSurrogate(name[MaxName]) ? MaxName - 1 : MaxName)];

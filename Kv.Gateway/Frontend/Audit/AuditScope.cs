@@ -43,6 +43,15 @@ internal sealed class AuditScope(string from, Func<string> findUser)
     /// <summary>The service that the request names in its body; null if there is none.</summary>
     public string? Service { get; set; }
 
+    /// <summary>The keys, nodes, instances and checks that the request names in its body. They are recorded if it is refused.</summary>
+    public IReadOnlyList<(string Kind, string Name)> Targets { get; set; } = [];
+
+    /// <summary>Whether the request has only renewed a lease, which is not recorded.</summary>
+    public bool IsRenewal { get; set; }
+
+    /// <summary>Whether the protocol has tried to authenticate the client, and has found a user or a wrong password.</summary>
+    public bool IsIdentified => _user is not null || RefusedName is not null;
+
     /// <summary>The revision of the last change of keys; 0 if there was none.</summary>
     public long Revision { get; private set; }
 

@@ -60,7 +60,7 @@ internal sealed class AuditTrail
             }
 
             var isRead = HttpMethods.IsGet(method) || HttpMethods.IsHead(method);
-            if (!isRead || scope.Changes.Count > 0 || (status >= StatusCodes.Status400BadRequest && rules.ChangesByGet(path)))
+            if ((!isRead && !scope.IsRenewal) || scope.Changes.Count > 0 || (status >= StatusCodes.Status400BadRequest && rules.ChangesByGet(path)))
             {
                 await _log.AddAsync(AuditLine.OfHttp(_clock.GetUtcNow(), scope, method, path, status, rules)).ConfigureAwait(false);
             }

@@ -5,6 +5,7 @@ using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Consul.Health;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Http;
+using Kv.Gateway.Http2;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Gateway.Consul;
@@ -31,7 +32,7 @@ internal sealed class ConsulApi : IAsyncDisposable
             new SessionEndpoints(store),
             new CatalogEndpoints(store),
             new CatalogWriteEndpoints(store),
-            new AgentServiceEndpoints(store),
+            new AgentServiceEndpoints(store, log),
         ];
         foreach (var endpoints in groups)
         {
@@ -134,21 +135,27 @@ internal sealed class ConsulApi : IAsyncDisposable
                 : ConsulAnswer.Text(StatusCodes.Status405MethodNotAllowed, $"method {method} not allowed");
         }
 
+        ConsulRequest? request = null;
         try
         {
-            // A list of keys is as large as the stored data. Other responses repeat data, so they can be far larger.
-            var request = new ConsulRequest(http, target, route.Path.Length)
-            {
-                MaxResponseBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes,
-            };
+            request = new ConsulRequest(http, target, route.Path.Length) { MaxResponseBytes = _store.Node.Settings.MaxResponseBytes, Clock = _store.Clock };
             await AdmitAsync(request).ConfigureAwait(false);
             var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
 
             // Only reads can be refused for lack of memory, because a write has already taken effect.
-            return HttpMethods.IsGet(method) && request.Memory?.HasRoomFor(answer.Content.Length) == false ? ResponseBudget.NoRoom.Answer : answer;
+            return !HttpMethods.IsGet(method) ? answer
+                : answer.Content.Length > Math.Max(request.MaxResponseBytes, ResponseMemory.Share) ? ResponseBudget.TooLarge(request.MaxResponseBytes).Answer
+                : request.Memory?.HasRoomFor(answer.Content.Length) == false ? ResponseBudget.NoRoom.Answer
+                : answer;
         }
         catch (ConsulRefusal refused)
         {
+            if (request is not null && refused.Status is not (StatusCodes.Status403Forbidden or StatusCodes.Status429TooManyRequests)
+                && ConsulAudit.LacksUser(request))
+            {
+                await _store.IdentifyAsync(request).ConfigureAwait(false);
+            }
+
             return refused.Answer;
         }
     }

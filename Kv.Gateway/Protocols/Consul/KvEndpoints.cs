@@ -1,7 +1,6 @@
 using System.Text;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Consul.Keys;
-using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Requests;
 
@@ -49,7 +48,7 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
 
     private Task<ConsulAnswer> ListAsync(ConsulRequest request, byte[] prefix) =>
         store.ReadAsync(request, [KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))], state =>
-            KvEntry.List(state.Kv, prefix).FindAll(entry => CanRead(state, entry)) is not { Count: > 0 } entries
+            KvEntry.ListReadable(state, prefix) is not { Count: > 0 } entries
                 ? ConsulAnswer.NotFound
                 : ConsulAnswer.Json(json =>
             {
@@ -70,10 +69,11 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
         {
             var names = new List<string>();
             ReadOnlySpan<byte> last = default;
-            foreach (var value in state.Kv.Range(new Actors.Mvcc.RangeQuery(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)))).Value!.Kvs)
+            var readable = state.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
+            foreach (var value in readable.SelectMany(range => state.Kv.Range(new Actors.Mvcc.RangeQuery(range)).Value!.Kvs.ToArray()))
             {
                 var name = ConsulKeys.NameIn(ConsulKeys.Kv, value.Key);
-                if (!state.Access.CanRead(value.Key) || (!last.IsEmpty && name.StartsWith(last)))
+                if (!last.IsEmpty && name.StartsWith(last))
                 {
                     continue;
                 }
@@ -124,6 +124,4 @@ internal sealed class KvEndpoints(ConsulStore store) : IConsulEndpoints
             [var failure, ..] => throw ConsulRefusal.Of(failure.Error),
         };
     }
-
-    private static bool CanRead(StoreView state, KvEntry entry) => state.Access.IsUnlimited || state.Access.CanRead(ConsulKeys.In(ConsulKeys.Kv, entry.Name));
 }

@@ -107,9 +107,13 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
     {
         var state = await store.FindStateAsync(request).ConfigureAwait(false);
         var id = IdIn(request);
-        return Find(state, id) is { } session && (await store.Adapter.Sessions.RenewAsync(state, session).ConfigureAwait(false)).OrRefuse()
-            ? ConsulAnswer.Json(json => Write(json, [session]))
-            : ConsulAnswer.Text(StatusCodes.Status404NotFound, $"Session id '{id}' not found");
+        if (Find(state, id) is not { } session || !(await store.Adapter.Sessions.RenewAsync(state, session).ConfigureAwait(false)).OrRefuse())
+        {
+            return ConsulAnswer.Text(StatusCodes.Status404NotFound, $"Session id '{id}' not found");
+        }
+
+        ConsulAudit.Renewed();
+        return ConsulAnswer.Json(json => Write(json, [session]));
     }
 
     private Task<ConsulAnswer> InfoAsync(ConsulRequest request)

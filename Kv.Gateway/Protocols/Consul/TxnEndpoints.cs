@@ -27,6 +27,8 @@ internal sealed class TxnEndpoints(ConsulStore store) : IConsulEndpoints
             throw ConsulRefusal.TooLarge($"Transaction contains too many operations ({operations.Count} > {MaxOperations})");
         }
 
+        ConsulAudit.Writes(operations);
+
         // The memory is reserved while the transaction is planned, because its response cannot be refused after the commit.
         var maxBytes = Math.Max(store.Node.Settings.MaxResponseBytes / PartOfResponseMemory, 2L * store.Settings.MaxValueBytes);
         using var budget = new ResponseBudget(request.Memory, maxBytes);

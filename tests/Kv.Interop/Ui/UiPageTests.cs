@@ -60,7 +60,7 @@ public sealed class UiPageTests : IDisposable
         (await Command.RunAsync("node", [Script("certificate.js"), server.Url, root.Cert, root.Key, alice.Cert, alice.Key])).Succeeded();
     }
 
-    private async Task VisitAsync(string plan, IReadOnlyList<KvServer> members)
+    private async Task VisitAsync(string plan, KvServer[] members)
     {
         var setting = JsonSerializer.Serialize(new
         {

@@ -100,7 +100,7 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now,
     /// <param name="lease">A new lease for a TTL check whose lease has expired; null keeps the current lease.</param>
     public TxnRequest? Update(string owner, string id, string status, string output, LeaseId? lease = null)
     {
-        if (catalog.At(owner)?.Find(id) is not { } known)
+        if (catalog.CheckAt(owner, id) is not { } known)
         {
             return null;                                       // the check was removed in the meantime
         }
@@ -199,7 +199,7 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now,
         var moved = checks
             .Where(check => check.Type != CheckDefinition.Maintenance && owner.Find(check.Id) is null)
             .Select(check => (check.Id, Holder: catalog.Check(owner.Node, check.Id)?.Owner, Origin: owner.Origin ?? check.Origin))
-            .Where(found => found.Holder is { } holder && (IsSameMachine(holder, found.Origin) || !CanWrite(holder)))
+            .Where(found => found.Holder is { } holder && (IsSameMachine(holder, found.Id, found.Origin) || !CanWrite(holder)))
             .ToLookup(static found => found.Holder!.Key, static found => found.Id);
         foreach (var ids in moved)
         {
@@ -244,7 +244,7 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now,
     private void Index(CatalogTxn txn, CheckedEntry owner, string check, string? origin = null)
     {
         var (key, shared) = (CatalogKeys.CheckId(owner.Node, check), CatalogKeys.SharedCheckId(owner, check));
-        if (catalog.Indexed(key) is { } holder && holder.Key != owner.Key && !(IsSameMachine(holder, owner.Origin ?? origin) && CanWrite(holder)))
+        if (catalog.Indexed(key) is { } holder && holder.Key != owner.Key && !(IsSameMachine(holder, check, owner.Origin ?? origin) && CanWrite(holder)))
         {
             txn.Put(shared, owner.Key);
         }
@@ -257,7 +257,8 @@ internal sealed class CatalogChanges(ServiceCatalog catalog, DateTimeOffset now,
 
     private bool CanWrite(CheckedEntry entry) => writer?.CanWrite(CatalogKeys.Bytes(entry.Key)) != false;
 
-    private static bool IsSameMachine(CheckedEntry entry, string? origin) => entry.Origin is null || origin is null || entry.Origin == origin;
+    private static bool IsSameMachine(CheckedEntry holder, string check, string? origin) =>
+        origin is null || (holder.Origin ?? holder.Find(check)?.Definition.Origin ?? origin) == origin;
 
     private static void RemoveChecks(CatalogTxn txn, CheckedEntry owner, HashSet<string> ids)
     {

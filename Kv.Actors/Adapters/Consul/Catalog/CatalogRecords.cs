@@ -71,7 +71,7 @@ internal sealed record ServiceWeights(int Passing, int Warning = 0);
 /// <param name="DisableRedirects">Whether a redirect counts as the response of an HTTP check.</param>
 /// <param name="MaxOutputBytes">Longer output is truncated; 0 for the default.</param>
 /// <param name="External">The definition of a check that another program runs.</param>
-/// <param name="Origin">For a check of a member's node, the machine that registered it; null if unknown.</param>
+/// <param name="Origin">For a check that was added to a node, or to an instance of an unknown machine, the machine that registered it; null if unknown.</param>
 internal sealed record CheckDefinition(
     string Id, string Name, string Type, string? Notes = null, string? Status = null, TimeSpan? Ttl = null, TimeSpan? Interval = null, TimeSpan? Timeout = null,
     TimeSpan? DeregisterAfter = null, string? Target = null, string? Method = null, Dictionary<string, string[]>? Header = null, string? Body = null,

@@ -18,12 +18,12 @@ internal sealed class ExternalServices(StoreClient store)
 
     /// <summary>Registers the node, the service and the checks in one transaction.</summary>
     public Task<AdapterError?> RegisterAsync(IStoreCaller caller, CatalogRegistration registration) =>
-        store.WriteAsync(caller, view => PlanRegistration(view, registration));
+        store.WriteCatalogAsync(caller, view => PlanRegistration(view, registration));
 
     /// <summary>Removes a service if its id is given, otherwise a check if its id is given, otherwise the node with all its services.</summary>
     public Task<AdapterError?> DeregisterAsync(IStoreCaller caller, string node, string serviceId, string checkId) =>
-        serviceId.Length > 0 ? store.WriteAsync(caller, view => PlanRemoval(view, node, serviceId))
-        : checkId.Length > 0 ? store.WriteAsync(caller, view => PlanCheckRemoval(view, node, checkId))
+        serviceId.Length > 0 ? store.WriteCatalogAsync(caller, view => PlanRemoval(view, node, serviceId))
+        : checkId.Length > 0 ? store.WriteCatalogAsync(caller, view => PlanCheckRemoval(view, node, checkId))
         : DeregisterNodeAsync(caller, node);
 
     /// <summary>Plans a registration, and checks the caller's permissions for all of it.</summary>
@@ -70,9 +70,12 @@ internal sealed class ExternalServices(StoreClient store)
 
         var change = Changes(view).Register(node, service, checks);
         var plan = CatalogAccess.IfPermitted(view, named[0], change);
-        return plan.Error is not null && service is not null && IsOwnNode(view, catalog, name, known)
-            ? CatalogAccess.IfPermitted(view, named[0], change, exempt: nodeKey)
-            : plan;
+        if (plan.Error is not null && service is not null && IsOwnNode(view, catalog, name, known))
+        {
+            plan = CatalogAccess.IfPermitted(view, named[0], change, exempt: nodeKey);
+        }
+
+        return checks.Aggregate(plan, (limited, owned) => CheckLimits.Apply(limited, catalog.At(owned.Key), owned.Select(static reported => reported.Check)));
     }
 
     /// <summary>Whether a request only names an existing node by its name and address, without describing it.</summary>
@@ -84,12 +87,12 @@ internal sealed class ExternalServices(StoreClient store)
 
     /// <summary>
     /// The manual of 0.1.0 prescribes read permission for <c>consul/</c> and no permission for nodes. Such a user may still register a service with a
-    /// new node, or with a node that has only its own services.
+    /// new node, with a node that has only its own services, or with a node that has neither services nor checks.
     /// </summary>
     private static bool IsOwnNode(StoreView view, ServiceCatalog catalog, string name, NodeEntry? known) =>
         KeyRange.Prefix(ConsulKeys.Root) is var all && view.Access.CanRead(all.Key, all.End)
         && !IsMember(view, name, known)
-        && (known is null || catalog.HasInstance(name, static _ => true))
+        && (known is null or { Checks: [] } || catalog.HasInstance(name, static _ => true))
         && !catalog.HasInstance(name, instance => !CatalogAccess.CanWrite(view, instance.Key));
 
     /// <summary>Removes the services in batches and the node last, because all of them may not fit into one transaction.</summary>
@@ -99,7 +102,7 @@ internal sealed class ExternalServices(StoreClient store)
         AdapterError? error;
         do
         {
-            error = await store.WriteAsync(caller, view => PlanNodeRemoval(view, node, out isLast)).ConfigureAwait(false);
+            error = await store.WriteCatalogAsync(caller, view => PlanNodeRemoval(view, node, out isLast)).ConfigureAwait(false);
         }
         while (error is null && !isLast);
 

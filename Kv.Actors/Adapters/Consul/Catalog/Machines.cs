@@ -19,6 +19,10 @@ internal static class Machines
     /// <summary>Whether a host means a different machine for each client.</summary>
     public static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
+    /// <summary>Whether a host can identify a machine. A loopback address and an unspecified address, such as <c>0.0.0.0</c>, cannot.</summary>
+    public static bool NamesOneMachine(string host) =>
+        !IsLoopback(host) && !(IPAddress.TryParse(host, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)));
+
     private static string AddressOf(ServiceCatalog catalog, string machine) => machine.StartsWith(MemberMark, StringComparison.Ordinal)
         && catalog.At(CatalogKeys.Node(machine[MemberMark.Length..])) is NodeEntry { Record.Address: var address } && !IsLoopback(address)
             ? address

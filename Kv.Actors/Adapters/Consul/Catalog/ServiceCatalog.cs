@@ -152,6 +152,23 @@ internal sealed class ServiceCatalog(MvccRoot kv, KeyAccess? reader = null)
             : null;
     }
 
+    /// <summary>Reads one check of the record under a key. Unlike <see cref="At"/>, it does not read the record's other checks.</summary>
+    public CheckEntry? CheckAt(string key, string id)
+    {
+        if (kv.Get(CatalogKeys.Bytes(key)) is not { } version || !IsVisible(version))
+        {
+            return null;
+        }
+
+        var checks = key.StartsWith(CatalogKeys.Nodes, StringComparison.Ordinal) ? StoredRecords.Node(version)?.Checks
+            : key.StartsWith(CatalogKeys.Services, StringComparison.Ordinal) ? StoredRecords.Service(version)?.Checks
+            : null;
+        return checks is not null && StoredRecords.Find(checks, id) is { } definition ? ReadCheck(key, definition, version) : null;
+    }
+
+    /// <summary>Whether the reader may read an entry's stored record, and so the credentials in its checks.</summary>
+    public bool CanReadRecord(CheckedEntry entry) => reader?.CanRead(CatalogKeys.Bytes(entry.Key)) != false;
+
     /// <summary>Whether a key has exactly this value.</summary>
     public bool Has(string key, ReadOnlySpan<byte> value) => kv.Get(CatalogKeys.Bytes(key)) is { } version && version.ReadValue().Span.SequenceEqual(value);
 

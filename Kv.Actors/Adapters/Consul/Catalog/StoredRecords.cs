@@ -13,8 +13,11 @@ internal static class StoredRecords
     private static readonly ConditionalWeakTable<KeyVersion, object> _decoded = [];
     private static readonly object _malformed = new();
 
-    /// <summary>A shorter interval would keep a member busy. The maximum is above Go's longest duration.</summary>
-    private static readonly TimeSpan _minInterval = TimeSpan.FromMilliseconds(10), _maxDuration = TimeSpan.FromDays(300 * 365);
+    /// <summary>Indexes the checks of a decoded record by id. Their number has no limit here, because 0.1.0 had none.</summary>
+    private static readonly ConditionalWeakTable<CheckDefinition[], Dictionary<string, CheckDefinition>> _checksById = [];
+
+    /// <summary>Above Go's longest duration.</summary>
+    private static readonly TimeSpan _maxDuration = TimeSpan.FromDays(300 * 365);
 
     /// <summary>Decodes a value under <see cref="CatalogKeys.Nodes"/>.</summary>
     public static NodeRecord? Node(KeyVersion version) => Decode(version, CatalogJson.Default.NodeRecord, static (node, key) =>
@@ -52,6 +55,11 @@ internal static class StoredRecords
         return known as ServiceEntry;
     }
 
+    /// <summary>Finds a check among those of a decoded record. O(1) after the first call for that record.</summary>
+    public static CheckDefinition? Find(CheckDefinition[] checks, string id) => checks is [var only]
+        ? only.Id == id ? only : null
+        : _checksById.GetValue(checks, static all => all.DistinctBy(static check => check.Id).ToDictionary(static check => check.Id)).GetValueOrDefault(id);
+
     private static T? Decode<T>(KeyVersion version, JsonTypeInfo<T> type, Func<T, byte[], bool> isValid)
         where T : class
     {
@@ -75,7 +83,7 @@ internal static class StoredRecords
     private static bool AreValid(CheckDefinition?[]? checks) => checks is null || Array.TrueForAll(checks, static check =>
         check is { Id.Length: > 0, MaxOutputBytes: >= 0 } && (check.Status is null || IsStatus(check.Status))
         && IsDuration(check.Ttl) && IsDuration(check.Timeout) && IsDuration(check.DeregisterAfter) && IsDuration(check.Interval)
-        && !(check.Interval < _minInterval) && AreValid(check.Header) && AreValid(check.External?.Header));
+        && !(check.Interval < CheckLimits.MinInterval) && AreValid(check.Header) && AreValid(check.External?.Header));
 
     private static bool AreValid(Dictionary<string, string[]>? headers) =>
         headers is null || headers.Values.All(static values => values is not null && HasNoNull(values));

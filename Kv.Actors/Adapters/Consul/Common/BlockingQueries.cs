@@ -18,6 +18,12 @@ internal sealed class BlockingQueries<TResponse>(StoreClient store, ChangeFeed f
     /// <exception cref="OperationCanceledException">The caller has gone.</exception>
     public async Task<Result<TResponse>> RunAsync(IStoreCaller caller, StoreView view, BlockingQuery<TResponse> query)
     {
+        // A restore has undone the change that the client saw last. Clients start again when an index decreases.
+        if (query.Index < view.Root.Lineage.FirstRevision && query.IndexIn(view) is var index && index < query.Index)
+        {
+            return query.Respond(view, index);
+        }
+
         // The ranges of one query can change, for example when a service moves to another node.
         var key = (query.Identity + Convert.ToHexString([.. query.Ranges.SelectMany(static range => range.Key)]), view.User);
         var group = Join(key, query.Ranges);

@@ -52,13 +52,11 @@ internal sealed class AgentCatalog(StoreView view, string self, string? machine)
     /// <summary>Finds the node or instance with the check that the caller may change under an id.</summary>
     public CheckedEntry? FindWritableOwner(string checkId) => Closest(
         Nodes(self).SelectMany(node => _all.ChecksWithId(node, checkId, machine)).Select(static found => found.Owner).Where(CanWrite),
-        owner => owner is ServiceEntry service ? RelationTo(service)
-            : IsSelf(owner.Node) ? Relation.Own
-            : checkId == CheckDefinition.NodeMaintenance ? Relation.Foreign
-            : RelationTo(owner.Find(checkId)!.Definition.Origin));
+        owner => RelationToCheck(owner, checkId));
 
     /// <summary>
-    /// Returns the record to store for a registration. It replaces an instance of the caller's machine at this member, or the same endpoint at any member.
+    /// Returns the record to store for a registration. It replaces an instance of the caller's machine at this member, or the same endpoint at any member,
+    /// unless another machine has registered it.
     /// </summary>
     public ServiceRecord Place(ServiceRecord service)
     {
@@ -70,9 +68,15 @@ internal sealed class AgentCatalog(StoreView view, string self, string? machine)
             return service with { Node = known.Node, Id = known.Record.Id };
         }
 
-        // If the caller may not write the instance that has the id, the plan is refused.
-        return _all.Instance(service.Node, service.Id) is { } taken && CanWrite(taken) ? service with { Id = Qualified(service.Id) } : service;
+        // If another user has the id on this machine or on an unknown one, the plan is refused.
+        return _all.Instance(service.Node, service.Id) is { } taken && (CanWrite(taken) || RelationTo(taken) == Relation.Foreign)
+            ? service with { Id = Qualified(service.Id) }
+            : service;
     }
+
+    /// <summary>Returns the id <c>ID@MACHINE</c> if a registration would add an instance under it, and otherwise null.</summary>
+    public string? NewQualifiedId(ServiceRecord service) =>
+        _all.Instance(service.Node, service.Id) is not null && Place(service) is var placed && _all.Instance(placed.Node, placed.Id) is null ? placed.Id : null;
 
     /// <summary>Returns the first candidate of the caller's machine, or else the first of an unknown machine.</summary>
     private static T? Closest<T>(IEnumerable<T> candidates, Func<T, Relation> relationTo)
@@ -95,13 +99,29 @@ internal sealed class AgentCatalog(StoreView view, string self, string? machine)
 
     private bool IsSameEndpoint(ServiceEntry entry, ServiceRecord service) =>
         (entry.Record.Name, entry.Record.Address, entry.Record.Port) == (service.Name, service.Address, service.Port)
-        && (RelationTo(entry) == Relation.Own || (service.Address is { } address && !Machines.IsLoopback(address)));
+        && RelationTo(entry) is var relation
+        && (relation == Relation.Own || (relation == Relation.Unknown && service.Address is { } address && Machines.NamesOneMachine(address)));
 
     /// <summary>An instance also belongs to the machine that it runs on, so a deployment tool may register it.</summary>
     private Relation RelationTo(ServiceEntry entry) =>
         entry.Record.Name == MemberNode.Service && !IsSelf(entry.Node) ? Relation.Foreign
         : machine is not null && entry.Record.Address is { } address && Machines.AreSame(_all, address, machine) ? Relation.Own
         : RelationTo(entry.Origin);
+
+    /// <summary>Any machine may change a check of this member's node, or of an unknown machine's instance, unless it has its own with that id.</summary>
+    private Relation RelationToCheck(CheckedEntry owner, string checkId)
+    {
+        var ofCheck = RelationTo(owner.Find(checkId)!.Definition.Origin);
+        if (owner is ServiceEntry service)
+        {
+            var ofService = RelationTo(service);
+            return ofService == Relation.Unknown && ofCheck == Relation.Own ? Relation.Own : ofService;
+        }
+
+        return IsSelf(owner.Node) ? ofCheck == Relation.Foreign ? Relation.Unknown : Relation.Own
+            : checkId == CheckDefinition.NodeMaintenance ? Relation.Foreign
+            : ofCheck;
+    }
 
     private Relation RelationTo(string? origin) =>
         machine is null || origin is null ? Relation.Unknown : Machines.AreSame(_all, origin, machine) ? Relation.Own : Relation.Foreign;

@@ -30,11 +30,13 @@ internal sealed class AgentServices(StoreClient store)
     {
         service = CatalogIn(view).Place(service);
         var key = CatalogKeys.Instance(service.Name, service.Node, service.Id);
-        return (CatalogAccess.IfPermitted(view, key, Changes(view).Register(service, leases, replacesChecks)), new ServiceCatalog(view.Kv).At(key));
+        var (plan, before) =
+            (CatalogAccess.IfPermitted(view, key, Changes(view).Register(service, leases, replacesChecks)), new ServiceCatalog(view.Kv).At(key));
+        return (CheckLimits.Apply(plan, replacesChecks ? null : before, service.Checks ?? []), before);
     }
 
     /// <summary>Removes an instance with its checks. An unknown id is not an error.</summary>
-    public Task<AdapterError?> DeregisterAsync(IStoreCaller caller, string serviceId) => store.WriteAsync(caller, view =>
+    public Task<AdapterError?> DeregisterAsync(IStoreCaller caller, string serviceId) => store.WriteCatalogAsync(caller, view =>
         CatalogIn(view).FindWritableService(serviceId) is { } entry
             ? CatalogAccess.IfPermitted(view, entry.Key, Changes(view).Remove(entry))
             : new WritePlan(null, RefusalOfService(view, serviceId)));
@@ -70,12 +72,13 @@ internal sealed class AgentServices(StoreClient store)
                 return (serviceId.Length == 0 ? _notRegistered : RefusalOfService(current, serviceId) ?? missing, null);
             }
 
-            var added = owner is NodeEntry ? check with { Origin = agent.Machine } : check;
-            return (CatalogAccess.IfPermitted(current, owner.Key, Changes(current).AddCheck(owner, added, leases)), owner);
+            var added = owner.Origin is null ? check with { Origin = agent.Machine } : check;
+            var plan = CatalogAccess.IfPermitted(current, owner.Key, Changes(current).AddCheck(owner, added, leases));
+            return (CheckLimits.Apply(plan, owner, [added]), owner);
         });
 
     /// <summary>Removes a check. Unknown ids and <c>serfHealth</c> are ignored.</summary>
-    public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) => store.WriteAsync(caller, view =>
+    public Task<AdapterError?> DeregisterCheckAsync(IStoreCaller caller, string checkId) => store.WriteCatalogAsync(caller, view =>
         checkId == CheckDefinition.Member ? WritePlan.NoChange
         : CatalogIn(view).FindWritableOwner(checkId) is { } owner ? CatalogAccess.IfPermitted(view, owner.Key, Changes(view).RemoveCheck(owner, checkId))
         : new WritePlan(null, RefusalOfCheck(view, checkId)));
@@ -139,7 +142,7 @@ internal sealed class AgentServices(StoreClient store)
             leases = granted.Value;
         }
 
-        var error = await store.WriteAsync(caller, current => plan(current, leases).Plan).ConfigureAwait(false);
+        var error = await store.WriteCatalogAsync(caller, current => plan(current, leases).Plan).ConfigureAwait(false);
         if (error is ConsulError || error == StoreError.PermissionDenied)
         {
             foreach (var lease in leases.Values)

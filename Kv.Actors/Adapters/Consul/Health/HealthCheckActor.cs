@@ -46,7 +46,7 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
         Receive<HeartbeatEnded>(OnHeartbeatEnded);
         Receive<CatalogChanged>(_ => Step(Refresh));
         Receive<RescanDue>(_ => _changed.Add(null));
-        Receive<Tick>(_ => Step(() => _tickAt = MonotonicTime.Never));
+        Receive<Tick>(_ => Step(OnTick));
         Receive<CallEnded>(ended => Step(() => _monitor.FinishCall(_store.LocalState.Kv, ended.Call, ended.Outcome)));
         Receive<WriteSucceeded>(done => Step(() => _monitor.FinishWrite(done.Write, succeeded: true)));
         Receive<WriteFailed>(OnWriteFailed);
@@ -89,6 +89,12 @@ internal sealed class HealthCheckActor : HandlerActor, IWithTimers
             _listener = _setup.Feed.Listen(watched, (_, change) => changed.Add(change?.Key));
             changed.Add(null);
         }
+    }
+
+    private void OnTick()
+    {
+        _tickAt = MonotonicTime.Never;
+        _monitor.EndOverdueSessions(_store.LocalState);
     }
 
     private void Refresh()

@@ -34,8 +34,9 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
     private CheckOwners _owners = new([]);
     private bool _needsScan;
 
-    /// <summary>The time at which the next check or deregistration is due.</summary>
-    public MonotonicTime NextDue => _deadlines.Count > 0 && _deadlines.Min.At < schedule.NextDue() ? _deadlines.Min.At : schedule.NextDue();
+    /// <summary>The time at which the next check, deregistration or end of sessions is due.</summary>
+    public MonotonicTime NextDue => Earlier(
+        Earlier(schedule.NextDue(), _needsScan ? MonotonicTime.Never : _sessions.NextDue), _deadlines.Count > 0 ? _deadlines.Min.At : MonotonicTime.Never);
 
     private MonotonicTime Now => MonotonicTime.Now(clock);
 
@@ -53,7 +54,7 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
         var catalog = new ServiceCatalog(root.Kv);
         var records = (changedKeys ?? []).Select(static key => CatalogKeys.RecordOf(CatalogKeys.Text(key))).ToHashSet(StringComparer.Ordinal);
-        foreach (var session in _sessions.Refresh(root, scans ? null : records))
+        foreach (var session in _sessions.Refresh(root, scans ? null : records, Now))
         {
             _writes.Add(new HealthWrite.DestroySession(session));
         }
@@ -80,6 +81,15 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
         foreach (var key in records)
         {
             Refresh(catalog, key, catalog.At(key));
+        }
+    }
+
+    /// <summary>Queues the destruction of the sessions whose member has not returned within <see cref="SessionMonitor.Grace"/>.</summary>
+    public void EndOverdueSessions(StoreRoot root)
+    {
+        if (_sessions.NextDue <= Now)
+        {
+            Refresh(root, []);
         }
     }
 
@@ -133,6 +143,8 @@ internal sealed class HealthMonitor(string self, CheckSchedule schedule, TimePro
 
     /// <summary>Ends a write. A failed write is queued again.</summary>
     public void FinishWrite(HealthWrite write, bool succeeded) => _writes.Finish(write, retries: !succeeded);
+
+    private static MonotonicTime Earlier(MonotonicTime one, MonotonicTime other) => one < other ? one : other;
 
     /// <summary>A write that has waited is obsolete if another member owns the record now, or the instance has recovered.</summary>
     private bool IsStillNeeded(HealthWrite write) => write switch

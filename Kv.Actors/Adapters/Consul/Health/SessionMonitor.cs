@@ -1,6 +1,7 @@
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Consul.Keys;
+using Kv.Actors.Model;
 using Kv.Actors.State;
 
 namespace Kv.Actors.Adapters.Consul.Health;
@@ -9,10 +10,16 @@ namespace Kv.Actors.Adapters.Consul.Health;
 /// <remarks>
 /// Every member watches all sessions and judges them by the state alone, so it does not matter which member was down when a check changed. A stale
 /// state is safe too: a session that it condemns had to end at that time. The sessions are indexed by record and check, so a change of a record
-/// costs only the sessions that it ends.
+/// costs only the sessions that it ends. Only a member's <c>serfHealth</c> must stay critical for <see cref="Grace"/> first.
 /// </remarks>
 internal sealed class SessionMonitor
 {
+    /// <summary>
+    /// A member's lease also expires when the whole cluster was paused, and the member then registers again at its next heartbeat. Its sessions
+    /// outlive the lease by this time, so that they survive such a pause.
+    /// </summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+
     /// <summary>Stands for the check of a session that only needs the record to exist.</summary>
     private const string Existence = "";
 
@@ -21,12 +28,20 @@ internal sealed class SessionMonitor
     private readonly Dictionary<string, Tracked> _sessions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Dictionary<string, HashSet<Tracked>>> _byRecordAndCheck = new(StringComparer.Ordinal);
 
+    /// <summary>For the key of each member's node whose lease has expired, the end of its grace; <see cref="MonotonicTime.Never"/> once it is over.</summary>
+    private readonly Dictionary<string, MonotonicTime> _graceEnds = new(StringComparer.Ordinal);
+
+    /// <summary>The time at which the next grace ends.</summary>
+    public MonotonicTime NextDue => _graceEnds.Values.Aggregate(MonotonicTime.Never, static (first, end) => end < first ? end : first);
+
     /// <summary>Reads the sessions and records that have changed, and returns the sessions that must end. A session may be returned again.</summary>
     /// <param name="root">A state that contains the changes.</param>
     /// <param name="changedKeys">Keys of sessions, nodes and instances; null to scan all sessions.</param>
-    public List<Session> Refresh(StoreRoot root, IReadOnlyCollection<string>? changedKeys)
+    /// <param name="now">The current time. Call again at <see cref="NextDue"/>, even without changes.</param>
+    public List<Session> Refresh(StoreRoot root, IReadOnlyCollection<string>? changedKeys, MonotonicTime now = default)
     {
         var (catalog, ended) = (new ServiceCatalog(root.Kv), new List<Session>());
+        var failed = EndGraces(catalog, now);
         if (changedKeys is null)
         {
             _sessions.Clear();
@@ -38,17 +53,17 @@ internal sealed class SessionMonitor
         ids.ForEach(Forget);
         foreach (var session in changedKeys is null ? Session.List(root.Kv) : ids.Select(id => Session.Find(root.Kv, id)).OfType<Session>())
         {
-            if (Array.Exists(Track(catalog, session).Needs, need => !IsMet(catalog.At(need.Record), need.Check) && !IsExcused(root, session, need)))
+            if (Array.Exists(Track(catalog, session).Needs, need => !IsMet(catalog.At(need.Record), need.Check, now) && !IsExcused(root, session, need)))
             {
                 ended.Add(session);
             }
         }
 
-        foreach (var record in changedKeys ?? [])
+        foreach (var record in changedKeys?.Union(failed) ?? [])
         {
             foreach (var (check, dependents) in _byRecordAndCheck.GetValueOrDefault(record) ?? [])
             {
-                if (!IsMet(catalog.At(record), check))
+                if (!IsMet(catalog.At(record), check, now))
                 {
                     ended.AddRange(dependents.Select(static tracked => tracked.Session).Where(session => !IsExcused(root, session, (record, check))));
                 }
@@ -58,8 +73,39 @@ internal sealed class SessionMonitor
         return ended;
     }
 
-    private static bool IsMet(CheckedEntry? entry, string check) =>
-        entry is not null && (check == Existence || entry.Find(check) is { Status: not CheckDefinition.Critical });
+    /// <summary>Forgets the members that have returned, and returns the keys of those whose grace ends now.</summary>
+    private List<string> EndGraces(ServiceCatalog catalog, MonotonicTime now)
+    {
+        var failed = new List<string>();
+        foreach (var (key, end) in _graceEnds.OrderBy(static pair => pair.Key, StringComparer.Ordinal).ToList())
+        {
+            if (!HasExpired(catalog.At(key)))
+            {
+                _graceEnds.Remove(key);
+            }
+            else if (end <= now)
+            {
+                _graceEnds[key] = MonotonicTime.Never;
+                failed.Add(key);
+            }
+        }
+
+        return failed;
+    }
+
+    private static bool HasExpired(CheckedEntry? entry) => entry is NodeEntry { IsMember: true } && entry.Find(CheckDefinition.Member)!.At is null;
+
+    /// <summary>Whether a session's need is met. The first call for a member whose lease has expired starts its grace.</summary>
+    private bool IsMet(CheckedEntry? entry, string check, MonotonicTime now)
+    {
+        if (check == CheckDefinition.Member && HasExpired(entry))
+        {
+            _graceEnds.TryAdd(entry!.Key, now.Plus(Grace));
+            return _graceEnds[entry.Key] != MonotonicTime.Never;
+        }
+
+        return entry is not null && (check == Existence || entry.Find(check) is { Status: not CheckDefinition.Critical });
+    }
 
     /// <summary>A member counts as a healthy node until it registers. Its sessions end only if it fails, or its node is deregistered.</summary>
     private static bool IsExcused(StoreRoot root, Session session, (string Record, string Check) need)

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.Consul.Common;
+using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 
@@ -22,10 +23,21 @@ internal sealed record KvEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<b
         kv.Get(ConsulKeys.In(ConsulKeys.Kv, name)) is { } value ? Of(kv, value, kv.Get(ConsulKeys.In(ConsulKeys.Meta, name))) : null;
 
     /// <summary>Lists the entries under a prefix, sorted by key.</summary>
-    public static List<KvEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix)
+    public static List<KvEntry> List(MvccRoot kv, ReadOnlySpan<byte> prefix) => ListRange(kv, KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix)));
+
+    /// <summary>Lists the entries under a prefix that a caller may read, sorted by key. The other entries cost nothing.</summary>
+    public static List<KvEntry> ListReadable(StoreView view, ReadOnlySpan<byte> prefix) =>
+        [.. view.Access.ReadableIn(KeyRange.Prefix(ConsulKeys.In(ConsulKeys.Kv, prefix))).SelectMany(range => ListRange(view.Kv, range))];
+
+    private static List<KvEntry> ListRange(MvccRoot kv, KeyRange range)
     {
-        var values = Range(kv, ConsulKeys.In(ConsulKeys.Kv, prefix));
-        var metas = Range(kv, ConsulKeys.In(ConsulKeys.Meta, prefix));
+        var values = Range(kv, range);
+        if (values.Length == 0)
+        {
+            return [];
+        }
+
+        var metas = Range(kv, new KeyRange(MetaKeyOf(values[0]), [.. MetaKeyOf(values[^1]), 0]));
         var (list, next) = (new List<KvEntry>(values.Length), 0);
         foreach (var value in values)
         {
@@ -54,5 +66,7 @@ internal sealed record KvEntry(byte[] Name, KeyVersion? Stored, ReadOnlyMemory<b
     /// <summary>Whether the entry has this value. The stored value is read only if the lengths are equal.</summary>
     public bool HasValue(ReadOnlySpan<byte> value) => (Stored?.ValueLength ?? Fresh.Length) == value.Length && Value.Span.SequenceEqual(value);
 
-    private static KeyVersion[] Range(MvccRoot kv, byte[] prefix) => kv.Range(new RangeQuery(KeyRange.Prefix(prefix))).Value!.Kvs.ToArray();
+    private static KeyVersion[] Range(MvccRoot kv, KeyRange range) => kv.Range(new RangeQuery(range)).Value!.Kvs.ToArray();
+
+    private static byte[] MetaKeyOf(KeyVersion value) => ConsulKeys.In(ConsulKeys.Meta, ConsulKeys.NameIn(ConsulKeys.Kv, value.Key));
 }

@@ -56,7 +56,7 @@ internal sealed class KvTxn(StoreView view)
             Result = Compare.Types.CompareResult.Less,
             ModRevision = view.Kv.CurrentRevision + 1,        // no key was added; each listed key has its own condition
         }));
-        foreach (var stored in KvEntry.List(view.Kv, prefix).Where(entry => CanRead(entry.Name)))
+        foreach (var stored in KvEntry.ListReadable(view, prefix))
         {
             Load(stored.Name).IsObserved = true;
         }

@@ -21,7 +21,10 @@ internal static class SessionAccess
     /// <summary>Whether a session appears in the caller's lists.</summary>
     public static bool CanSee(StoreView view, Session session) => IsOwner(view, session) || view.Access.CanRead(KeyOf(session));
 
-    /// <summary>Whether the caller may renew a session and acquire locks with it.</summary>
+    /// <summary>Whether the caller may renew a session. Without an owner its locks do not count, as another user could take a lock with it.</summary>
+    public static bool CanRenew(StoreView view, Session session) => (session.Owner.Length == 0 && CanCreate(view)) || CanUse(view, session);
+
+    /// <summary>Whether the caller may acquire locks with a session.</summary>
     public static bool CanUse(StoreView view, Session session) => IsOwner(view, session) || view.Access.CanWrite(KeyOf(session))
         || (session.Owner.Length == 0 && CanCreate(view) && WritableLocks(view, session).DefaultIfEmpty(true).Contains(true));
 
@@ -32,9 +35,9 @@ internal static class SessionAccess
     /// <summary>Lists the sessions that the caller may see, sorted by id.</summary>
     public static IEnumerable<Session> List(StoreView view) => Session.List(view.Kv).Where(session => CanSee(view, session));
 
-    /// <summary>Finds a session that the caller may see or use.</summary>
+    /// <summary>Finds a session that the caller may see or renew.</summary>
     public static Session? Find(StoreView view, string id) =>
-        Session.Find(view.Kv, id) is { } session && (CanSee(view, session) || CanUse(view, session)) ? session : null;
+        Session.Find(view.Kv, id) is { } session && (CanSee(view, session) || CanRenew(view, session)) ? session : null;
 
     /// <summary>The prefix of the keys that mark a user's sessions. They let an index follow these sessions alone, even after they have ended.</summary>
     public static byte[] MarkersOf(string user) => ConsulKeys.In(ConsulKeys.Owner, CatalogKeys.Escape(user) + "/");
@@ -48,7 +51,7 @@ internal static class SessionAccess
         }
 
         var last = view.Kv.Versions(range.Key).FirstOrDefault(static version => !version.IsTombstone);
-        return view.Access.CanRead(range.Key) || (last is not null && Session.Read(last) is { } session && CanUse(view, session)) ? [range] : [];
+        return view.Access.CanRead(range.Key) || (last is not null && Session.Read(last) is { } session && CanRenew(view, session)) ? [range] : [];
     }
 
     /// <summary>Enumerates the keys that a session has locked, without a prefix.</summary>
@@ -59,7 +62,8 @@ internal static class SessionAccess
     private static IEnumerable<bool> WritableLocks(StoreView view, Session session) =>
         LockedBy(view.Root, session).Select(name => view.Access.CanWrite(ConsulKeys.In(ConsulKeys.Kv, name)));
 
-    private static bool IsOwner(StoreView view, Session session) => session.Owner.Length > 0 && session.Owner == view.User;
+    /// <summary>A user who may no longer create sessions loses its old ones too.</summary>
+    private static bool IsOwner(StoreView view, Session session) => session.Owner.Length > 0 && session.Owner == view.User && CanCreate(view);
 
     private static byte[] KeyOf(Session session) => ConsulKeys.In(ConsulKeys.Session, session.Id);
 }

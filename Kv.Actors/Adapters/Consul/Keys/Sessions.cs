@@ -53,7 +53,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
     /// <returns>False if the session has expired.</returns>
     public async Task<Result<bool>> RenewAsync(StoreView view, Session session)
     {
-        if (!SessionAccess.CanUse(view, session))
+        if (!SessionAccess.CanRenew(view, session))
         {
             return StoreError.PermissionDenied;
         }
@@ -83,6 +83,19 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
         return error == StoreError.NoSpace ? null : error;
     }
 
+    /// <summary>Enumerates the checks with an id on the instances that the caller's machine has registered at any member.</summary>
+    private static IEnumerable<(CheckedEntry Owner, CheckEntry Check)> OwnChecksAtMembers(StoreView view, string id, string? machine)
+    {
+        var (all, visible) = (new ServiceCatalog(view.Kv), ServiceCatalog.VisibleTo(view));
+        foreach (var found in all.Members().SelectMany(member => visible.ChecksWithId(member.Node, id, machine)))
+        {
+            if (machine is not null && found.Owner.Origin is { } origin && Machines.AreSame(all, origin, machine))
+            {
+                yield return found;
+            }
+        }
+    }
+
     /// <summary>Checks the caller, the node and the checks. Those that the caller may not see count as missing, except a member and its health.</summary>
     /// <remarks>A member that does not serve Consul's API is not in the catalog, but counts as a healthy node.</remarks>
     private WritePlan PlanCreation(StoreView view, Session session, LeaseId lease)
@@ -105,6 +118,7 @@ internal sealed class Sessions(StoreClient store, ExpiredLocks expiredLocks)
             var (owner, check) = (isMemberCheck ? new ServiceCatalog(view.Kv) : visible).ChecksWithId(session.Node, id, machine)
                 .OrderBy(found => CatalogAccess.CanWrite(view, found.Owner.Key) ? 0 : 1)
                 .ThenBy(found => found.Owner.Origin == machine ? 0 : 1)
+                .Concat(isMember && !isMemberCheck ? OwnChecksAtMembers(view, id, machine) : [])
                 .FirstOrDefault();
             if (check is null ? !isMemberCheck : check.Status == CheckDefinition.Critical)
             {

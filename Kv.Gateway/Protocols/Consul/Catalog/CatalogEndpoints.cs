@@ -48,8 +48,8 @@ internal sealed class CatalogEndpoints(ConsulStore store) : IConsulEndpoints
         {
             var (catalog, datacenter) = (ServiceCatalog.VisibleTo(state), store.Settings.Datacenter);
             return filtered is not null
-                ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter)), filtered)
-                : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter)));
+                ? ConsulAnswer.Filtered(json => write(catalog, new CatalogWriter(json, datacenter, catalog)), filtered)
+                : ConsulAnswer.Json(json => write(catalog, new CatalogWriter(json, datacenter, catalog)));
         });
 
     private Task<ConsulAnswer> ReadServiceAsync(ConsulRequest request, bool isHealth)

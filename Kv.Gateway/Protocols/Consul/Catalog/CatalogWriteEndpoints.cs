@@ -21,6 +21,7 @@ internal sealed class CatalogWriteEndpoints(ConsulStore store) : IConsulEndpoint
     {
         var registration = await request.ReadJsonAsync(Undecodable, MaxBodyBytes, Read).ConfigureAwait(false);
         ConsulAudit.Registers(registration.Service);
+        ConsulAudit.Names(registration.Node.Name, registration.Service?.Id);
         return await store.Adapter.ExternalServices.RegisterAsync(store.CallerOf(request), registration).AnswerAsync(ConsulAnswer.True).ConfigureAwait(false);
     }
 
@@ -31,6 +32,7 @@ internal sealed class CatalogWriteEndpoints(ConsulStore store) : IConsulEndpoint
             RefuseDatacenter(json);
             return (json.Text("Node"), json.Text("ServiceID"), json.Text("CheckID"));
         }).ConfigureAwait(false);
+        ConsulAudit.Names(node, service, check);
         if (node.Length == 0)
         {
             throw ConsulRefusal.Error("Must provide node");

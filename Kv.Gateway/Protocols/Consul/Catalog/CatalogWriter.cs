@@ -6,7 +6,8 @@ namespace Kv.Gateway.Consul.Catalog;
 /// <summary>Writes nodes, services and checks exactly as Consul does, including the order of fields and <c>null</c> for some empty collections.</summary>
 /// <param name="json">The answer.</param>
 /// <param name="datacenter">The only datacenter.</param>
-internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
+/// <param name="catalog">The caller's catalog, which decides whether the credentials in a check's definition are shown; null hides them.</param>
+internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter, ServiceCatalog? catalog = null)
 {
     /// <summary>Writes a list.</summary>
     public void Array<T>(IEnumerable<T> items, Action<CatalogWriter, T> write)
@@ -197,7 +198,7 @@ internal readonly struct CatalogWriter(Utf8JsonWriter json, string datacenter)
         json.WriteStartObject("Definition");
         if (check.Definition.External is { } external)
         {
-            ExternalCheckWriter.WriteFields(json, external);
+            ExternalCheckWriter.WriteFields(json, catalog?.CanReadRecord(owner) == true ? external : ExternalCheckWriter.WithoutCredentials(external));
         }
 
         json.WriteEndObject();

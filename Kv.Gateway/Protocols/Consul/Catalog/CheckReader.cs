@@ -8,11 +8,10 @@ namespace Kv.Gateway.Consul.Catalog;
 /// <summary>Parses and validates the checks in requests. Errors have Consul's texts. <see cref="BodyFields"/> has refused the unsupported fields.</summary>
 internal static class CheckReader
 {
-    /// <summary>The limit of checks in one request.</summary>
-    private const int MaxChecks = 1000;
+    private const int MaxChecks = CheckLimits.MaxChecks;
 
-    /// <summary>The minimum check interval, and the minimum <c>DeregisterCriticalServiceAfter</c>.</summary>
-    private static readonly TimeSpan _minInterval = TimeSpan.FromSeconds(1), _minRemoval = TimeSpan.FromMinutes(1);
+    /// <summary>The minimum <c>DeregisterCriticalServiceAfter</c>.</summary>
+    private static readonly TimeSpan _minRemoval = TimeSpan.FromMinutes(1);
 
     /// <summary>Returns the checks in the fields <c>Check</c> and <c>Checks</c>. Go's clients send an empty <c>Check</c> for none.</summary>
     public static List<JsonElement> ChecksIn(JsonElement json)
@@ -67,7 +66,7 @@ internal static class CheckReader
         var removal = Positive(json, "DeregisterCriticalServiceAfter");
         return new CheckDefinition(
             json.TextOrNull("CheckID") ?? json.TextOrNull("ID") ?? defaultId ?? name, name, type, json.TextOrNull("Notes"), status, ttl,
-            Interval: interval < _minInterval ? _minInterval : interval,
+            Interval: interval < CheckLimits.MinInterval ? CheckLimits.MinInterval : interval,
             Timeout: Positive(json, "Timeout"),
             DeregisterAfter: removal < _minRemoval ? _minRemoval : removal,
             Target: target, Method: json.TextOrNull("Method"), Header: Headers(json), Body: json.TextOrNull("Body"),
@@ -87,7 +86,7 @@ internal static class CheckReader
     private static Dictionary<string, string[]>? Headers(JsonElement json)
     {
         var headers = new Dictionary<string, string[]>();
-        foreach (var field in json.Map("Header", "map[string][]string"))
+        foreach (var field in json.MapOrEmpty("Header", "map[string][]string"))
         {
             headers[field.Name] = field.Value.AsTexts("Header");
         }

@@ -7,6 +7,10 @@ namespace Kv.Gateway.Consul.Catalog;
 /// <summary>Writes the <c>Definition</c> of a check in the catalog, in Consul's order and without empty fields.</summary>
 internal static class ExternalCheckWriter
 {
+    /// <summary>Removes the headers and the body, and hides the URL's credentials and query.</summary>
+    public static ExternalCheck WithoutCredentials(ExternalCheck check) =>
+        check with { Header = null, Body = null, Http = check.Http is { } url ? CheckUrl.Redact(url) : null };
+
     /// <summary>Writes the fields into an open object.</summary>
     public static void WriteFields(Utf8JsonWriter json, ExternalCheck check)
     {

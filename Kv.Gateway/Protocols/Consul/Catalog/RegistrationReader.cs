@@ -16,9 +16,10 @@ internal static class RegistrationReader
     /// <param name="json">The body.</param>
     /// <param name="node">The node to register the service at.</param>
     /// <param name="caller">The client's address, which is the default for the service's; null for a client on this machine.</param>
+    /// <param name="reportIgnored">Receives the name of a field that has no effect.</param>
     /// <exception cref="FormatException">A field has the wrong type.</exception>
     /// <exception cref="ConsulRefusal">A value is not allowed.</exception>
-    public static ServiceRecord Service(JsonElement json, string node, IPAddress? caller)
+    public static ServiceRecord Service(JsonElement json, string node, IPAddress? caller, Action<string>? reportIgnored = null)
     {
         json = json.WithoutUnderscores();
         var name = json.TextOrNull("Name") ?? throw ConsulRefusal.BadRequest("Missing service name");
@@ -26,7 +27,7 @@ internal static class RegistrationReader
         var checks = CheckReader.ChecksIn(json);
         if (checks.Exists(check => check.WithoutUnderscores().TextOrNull("ServiceID") is { } other && other != service.Id))
         {
-            throw ConsulRefusal.BadRequest("Invalid check: ServiceID names another service");
+            reportIgnored?.Invoke("ServiceID");                // a check belongs to the service that contains it
         }
 
         return service with
@@ -133,7 +134,7 @@ internal static class RegistrationReader
     private static Dictionary<string, ServiceAddress>? Tagged(JsonElement json, string? address, int port)
     {
         var tagged = new Dictionary<string, ServiceAddress>();
-        foreach (var field in json.Map("TaggedAddresses", "map[string]structs.ServiceAddress"))
+        foreach (var field in json.MapOrEmpty("TaggedAddresses", "map[string]structs.ServiceAddress"))
         {
             tagged[field.Name] = new ServiceAddress(field.Value.Text("Address"), Port(field.Value, "Port"));
         }

@@ -4,11 +4,12 @@ using Kv.Actors.Adapters.Consul.Health;
 using Kv.Actors.Model;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Requests;
+using Kv.Gateway.Logging;
 
 namespace Kv.Gateway.Consul.Health;
 
 /// <summary>Serves the services, checks and maintenance mode under <c>/v1/agent</c>. The agent is this member.</summary>
-internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoints
+internal sealed class AgentServiceEndpoints(ConsulStore store, ILogger log) : IConsulEndpoints
 {
     private const int MaxBodyBytes = 512 * 1024;
     private const string Undecodable = "Request decode failed";
@@ -53,7 +54,7 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     private async Task<ConsulAnswer> ReadAsync(ConsulRequest request, Action<AgentCatalog, CatalogWriter> write)
     {
         var agent = await FindCatalogAsync(request).ConfigureAwait(false);
-        return ConsulAnswer.Filtered(json => write(agent, new CatalogWriter(json, store.Settings.Datacenter)));
+        return ConsulAnswer.Filtered(json => write(agent, new CatalogWriter(json, store.Settings.Datacenter, agent.Catalog)));
     }
 
     private async Task<AgentCatalog> FindCatalogAsync(ConsulRequest request) => Agent.CatalogIn(await store.FindStateAsync(request).ConfigureAwait(false));
@@ -82,16 +83,20 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     private async Task<ConsulAnswer> RegisterAsync(ConsulRequest request)
     {
         var service = await request.ReadJsonAsync(
-            Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request))).ConfigureAwait(false);
+            Undecodable, MaxBodyBytes, json => RegistrationReader.Service(json, Self, RemoteAddressOf(request), request.ReportIgnored)).ConfigureAwait(false);
         ConsulAudit.Registers(service);
-        foreach (var check in service.Checks ?? [])
-        {
-            RefuseTarget(check);
-        }
-
+        ConsulAudit.Names(serviceId: service.Id);
+        service = service with { Checks = service.Checks?.Select(Admit).ToArray() };
         var state = await store.FindStateAsync(request).ConfigureAwait(false);
         var replacesChecks = request.Flag("replace-existing-checks");
-        return await Agent.RegisterAsync(store.CallerOf(request), state, service, replacesChecks).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
+        var qualified = Agent.CatalogIn(state).NewQualifiedId(service);
+        var answer = await Agent.RegisterAsync(store.CallerOf(request), state, service, replacesChecks).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
+        if (qualified is not null)
+        {
+            log.ServiceIdTaken(service.Name, service.Id, qualified);
+        }
+
+        return answer;
     }
 
     private Task<ConsulAnswer> DeregisterAsync(ConsulRequest request)
@@ -125,7 +130,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
     {
         var (check, service) = await request.ReadJsonAsync(
             Undecodable, MaxBodyBytes, static json => (CheckReader.Read(json, null, null, out var service), service)).ConfigureAwait(false);
-        RefuseTarget(check);
+        ConsulAudit.Names(service.Length == 0 ? Self : null, service, check.Id);
+        check = Admit(check);
         var state = await store.FindStateAsync(request).ConfigureAwait(false);
         return await Agent.RegisterCheckAsync(store.CallerOf(request), state, check, service).AnswerAsync(ConsulAnswer.Empty).ConfigureAwait(false);
     }
@@ -185,8 +191,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
             : ConsulAnswer.Json(json => write(new CatalogWriter(json, store.Settings.Datacenter)), code);
     }
 
-    /// <summary>Rejects a check whose IP address may not be called. A host name is checked each time the check runs.</summary>
-    private void RefuseTarget(CheckDefinition check)
+    /// <summary>Returns a check as it is stored, unless its IP address may not be called. A host name is checked each time the check runs.</summary>
+    private CheckDefinition Admit(CheckDefinition check)
     {
         if (check.Target is { } target && PlainAddress.TryRead(target, out var address) && IPAddress.TryParse(address.Host, out var ip))
         {
@@ -199,6 +205,8 @@ internal sealed class AgentServiceEndpoints(ConsulStore store) : IConsulEndpoint
                 throw ConsulRefusal.BadRequest($"Invalid check: {refused.Message}");
             }
         }
+
+        return CheckUrl.WithExplicitLoopback(check);
     }
 
     /// <summary>Returns the client's address, or null if the client is on this machine.</summary>

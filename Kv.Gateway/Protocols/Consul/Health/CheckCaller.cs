@@ -8,6 +8,7 @@ using Grpc.Net.Client;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Health;
 using Kv.Gateway.Config;
+using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Protos.GrpcHealthV1;
 using Kv.Gateway.Tls.Chains;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Gateway.Consul.Catalog;
 
 namespace Kv.Gateway.Consul.Health;
 

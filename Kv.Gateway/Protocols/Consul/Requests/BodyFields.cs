@@ -25,11 +25,11 @@ internal static class BodyFields
 
     private static readonly Shape _definition = new(
         "HTTP Header Method Body TLSServerName TLSSkipVerify TCP TCPUseTLS UDP GRPC GRPCUseTLS OSService Interval Timeout DeregisterCriticalServiceAfter",
-        Unsupported: "H2PING H2PingUseTLS DisableRedirects OutputMaxSize ScriptArgs DockerContainerID Shell AliasNode AliasService TTL SessionName");
+        Unsupported: "SessionName");
 
     // The unused fields are those that only responses have. They return when a client registers an entry that it has read.
     private static readonly Shape _catalogCheck = new(
-        "Node CheckID Name Status Notes Output ServiceID Type", Unsupported: "ExposedPort",
+        "Node CheckID Name Status Notes Output ServiceID Type",
         Unused: "ServiceName ServiceTags Interval Timeout CreateIndex ModifyIndex", Nested: [("Definition", _definition)]);
 
     private static readonly Shape _catalogService = new(

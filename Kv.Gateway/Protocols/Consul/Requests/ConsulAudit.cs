@@ -1,10 +1,12 @@
 using Google.Protobuf;
 using Kv.Actors.Adapters.Consul.Catalog;
+using Kv.Actors.Adapters.Consul.Common;
+using Kv.Actors.Adapters.Consul.Keys;
 using Kv.Gateway.Audit;
 
 namespace Kv.Gateway.Consul.Requests;
 
-/// <summary>Tells the audit log which GET requests ask for a change, and which service a changed key belongs to.</summary>
+/// <summary>Tells the audit log which requests ask for a change, what they name, and which service a changed key belongs to.</summary>
 internal static class ConsulAudit
 {
     private static readonly string[] _changesByGet =
@@ -17,6 +19,25 @@ internal static class ConsulAudit
 
     /// <summary>Notes the service that the running request registers, so that the line names it even if the request is refused.</summary>
     public static void Registers(ServiceRecord? service) => AuditScope.Current?.Service = service?.Name.ToLowerInvariant();
+
+    /// <summary>Notes the node, the instance and the check that the running request names. Empty names are left out.</summary>
+    public static void Names(string? node = null, string? serviceId = null, string? checkId = null) => AuditScope.Current?.Targets =
+        [.. new (string Kind, string Name)[] { ("node", node ?? ""), ("service-id", serviceId ?? ""), ("check-id", checkId ?? "") }
+            .Where(static target => target.Name.Length > 0)];
+
+    /// <summary>Notes the keys that the running transaction would write.</summary>
+    public static void Writes(IEnumerable<KvOperation?> operations) => AuditScope.Current?.Targets =
+    [
+        .. operations.OfType<KvOperation>().Where(static operation => operation.IsWrite).Select(static operation =>
+            (operation.Verb == KvOperation.DeleteTree ? "prefix" : "key", CatalogKeys.Text(ConsulKeys.In(ConsulKeys.Kv, operation.Key)))),
+    ];
+
+    /// <summary>Notes that the running request has only renewed a session.</summary>
+    public static void Renewed() => AuditScope.Current?.IsRenewal = true;
+
+    /// <summary>Whether the running request asks for a change, but was refused before its sender was authenticated.</summary>
+    public static bool LacksUser(ConsulRequest request) =>
+        AuditScope.Current is { IsIdentified: false } && (!HttpMethods.IsGet(request.Method) || ChangesByGet(request.Route));
 
     private static bool ChangesByGet(string path) => Array.Exists(_changesByGet, route => path.StartsWith(route, StringComparison.Ordinal));
 

@@ -16,13 +16,13 @@ internal sealed class ConsulFilter
 
     private ConsulFilter(Func<JsonElement, bool> test) => _test = test;
 
-    /// <summary>Parses an expression.</summary>
+    /// <summary>Parses an expression for one request, whose <see cref="FilterBudget"/> uses the clock.</summary>
     /// <exception cref="ConsulRefusal">The expression is invalid.</exception>
-    public static ConsulFilter Parse(string text)
+    public static ConsulFilter Parse(string text, TimeProvider? clock = null)
     {
         try
         {
-            return new ConsulFilter(new FilterParser(text).Parse());
+            return new ConsulFilter(new FilterParser(text, new FilterBudget(clock ?? TimeProvider.System)).Parse());
         }
         catch (FormatException wrong)
         {

@@ -143,6 +143,10 @@ internal static class ConsulJson
     public static IEnumerable<JsonProperty> Map(this JsonElement json, string name, string type) =>
         json.Find(name) is not { } value ? [] : value.ValueKind == JsonValueKind.Object ? value.EnumerateObject() : throw Mismatch(value, name, type);
 
+    /// <summary>Like <see cref="Map"/>, but accepts an empty value of any type. PHP and Lua write an empty map as <c>[]</c>.</summary>
+    public static IEnumerable<JsonProperty> MapOrEmpty(this JsonElement json, string name, string type) =>
+        json.Find(name) is { ValueKind: not JsonValueKind.Object } value && value.IsEmpty() ? [] : json.Map(name, type);
+
     /// <summary>Reads an object with string values; empty if it is missing.</summary>
     public static SortedDictionary<string, string> TextMap(this JsonElement json, string name)
     {

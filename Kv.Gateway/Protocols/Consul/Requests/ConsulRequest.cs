@@ -75,6 +75,9 @@ internal sealed class ConsulRequest
     /// <summary>The size limit of the response to a GET.</summary>
     public long MaxResponseBytes { get; init; } = long.MaxValue;
 
+    /// <summary>Measures the time that the filter takes; null for the system's clock.</summary>
+    public TimeProvider? Clock { get; init; }
+
     /// <summary>The decoded part of the path after the route.</summary>
     public string Rest => Encoding.UTF8.GetString(RestBytes);
 
@@ -153,7 +156,7 @@ internal sealed class ConsulRequest
 
     /// <summary>Parses the parameter <c>filter</c> once; null if there is none. This can be costly, so authenticate the caller first.</summary>
     /// <exception cref="ConsulRefusal">The filter is invalid.</exception>
-    public ConsulFilter? ParseFilter() => _filter ??= this["filter"] is { Length: > 0 } filter ? ConsulFilter.Parse(filter) : null;
+    public ConsulFilter? ParseFilter() => _filter ??= this["filter"] is { Length: > 0 } filter ? ConsulFilter.Parse(filter, Clock) : null;
 
     /// <summary>Returns this request as a blocking query that waits for an index above the given one.</summary>
     public ConsulRequest BlockingAfter(long index) => new(Http, _target, _routeLength) { Index = index };

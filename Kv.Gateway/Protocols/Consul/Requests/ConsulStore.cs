@@ -54,6 +54,9 @@ internal sealed class ConsulStore
         ? throw ConsulRefusal.Error("No path to datacenter")
         : new Caller(_users, request);
 
+    /// <summary>Authenticates a request that is refused anyway, so that the audit log has its user.</summary>
+    public async ValueTask IdentifyAsync(ConsulRequest request) => await _users.FindAccessAsync(request, _client.LocalState).ConfigureAwait(false);
+
     /// <summary>Authenticates a request and returns the state to serve it from.</summary>
     /// <exception cref="ConsulRefusal">Authentication failed, or there is no leader.</exception>
     public async ValueTask<StoreView> FindStateAsync(ConsulRequest request) =>

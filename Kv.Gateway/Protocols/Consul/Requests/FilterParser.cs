@@ -11,7 +11,7 @@ namespace Kv.Gateway.Consul.Requests;
 ///  field    word { "." word | "[" "text" "]" } | "/json/pointer"
 ///  value    word | number | "text" | `text`
 /// </code></remarks>
-internal sealed class FilterParser(string text)
+internal sealed class FilterParser(string text, FilterBudget budget)
 {
     /// <summary>Limit of nested parentheses and negations, which protects the stack.</summary>
     private const int MaxDepth = 100;
@@ -95,33 +95,33 @@ internal sealed class FilterParser(string text)
         var first = quoted ?? text[begin.._at];
         if (TryWord("in"))
         {
-            return ConsulFilter.Compare(Field(), "contains", first);
+            return Compare(Field(), "contains", first);
         }
 
         if (TryWord("is"))
         {
             var isNot = TryWord("not");
-            return TryWord("empty") ? Negated(ConsulFilter.Compare(path, "is empty", ""), isNot) : throw Unexpected();
+            return TryWord("empty") ? Negated(Compare(path, "is empty", ""), isNot) : throw Unexpected();
         }
 
         if (TrySign("=="))
         {
-            return ConsulFilter.Compare(path, "==", Value());
+            return Compare(path, "==", Value());
         }
 
         if (TrySign("!="))
         {
-            return Negated(ConsulFilter.Compare(path, "==", Value()));
+            return Negated(Compare(path, "==", Value()));
         }
 
         var isNegated = TryWord("not");
         if (isNegated && TryWord("in"))
         {
-            return Negated(ConsulFilter.Compare(Field(), "contains", first));
+            return Negated(Compare(Field(), "contains", first));
         }
 
-        return TryWord("contains") ? Negated(ConsulFilter.Compare(path, "contains", Value()), isNegated)
-            : TryWord("matches") ? Negated(ConsulFilter.Compare(path, "matches", Pattern()), isNegated)
+        return TryWord("contains") ? Negated(Compare(path, "contains", Value()), isNegated)
+            : TryWord("matches") ? Negated(Compare(path, "matches", Pattern()), isNegated)
             : throw Unexpected();
     }
 
@@ -130,6 +130,13 @@ internal sealed class FilterParser(string text)
     /// <summary>Splits a JSON pointer (RFC 6901). Any other text names one field.</summary>
     private static string[] PathOf(string quoted) => !quoted.StartsWith('/') ? [quoted]
         : [.. quoted[1..].Split('/').Select(static part => part.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal))];
+
+    /// <summary>Creates the predicate of a comparison. Its compilation and each evaluation count towards the budget.</summary>
+    private Func<JsonElement, bool> Compare(string[] path, string operation, string value)
+    {
+        var test = budget.Spend(operand => ConsulFilter.Compare(path, operation, operand), value);
+        return item => budget.Spend(test, item);
+    }
 
     private string Pattern() => ++_patterns <= MaxPatterns ? Value() : throw new FormatException($"more than {MaxPatterns} regular expressions");
 

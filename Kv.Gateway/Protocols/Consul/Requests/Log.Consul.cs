@@ -32,6 +32,11 @@ public static partial class Log
     public static void CriticalServiceRemoved(this ILogger log, string service, string id) =>
         Write(log, LogLevel.Information, 103, "removed a service that stayed critical", [("service", service), ("id", id)]);
 
+    /// <summary>Warns that a registration added a second instance, because another machine had registered its id.</summary>
+    public static void ServiceIdTaken(this ILogger log, string service, string id, string storedId) => Write(
+        log, LogLevel.Warning, 108, "another machine has registered this service id; if the client's address has changed, deregister the old instance",
+        [("service", service), ("id", id), ("stored-id", storedId)]);
+
     /// <summary>Warns that a check's result was not written and will be retried.</summary>
     public static void CheckNotWritten(this ILogger log, string check, string reason) =>
         Write(log, LogLevel.Warning, 104, "the result of a health check was not written; trying again", [("check", check), ("error", reason)]);

@@ -1,17 +1,23 @@
 namespace Kv.Gateway.Consul.Requests;
 
-/// <summary>Lists the query parameters that each route honours, and refuses Consul's other parameters.</summary>
-/// <remarks>A name that Consul does not define has no effect there either. The response lists it: see <see cref="ConsulRequest.ReportIgnored"/>.</remarks>
+/// <summary>Lists the query parameters that each route honours, and refuses another if ignoring it would mislead the client.</summary>
+/// <remarks>The remaining parameters have no effect in Consul either. The response lists them: see <see cref="ConsulRequest.ReportIgnored"/>.</remarks>
 internal static class QueryParameters
 {
     /// <summary>Every route takes these. Clients add them from their configuration, also to requests that neither block nor read.</summary>
     private static readonly string[] _shared = ["token", "dc", "datacenter", "pretty", "stale", "max_stale", "consistent", "leader", "cached", "index", "wait"];
 
     /// <summary>Parameters of features that do not exist here.</summary>
-    private static readonly string[] _unsupported = ["peer", "sameness-group", "sg", "connect", "ingress", "relay-factor", "local-only", "global", "limit"];
+    private static readonly string[] _unsupported = ["peer", "sameness-group", "sg", "connect", "ingress", "global", "limit"];
+
+    /// <summary>Parameters that narrow a result, and those that make a write conditional.</summary>
+    private static readonly string[] _selectors = ["filter", "tag", "passing", "node-meta", "segment"], _conditions = ["cas", "acquire", "release"];
+
+    /// <summary>Parameters for which the value <c>false</c> means that they are not set.</summary>
+    private static readonly string[] _switches = ["passing", "connect", "ingress", "global"];
 
     /// <summary>Parameters for which an empty value means that they are not set.</summary>
-    private static readonly string[] _optional = ["filter", "near", "node-meta", "tag", "hash", "peer", "sameness-group", "sg", "segment", "separator"];
+    private static readonly string[] _optional = ["filter", "node-meta", "tag", "peer", "sameness-group", "sg", "segment"];
 
     /// <summary>The parameters by route, or by method and route. There are no configuration entries, so <c>merge-central-config</c> adds nothing.</summary>
     private static readonly Dictionary<string, string[]> _routes = new(StringComparer.Ordinal)
@@ -44,8 +50,6 @@ internal static class QueryParameters
         ["/v1/health/state/"] = ["filter", "node-meta", "near"],
     };
 
-    private static readonly HashSet<string> _defined = [.. _unsupported, .. _routes.Values.SelectMany(static names => names)];
-
     /// <summary>Checks the parameters of a request, and the headers that select a namespace or a partition.</summary>
     /// <exception cref="ConsulRefusal">The route does not honour a parameter.</exception>
     public static void Check(ConsulRequest request)
@@ -59,16 +63,14 @@ internal static class QueryParameters
             {
                 CheckDefault("query parameter", name, value, name[0] == 'n' ? "Namespaces" : "Partitions");
             }
-            else if (!_defined.Contains(name))
+            else if (!_shared.Contains(name) && !IsHonoured(request, name) && !IsUnset(name, value))
             {
-                if (!_shared.Contains(name))
+                if (_unsupported.Contains(name) || _selectors.Contains(name) || (_conditions.Contains(name) && !HttpMethods.IsGet(request.Method)))
                 {
-                    request.ReportIgnored(name);
+                    throw ConsulRefusal.BadRequest($"Invalid query parameter: \"{name}\" is not supported by {request.Method} {request.Route}");
                 }
-            }
-            else if (!IsHonoured(request, name) && !(value.Length == 0 && _optional.Contains(name)))
-            {
-                throw ConsulRefusal.BadRequest($"Invalid query parameter: \"{name}\" is not supported by {request.Method} {request.Route}");
+
+                request.ReportIgnored(name);
             }
         }
     }
@@ -85,6 +87,9 @@ internal static class QueryParameters
             throw ConsulRefusal.BadRequest($"Invalid {place}: \"{name}\" - {feature} are a Consul Enterprise feature");
         }
     }
+
+    private static bool IsUnset(string name, string value) =>
+        value.Length == 0 ? _optional.Contains(name) : _switches.Contains(name) && (value == "0" || value.Equals("false", StringComparison.OrdinalIgnoreCase));
 
     private static bool IsHonoured(ConsulRequest request, string name) =>
         (_routes.TryGetValue(request.Route, out var names) || _routes.TryGetValue($"{request.Method} {request.Route}", out names)) && names.Contains(name);

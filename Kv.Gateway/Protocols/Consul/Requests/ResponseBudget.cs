@@ -16,6 +16,10 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
     /// <summary>The reason why <see cref="TryGrowTo"/> failed; null if it has not.</summary>
     public ConsulRefusal? Refusal { get; private set; }
 
+    /// <summary>The error for a response that can never be sent.</summary>
+    public static ConsulRefusal TooLarge(long limit) =>
+        ConsulRefusal.TooLarge($"the response would have more than {limit} bytes (kv.limits.response-bytes): ask for less at a time");
+
     /// <summary>Reserves memory for a response of this size. Small responses always fit.</summary>
     public bool TryGrowTo(long bytes)
     {
@@ -24,9 +28,7 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return true;
         }
 
-        Refusal = bytes > maxBytes
-            ? ConsulRefusal.TooLarge($"the response would have more than {maxBytes} bytes (kv.limits.response-bytes): ask for less at a time")
-            : _held == 0 && memory?.HasRoomFor(bytes) == false ? NoRoom : null;
+        Refusal = bytes > maxBytes ? TooLarge(maxBytes) : memory?.HasRoomFor(bytes - _held) == false ? NoRoom : null;
         if (Refusal is null)
         {
             memory?.Hold(bytes - _held);

@@ -149,11 +149,16 @@ public sealed class AuditTrailTests : IDisposable
             await SendAsync("GET", "agent/service/deregister/w1?token=alice:alice");
             session = (string)JsonNode.Parse(await SendAsync("PUT", "session/create?token=alice:alice", """{"Checks":[],"LockDelay":"0s"}"""))!["ID"]!;
             await SendAsync("PUT", $"kv/c?acquire={session}&token=alice:alice");
+            await SendAsync("PUT", $"session/renew/{session}?token=alice:alice");
             await SendAsync("PUT", $"session/destroy/{session}?token=alice:alice");
             await SendAsync("PUT", "kv/a?token=none:none", Secret);
             await SendAsync("PUT", "agent/service/register?token=none:none", """{"Name":"db"}""");
             await SendAsync("GET", $"kv/a?token=alice:{Secret}");
             await SendAsync("GET", $"kv/a?token={Secret}:{Secret}");
+            await SendAsync("PUT", "txn?token=none:none", """[{"KV":{"Verb":"set","Key":"b","Value":"U0VDUkVU"}},{"KV":{"Verb":"delete-tree","Key":"c"}}]""");
+            await SendAsync("PUT", "catalog/deregister?token=none:none", """{"Node":"default","ServiceID":"consul"}""");
+            await SendAsync("PUT", "agent/check/register?token=none:none", """{"Name":"disk","TTL":"1h"}""");
+            await SendAsync("DELETE", "kv/a?ns=x&token=alice:alice");
         }
 
         var lines = Read(file).SkipWhile(static line => line["path"] is null).ToList();
@@ -163,9 +168,16 @@ public sealed class AuditTrailTests : IDisposable
                 "alice get /v1/agent/check/pass/service:w1 200 web", "get /v1/agent/service/deregister/w1 403",
                 "alice get /v1/agent/service/deregister/w1 200 web", "alice put /v1/session/create 200", "alice put /v1/kv/c 200",
                 $"alice put /v1/session/destroy/{session} 200", "none put /v1/kv/a 403", "none put /v1/agent/service/register 403 db",
-                "authenticate alice", "authenticate",
+                "authenticate alice", "authenticate", "none put /v1/txn 409", "none put /v1/catalog/deregister 403",
+                "none put /v1/agent/check/register 403", "alice delete /v1/kv/a 400",
             ],
             lines.Select(static line => Summary(line).Split(" [")[0]));
+        Assert.Equal(
+            [
+                """[{"service-id":"db"}]""", """[{"key":"consul/kv/b"},{"prefix":"consul/kv/c"}]""", """[{"node":"default"},{"service-id":"consul"}]""",
+                """[{"node":"default"},{"check-id":"disk"}]""",
+            ],
+            lines.Select(static line => line["targets"]?.ToJsonString()).OfType<string>());
         Assert.Contains("put consul/kv/a", Summary(lines[0]), StringComparison.Ordinal);
         Assert.Null(lines[1]["changes"]);
         Assert.Contains("put consul/kv/b", Summary(lines[2]), StringComparison.Ordinal);

@@ -56,6 +56,13 @@ public sealed class ConsulLimitsTests
         Assert.Equal((413, 413), ((await SendAsync("health/service/a")).Status, (await SendAsync("agent/checks?filter=Name==x")).Status));
         Assert.Equal(200, (await SendAsync("kv/big/a")).Status);               // the refused responses hold no memory
 
+        for (var i = 0; i < 6; i++)
+        {
+            await SendAsync($"kv/big/{i}", new string('a', 300_000));
+        }
+
+        Assert.Equal((413, 200), ((await SendAsync("kv/big/?recurse")).Status, (await SendAsync("kv/big/?keys")).Status));
+
         async Task<(int Status, string Body)> SendAsync(string path, string? body = null)
         {
             var url = new Uri($"/v1/{path}", UriKind.Relative);
@@ -76,6 +83,16 @@ public sealed class ConsulLimitsTests
         }
 
         Assert.Equal((true, 500_000), (second.TryGrowTo(500_000), all.Held));
+    }
+
+    [Fact]
+    public void Responses_that_grow_side_by_side_share_the_limit()
+    {
+        var all = new ResponseMemory(static () => 1_000_000);
+        using var first = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
+        using var second = new ResponseBudget(new ClientMemory(all, TimeProvider.System), 1_000_000);
+        Assert.True(first.TryGrowTo(300_000) && second.TryGrowTo(300_000) && first.TryGrowTo(700_000));
+        Assert.Equal((false, 429, 1_000_000), (second.TryGrowTo(400_000), second.Refusal!.Status, all.Held));
     }
 
     [Theory]

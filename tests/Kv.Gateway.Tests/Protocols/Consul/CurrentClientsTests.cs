@@ -140,7 +140,6 @@ public sealed class CurrentClientsTests(ConsulApiTests.Host node) : IClassFixtur
     [InlineData("PUT", Service, """{"Name": "x", "Proxy": {"Config": {"a": 1}}}""", "no service mesh")]
     [InlineData("PUT", Service, """{"Name": "x", "Checks": [{"UDP": "127.0.0.1:1", "Interval": "1s"}]}""", "Invalid check: UDP is not supported")]
     [InlineData("PUT", Service, """{"Name": "x", "Check": {"TTL": "1s", "Header": ["a"]}}""", "cannot unmarshal array")]
-    [InlineData("PUT", Service, """{"Name": "x", "Check": {"TTL": "1s", "ServiceID": "y"}}""", "names another service")]
     [InlineData("PUT", Service, """{"Name": "x", "Ports": [{"Name": "a", "Port": 1}]}""", "exactly one port must be the default")]
     [InlineData("PUT", Catalog, """{"Node": "x", "Address": "a", "Service": {"Service": "x", "PeerName": "b"}}""", "PeerName is not supported")]
     [InlineData("PUT", Catalog, """{"Node": "x", "Address": "a", "Check": {"Name": "x", "Definition": {"SessionName": "s"}}}""", "SessionName is not")]

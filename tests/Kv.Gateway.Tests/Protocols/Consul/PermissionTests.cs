@@ -104,7 +104,9 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
         Assert.Equal(403, (await host.AskAsync("none", $"PUT session/destroy/{id}")).Status);
         Assert.Equal("true", await host.DoAsync("b", $"PUT kv/b/old?acquire={id}"));
         Assert.Equal(403, (await host.AskAsync("a", $"PUT session/destroy/{id}")).Status);
-        Assert.Equal(403, (await host.AskAsync("a", $"PUT session/renew/{id}")).Status);
+        Assert.Equal(403, (await host.AskAsync("a", $"PUT kv/a/old?acquire={id}")).Status);
+        Assert.Equal(403, (await host.AskAsync("none", $"PUT session/renew/{id}")).Status);
+        await host.DoAsync("a", $"PUT session/renew/{id}");                    // a may have created it, and b may have taken it
         await host.SettleAsync();
         Assert.Contains(id, await host.DoAsync("b", $"GET session/info/{id}"), StringComparison.Ordinal);
         await host.DoAsync("b", $"PUT session/renew/{id}");
@@ -168,8 +170,118 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
 
         Assert.NotEmpty((await host.GetAsync("old", "health/service/b")).AsArray());
         await host.DoAsync("old", "PUT catalog/deregister {'Node':'own','ServiceID':'old'}");
+        await host.DoAsync("old", "PUT catalog/register {'Node':'own','Address':'192.0.2.9','Service':{'Service':'old'}}");
+        await host.DoAsync("old", "PUT catalog/deregister {'Node':'own','ServiceID':'old'}");
+        await host.DoAsync("root", "PUT catalog/register {'Node':'checked','Address':'192.0.2.1','Check':{'Name':'disk'}}");
+        Assert.Equal(403, (await host.AskAsync("old", "PUT catalog/register {'Node':'checked','Address':'192.0.2.9','Service':{'Service':'old'}}")).Status);
         await host.DoAsync("old", "PUT agent/service/deregister/old");
         Assert.Empty((await host.GetAsync("old", "catalog/service/old")).AsArray());
+    }
+
+    [Theory]
+    [InlineData("health/node/monitored")]
+    [InlineData("health/service/monitored")]
+    [InlineData("health/state/passing")]
+    public async Task The_credentials_in_a_checks_definition_need_permission_for_its_record(string path)
+    {
+        await host.DoAsync(
+            "root",
+            "PUT catalog/register {'Node':'monitored','Address':'192.0.2.1','Service':{'Service':'monitored'},'Check':{'Name':'c','Status':'passing',"
+                + "'Definition':{'HTTP':'http://u:secret1@db.invalid/','Header':{'Authorization':['secret2']},'Body':'secret3'}}}");
+        var (narrow, wide) = (await host.DoAsync("reader", $"GET {path}"), await host.DoAsync("old", $"GET {path}"));
+        Assert.Contains("http://u:***@db.invalid/", narrow, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", narrow, StringComparison.Ordinal);
+        Assert.All((string[])["secret1", "secret2", "secret3"], secret => Assert.Contains(secret, wide, StringComparison.Ordinal));
+        Assert.Equal("[]", await host.DoAsync("reader", "GET health/node/monitored?filter=Definition.Body==secret3"));
+    }
+
+    /// <summary>The manual of 0.1.0 prescribes read permission for <c>consul/</c> to clients of the catalog.</summary>
+    [Theory]
+    [InlineData("consul/", "wide")]
+    [InlineData("consul/catalog/", "narrow")]
+    public async Task A_session_can_depend_on_the_checks_and_nodes_that_its_user_may_see(string grant, string user)
+    {
+        string[] sessions = ["{'Checks':['serfHealth','service:b1']}", "{'Node':'ext1','Checks':[]}"];
+        await host.DoAsync("b", OfB);
+        await host.DoAsync("b", "PUT agent/check/pass/service:b1");
+        await host.DoAsync("root", "PUT catalog/register {'Node':'ext1','Address':'192.0.2.1'}");
+        await host.Member.AddUserAsync(user, "consul/kv/app/");
+        foreach (var session in sessions)
+        {
+            Assert.StartsWith("Missing", (await host.AskAsync(user, $"PUT session/create {session}")).Body, StringComparison.Ordinal);
+        }
+
+        await host.Member.PermitAsync(user, grant, Permission.Types.Type.Read);
+        foreach (var session in sessions)
+        {
+            await host.DoAsync(user, $"PUT session/destroy/{await host.CreateSessionAsync(user, session)}");
+        }
+    }
+
+    /// <summary>Allocated bytes stand for work, because each entry that is read allocates.</summary>
+    [Fact]
+    public async Task Listing_keys_does_no_work_for_hidden_keys()
+    {
+        await host.DoAsync("a", "PUT kv/a/listed?flags=7 1");
+        Measure();
+        var few = Measure();
+        await host.DoAsync("b", $"PUT txn [{string.Join(',', Enumerable.Range(0, 128).Select(static i => $"{{'KV':{{'Verb':'set','Key':'b/many/{i}'}}}}"))}]");
+        Assert.InRange(Measure(), 1, few + 2000);
+
+        long Measure()
+        {
+            host.State.Auth.FindAccess("a", out var access);
+            var txn = new Actors.Adapters.Consul.Keys.KvTxn(new Actors.Adapters.Shared.StoreView(host.State, access));
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.Contains(txn.List([]), static entry => entry.Meta.Flags == 7);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    [Theory]
+    [InlineData("", "'ServiceID':'legacy',")]
+    [InlineData("node", "")]
+    [InlineData("both", "'ServiceID':'legacy',")]
+    public async Task A_check_with_the_id_of_another_machines_check_leaves_that_check_alone(string kind, string target)
+    {
+        var id = $"taken-{kind}";
+        await host.DoAsync("root", "PUT catalog/register {'Node':'default','SkipNodeUpdate':true,'Service':{'Service':'legacy'}}");
+        await host.DoAsync(
+            "root",
+            kind == "both"
+                ? $"PUT agent/check/register {{'Name':'{id}','TTL':'1h'}}"
+                : $"PUT agent/service/register {{'Name':'{id}','Check':{{'CheckID':'{id}','TTL':'1h'}}}}",
+            "10.0.0.1");
+        await host.DoAsync("root", $"PUT agent/check/register {{'Name':'{id}',{target}'TTL':'1h'}}", "10.0.0.2");
+        await host.DoAsync("root", $"PUT agent/check/pass/{id}", "10.0.0.1");
+        await host.DoAsync("root", $"PUT agent/check/warn/{id}", "10.0.0.2");
+        var checks = (await host.GetAsync("root", "health/node/default")).AsArray().Where(check => (string?)check!["CheckID"] == id);
+        Assert.Equal(["passing", "warning"], checks.Select(static check => (string)check!["Status"]!).Order(StringComparer.Ordinal));
+        await host.DoAsync("root", $"PUT agent/check/deregister/{id}", "10.0.0.2");
+        await host.DoAsync("root", $"PUT agent/check/deregister/{id}", "10.0.0.1");
+    }
+
+    [Fact]
+    public async Task Two_teams_can_use_the_same_id_on_different_machines()
+    {
+        await host.DoAsync("a", "PUT agent/service/register {'Name':'a','ID':'app-8080','Check':{'TTL':'1h'}}", "10.0.0.1");
+        var before = host.Dump("consul/service/a/");
+        await host.DoAsync("b", "PUT agent/service/register {'Name':'b','ID':'app-8080','Check':{'TTL':'1h'}}", "10.0.0.2");
+        Assert.True(host.Has("consul/service/b/default/app-8080@10.0.0.2/"));
+        await host.DoAsync("b", "PUT agent/check/pass/service:app-8080", "10.0.0.2");
+        await host.DoAsync("b", "PUT agent/service/deregister/app-8080", "10.0.0.2");
+        Assert.Equal(before, host.Dump("consul/service/a/"));
+        await host.DoAsync("a", "PUT agent/check/pass/service:app-8080", "10.0.0.1");
+    }
+
+    [Fact]
+    public async Task A_user_who_has_lost_its_permissions_loses_its_sessions()
+    {
+        await host.Member.AddUserAsync("former", "consul/kv/former/");
+        var session = await host.CreateSessionAsync("former");
+        await host.Member.ForbidAsync("former", "consul/kv/former/");
+        Assert.Equal("[]", await host.DoAsync("former", "GET session/list"));
+        Assert.Equal(403, (await host.AskAsync("former", $"PUT session/renew/{session}")).Status);
     }
 
     [Fact]

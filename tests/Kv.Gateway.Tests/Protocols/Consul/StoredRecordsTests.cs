@@ -27,6 +27,7 @@ public sealed class StoredRecordsTests(TeamsHost host) : IClassFixture<TeamsHost
     [InlineData(Own, Start + "'Checks':[{'Id':'c','Name':'','Type':'tcp','Target':'127.0.0.1:0','Interval':'-00:00:01'}]}")]
     [InlineData(Own, Start + "'Checks':[{'Id':'c','Name':'','Type':'','Header':{'k':null}}]}")]
     [InlineData(Own, Start + "'Checks':[{'Id':'c','Name':'','Type':'','Status':'odd'}]}")]
+    [InlineData(Own, Start + "'Checks':[{'Id':'c','Name':'','Type':'tcp','Interval':'00:00:00.01'}]}")]
     [InlineData(Own, "null")]
     [InlineData("consul/node/x/", "{'Name':'default','Address':'127.0.0.66'}")]
     [InlineData("consul/node/y/", "{'Name':'y','Address':'127.0.0.66','Checks':[null]}")]

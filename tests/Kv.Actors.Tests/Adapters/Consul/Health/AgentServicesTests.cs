@@ -1,6 +1,8 @@
+using Kv.Actors.Adapters.Consul;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Adapters.Consul.Health;
+using Kv.Actors.Adapters.Consul.Keys;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
@@ -63,6 +65,33 @@ public sealed class AgentServicesTests : IAsyncLifetime
         Assert.Equal(["m1 passing"], await InstancesAsync());
         Assert.Null(await Agent("m2").DeregisterAsync(new Caller(atSecond), Id));
         Assert.Empty(await InstancesAsync());
+    }
+
+    [Theory]
+    [InlineData("0.0.0.0", "")]
+    [InlineData("172.17.0.2", "")]
+    [InlineData("::", "kv.consul.separate-machines = false")]
+    public async Task Two_machines_that_give_the_same_address_keep_their_own_instances(string address, string hocon)
+    {
+        await StartAsync(hocon);
+        await RegisterAsync("m1", "10.0.0.1", address);
+        await RegisterAsync("m2", "10.0.0.2", address);
+        Assert.Null(await Agent("m2").DeregisterAsync(new Caller("10.0.0.2"), Id));
+        Assert.Equal(["m1 critical"], await InstancesAsync());
+    }
+
+    [Fact]
+    public async Task A_session_finds_the_checks_of_its_machine_at_every_member()
+    {
+        await StartAsync();
+        await RegisterAsync("m1", "10.0.0.1", "shop-1.invalid");
+        Assert.Null(await ReportAsync("m1", "10.0.0.1"));
+        var (sessions, session) = (new ConsulAdapter(Store("m2")).Sessions, new Session("s", "", "m2", default, Session.Releases, "", [CheckId], []));
+        Assert.IsType<ConsulError>(await sessions.CreateAsync(new Caller("10.0.0.2"), session, default));
+        Assert.Null(await sessions.CreateAsync(new Caller("10.0.0.1"), session, default));
+        Assert.Empty(new SessionMonitor().Refresh((await ViewAsync("m1")).Root, null));
+        Assert.Null(await Agent("m1").DeregisterAsync(new Caller("10.0.0.1"), Id));
+        Assert.Single(new SessionMonitor().Refresh((await ViewAsync("m1")).Root, null));
     }
 
     /// <summary>Without the separation, a member writes the same records as one of 0.1.0.</summary>

@@ -102,7 +102,7 @@ public sealed class HealthCheckActorTests : ConsulActorTest
     private async Task RegisterAsync(string id, TimeSpan? deregisterAfter = null)
     {
         var check = new CheckDefinition(
-            id, id, CheckDefinition.TcpType, Interval: TimeSpan.FromMilliseconds(20), DeregisterAfter: deregisterAfter, Target: "web.invalid:80");
+            id, id, CheckDefinition.TcpType, Interval: CheckLimits.MinInterval, DeregisterAfter: deregisterAfter, Target: "web.invalid:80");
         var service = new ServiceRecord(id, "web", "a", Port: 80, Checks: [check]);
         Assert.Null(await Consul.Agent.RegisterAsync(Store.Member, new StoreView(Store.LocalState, KeyAccess.All), service, replacesChecks: false));
     }

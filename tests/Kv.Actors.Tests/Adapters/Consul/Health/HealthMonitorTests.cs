@@ -7,6 +7,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Adapters.Consul.Health;
@@ -32,6 +33,26 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
         Assert.InRange(await MeasureAsync("all"), 1, few * 1.1);
     }
 
+    /// <summary>The larger record stands for one of 0.1.0, which had no limit.</summary>
+    [Fact]
+    public async Task The_work_for_a_result_does_not_depend_on_the_other_checks_of_its_record()
+    {
+        var few = await MeasureResultAsync("few", 2);
+        Assert.InRange(await MeasureResultAsync("all", CheckLimits.MaxChecks + 1), 1, few * 1.1);
+
+        async Task<double> MeasureResultAsync(string id, int count)
+        {
+            var service = Instance(id) with { Checks = [.. Enumerable.Range(0, count).Select(static i => new CheckDefinition($"{i}", "", ""))] };
+            var key = CatalogKeys.Instance(service.Name, service.Node, id);
+            var record = System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(service, CatalogJson.Default.ServiceRecord);
+            await CommitAsync(new TxnRequest { Success = { TxnParts.Put(CatalogKeys.Bytes(key), record) } });
+            Assert.NotNull(Changes.Update(key, "0", CheckDefinition.Passing, ""));
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.NotNull(Changes.Update(key, "1", CheckDefinition.Passing, ""));
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
     [Theory]
     [InlineData("check")]
     [InlineData("service")]
@@ -48,6 +69,36 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
 
         Assert.Null(await Consul.ExternalServices.DeregisterAsync(Store.Member, "ext", removed == "service" ? "web" : "", removed == "check" ? "c" : ""));
         Assert.Equal(session.Id, Assert.Single(new SessionMonitor().Refresh(Store.LocalState, null)).Id);
+    }
+
+    /// <summary>The member's lease ends twice, as after a pause of the whole cluster. Only the first time does the member return.</summary>
+    [Fact]
+    public async Task A_session_ends_only_if_its_member_stays_away_for_the_grace()
+    {
+        var (clock, member) = (new FakeTimeProvider(), new MemberNode(Store, "a.invalid", 8500));
+        var monitor = new HealthMonitor("other", new CheckSchedule(1, new Prng(1)), clock, this, maxWrites: 1);
+        var session = new Session(Guid.NewGuid().ToString(), "", "a", default, Session.Releases, "", [CheckDefinition.Member], []);
+        byte[][] changed = [CatalogKeys.Bytes(CatalogKeys.State(CatalogKeys.Node("a"), CheckDefinition.Member))];
+        Assert.Null(await member.HeartbeatAsync());
+        Assert.Null(await Consul.Sessions.CreateAsync(Store.Member, session, default));
+        monitor.Refresh(Store.LocalState, null);
+        foreach (var returns in (bool[])[true, false])
+        {
+            Assert.Null(await Store.RevokeLeaseAsync(State.Get(changed[0])!.Lease));
+            monitor.Refresh(Store.LocalState, changed);
+            Assert.Equal(MonotonicTime.Now(clock).Plus(SessionMonitor.Grace), monitor.NextDue);
+            Assert.Null(EndAfter(SessionMonitor.Grace - TimeSpan.FromSeconds(1)));
+            Assert.Null(returns ? await member.HeartbeatAsync() : null);
+            Assert.Equal(returns ? null : session.Id, EndAfter(TimeSpan.FromSeconds(1)));
+            Assert.Equal(MonotonicTime.Never, monitor.NextDue);
+        }
+
+        string? EndAfter(TimeSpan time)
+        {
+            clock.Advance(time);
+            monitor.EndOverdueSessions(Store.LocalState);
+            return monitor.TryStartWrite(out var write) ? Assert.IsType<HealthWrite.DestroySession>(write).Session.Id : null;
+        }
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Health;
+using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Health;
 using Kv.Testing;
 using Microsoft.AspNetCore.Builder;

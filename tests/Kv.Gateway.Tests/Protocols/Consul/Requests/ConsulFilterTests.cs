@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Kv.Gateway.Consul.Requests;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Consul.Requests;
@@ -53,6 +54,17 @@ public class ConsulFilterTests
             json.WriteString("ID", new string('a', 200) + "_");
             json.WriteEndObject();
         }));
+
+    [Fact]
+    public void All_patterns_and_items_share_one_time_limit_that_excludes_waiting()
+    {
+        var clock = new FakeTimeProvider();
+        var filter = ConsulFilter.Parse("Service matches x or Service matches y", clock);
+        clock.Advance(TimeSpan.FromMinutes(5));
+        clock.AutoAdvanceAmount = FilterBudget.Limit / 5;
+        Assert.False(filter.Matches(_item) || filter.Matches(_item));
+        Assert.Contains("takes more than 5 s", Assert.Throws<ConsulRefusal>(() => filter.Matches(_item)).Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void Deep_nesting_is_refused_before_it_fills_the_stack() =>

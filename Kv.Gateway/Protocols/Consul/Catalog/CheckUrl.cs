@@ -1,7 +1,9 @@
 using System.Globalization;
+using System.Net;
 using System.Text;
+using Kv.Actors.Adapters.Consul.Catalog;
 
-namespace Kv.Gateway.Consul.Health;
+namespace Kv.Gateway.Consul.Catalog;
 
 /// <summary>The URL of an HTTP check, read as Go reads it.</summary>
 /// <remarks><code>
@@ -46,12 +48,15 @@ internal sealed record CheckUrl(Uri Origin, string? UserInfo, string PathAndQuer
             : throw new FormatException("invalid host");
     }
 
-    /// <summary>Hides the password in a URL, because everyone who may read a service sees the output of its checks.</summary>
+    /// <summary>Hides the credentials and the query of a URL, because everyone who may read a service sees the output of its checks.</summary>
     public static string Redact(string text)
     {
-        var (start, host, _) = FindAuthority(text);
+        var (start, host, end) = FindAuthority(text);
+        text = text.IndexOf('?', end) is >= 0 and var query ? text[..query] + "?***" : text;
+
+        // A user without a password is usually a token.
         var colon = text.IndexOf(':', start, host - start);
-        return colon < 0 ? text : $"{text[..colon]}:***{text[(host - 1)..]}";
+        return host == start ? text : $"{text[..(colon < 0 ? start : colon + 1)]}***{text[(host - 1)..]}";
     }
 
     /// <summary>Resolves the <c>Location</c> of a redirect. A path on the same server keeps the credentials.</summary>
@@ -74,7 +79,35 @@ internal sealed record CheckUrl(Uri Origin, string? UserInfo, string PathAndQuer
     {
         var colon = target.LastIndexOf(':');
         var (host, service) = colon < 0 ? ("", "") : (target[..colon], target[(colon + 1)..]);
-        var port = ushort.TryParse(service, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : service switch
+        var port = PortOf(service);
+        return port == 0 || (host is not ['[', _, .., ']'] && host.AsSpan().ContainsAny(":/[] ")) ? throw new FormatException("it must be host:port")
+            : (host.Length == 0 ? "localhost" : host.Trim('[', ']'), port);
+    }
+
+    /// <summary>Rewrites a target that means this machine, such as <c>:8081</c> or <c>0.0.0.0:http</c>, to a loopback host with a port number.</summary>
+    /// <remarks>Only in that form do all members, also those of 0.1.0, leave the check to the member at which it was registered.</remarks>
+    public static CheckDefinition WithExplicitLoopback(CheckDefinition check)
+    {
+        if (check.Target is not { } target)
+        {
+            return check;
+        }
+
+        var (_, start, end) = FindAuthority(target);
+        var colon = target.AsSpan(start, end - start).LastIndexOfAny(':', ']') is >= 0 and var at && target[start + at] == ':' ? start + at : end;
+        var (host, port) = (target[start..colon], target[colon..end]);
+        var address = IPAddress.TryParse(host.Trim('[', ']'), out var parsed) ? parsed : null;
+        host = IPAddress.Any.Equals(address) ? "127.0.0.1" : IPAddress.IPv6Any.Equals(address) || (host.Length == 0 && port.Length > 0) ? "localhost" : host;
+        if (check.Type != CheckDefinition.HttpType && Machines.IsLoopback(host.Trim('[', ']')) && port.Length > 0 && PortOf(port[1..]) is > 0 and var number)
+        {
+            port = $":{number}";
+        }
+
+        return check with { Target = target[..start] + host + port + target[end..] };
+    }
+
+    private static int PortOf(string service) =>
+        ushort.TryParse(service, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : service switch
         {
             "ftp" => 21,
             "ssh" => 22,
@@ -84,9 +117,6 @@ internal sealed record CheckUrl(Uri Origin, string? UserInfo, string PathAndQuer
             "https" => 443,
             _ => 0,
         };
-        return port == 0 || (host is not ['[', _, .., ']'] && host.AsSpan().ContainsAny(":/[] ")) ? throw new FormatException("it must be host:port")
-            : (host.Length == 0 ? "localhost" : host.Trim('[', ']'), port);
-    }
 
     /// <summary>Returns the offsets of the authority, of the host in it, and of its end. The authority of a text without a scheme starts at 0.</summary>
     private static (int Start, int Host, int End) FindAuthority(string text)
