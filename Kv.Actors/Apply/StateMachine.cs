@@ -240,6 +240,9 @@ internal sealed class StateMachine
         return Root;
     }
 
+    /// <summary>Releases the keys of a state machine that another one has replaced, and with them their memory and files. Readers keep their roots.</summary>
+    public void DropKeys() => Root = Root with { Kv = Store.Restore([], compactRevision: -1) };
+
     /// <summary>Replaces the whole state by a checkpoint's content and publishes it.</summary>
     /// <param name="source">The checkpoint's buckets.</param>
     /// <param name="meta">The snapshot's last entry, and the membership as of that entry.</param>

@@ -38,11 +38,11 @@ internal static class StorageVerifier
         var storage = StorageExtension.For(system);
         var checkpoints = ICheckpointStore.For(storage.Disk, directory.SnapPath, RaftActor.Id, settings.StoreFiles);
         var log = OpenLog(system, settings, directory, identity, checkpoints);
-        VerifyCheckpoints(system, settings, checkpoints, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
+        VerifyCheckpoints(system, settings, identity, checkpoints, Math.Max(storage.Log!.DeletedTo(RaftActor.Id), log.After));
         return log;
     }
 
-    private static void VerifyCheckpoints(ActorSystem system, KvSettings settings, ICheckpointStore checkpoints, long leastSequenceNr)
+    private static void VerifyCheckpoints(ActorSystem system, KvSettings settings, MemberIdentity? identity, ICheckpointStore checkpoints, long leastSequenceNr)
     {
         try
         {
@@ -54,7 +54,7 @@ internal static class StorageVerifier
         catch (DamagedFileException damage)
         {
             StorageExtension.For(system).TakeLog()?.Dispose();
-            var replace = RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, name: settings.Name, peerUrls: settings.AdvertisePeerUrls);
+            var replace = RecoveryAdvice.Replace(settings.DataDir, settings.WalDir, identity?.Member.ToString() ?? "ID", settings.Name, settings.AdvertisePeerUrls);
             throw new DamagedFileException(
                 damage.File, damage.Offset,
                 $"{damage.Reason}. This member has no other copy of its content. If the other members of the cluster are serving, replace this member: "
@@ -98,10 +98,11 @@ internal static class StorageVerifier
             {
                 throw new InvalidDataException(
                     $"a new cluster cannot be forced, because the log is unusable and there is no checkpoint: {Reason(lost)}. "
-                    + $"To save the part of the log that can be read: {RecoveryAdvice.Save(directory.Root, directory.WalPath)}");
+                    + $"To save the part of the log that can be read: {RecoveryAdvice.Save(directory.Root, directory.WalPath)}. "
+                    + $"If that fails too, restore a backup: {RecoveryAdvice.Restore(directory.Root, directory.WalPath, settings.Backup.Directory)}");
             }
 
-            VerifyCheckpoints(system, settings, checkpoints, long.MaxValue);      // before the log is given up for the newest one
+            VerifyCheckpoints(system, settings, identity, checkpoints, long.MaxValue);    // before the log is given up for the newest one
             SetAsideData.SetLogAside(storage.Disk, directory);
             storage.Log = WalJournal.OpenLog(system, config, null);
             Warn(system, lost, $"this member continues from its newest checkpoint, of event {newest}, and later writes are lost");

@@ -69,6 +69,11 @@ internal sealed class IncomingSegmentSnapshot : IIncomingSnapshot
             throw new IOException($"the snapshot of entry {Message.Meta.Index} has the manifest of entry {meta.Index}");
         }
 
-        LogReserve.Check(_snapshots.Disk, _snapshots.Directory, missingBytes, isForMember: true);
+        if (LogReserve.Available(_snapshots.Disk, _snapshots.Directory) is var room && room < missingBytes)
+        {
+            throw new IOException(
+                $"no room for a snapshot of {missingBytes} bytes: the disk of {_snapshots.Directory} has {room} beside the space for the log. "
+                + "The member keeps its old data until it has the new: free some space, or replace the member");
+        }
     }
 }

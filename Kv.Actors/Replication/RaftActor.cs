@@ -245,6 +245,11 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         }
 
         _schedule.Applied((long)(state.Index - _applied.Index), applied.Bytes, _setup.Member.Checkpoints.FixedBytes(applied.Root));
+        if (applied.Root.Kv.FinishedCompactRevision > _root?.Kv.FinishedCompactRevision)
+        {
+            _schedule.Compacted();
+        }
+
         var isNewTerm = state.Term > _applied.Term;
         (_applied, _root) = (state, applied.Root);
         _core.Applied(state.Index);

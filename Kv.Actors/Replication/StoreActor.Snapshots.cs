@@ -67,6 +67,7 @@ internal sealed partial class StoreActor
 
     private void FinishInstall(Installed installed)
     {
+        _machine.DropKeys();                                   // the node's setup refers to the first state machine
         _machine = installed.Machine;
         var root = _machine.Root;
         _appliedTerm = root.AppliedTerm;

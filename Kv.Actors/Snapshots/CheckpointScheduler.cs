@@ -47,6 +47,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     private long _keptBytes;                                   // size of the log between the two newest checkpoints
     private (TimeSpan Time, long Bytes) _watched;              // since the last check for idleness
     private TimeSpan _sinceLast;                               // since the end of the last checkpoint
+    private int _failuresSinceCompaction;
     private int _failures;                                     // since the last successful checkpoint
 
     /// <summary>The current phase.</summary>
@@ -71,7 +72,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     public void Passed(TimeSpan time, TimeSpan? wantedAfter = null)
     {
         _sinceLast += time;
-        if (Phase == CheckpointPhase.Idle && _sinceLast >= wantedAfter + (Rest * _failures))
+        if (Phase == CheckpointPhase.Idle && _sinceLast >= wantedAfter + (Rest * _failuresSinceCompaction))
         {
             Phase = CheckpointPhase.Due;
         }
@@ -89,6 +90,9 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
 
         _watched = default;
     }
+
+    /// <summary>Records that a compaction has finished. It may free the space that failed checkpoints lacked, so the next one does not wait longer.</summary>
+    public void Compacted() => _failuresSinceCompaction = 0;
 
     /// <summary>Requests a checkpoint, regardless of the policy.</summary>
     /// <param name="done">Completes once the checkpoint is on disk, or fails with an <see cref="IOException"/>; null if the caller does not wait.</param>
@@ -135,6 +139,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
         _served.Clear();
         _sinceLast = TimeSpan.Zero;
         (_failures, _keptBytes) = isStored ? (0, _keptBytes) : (Math.Min(_failures + 1, 32), 0);
+        _failuresSinceCompaction = Math.Min(_failuresSinceCompaction + 1, _failures);
         Phase = Phase == CheckpointPhase.WritingAndDue ? CheckpointPhase.Due : CheckpointPhase.Idle;
     }
 

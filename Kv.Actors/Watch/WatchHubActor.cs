@@ -105,8 +105,11 @@ internal sealed class WatchHubActor : HandlerActor
     {
         ArgumentNullException.ThrowIfNull(published);
         var promises = executor ?? BackgroundExecutor.Threads;
-        var first = published();                           // read it now: by the time the actor runs, the store may have published more
-        return ActorProps.Of(() => new WatchHubActor(limits, first, published, metrics, promises, dispatcher, audience));
+        IWatchHistory? first = published();                // read it now: by the time the actor runs, the store may have published more
+
+        // The Props live as long as the actor. They must not keep the first root, whose history grows and would keep deleted segments open.
+        return ActorProps.Of(() => new WatchHubActor(
+            limits, Interlocked.Exchange(ref first, null) ?? published(), published, metrics, promises, dispatcher, audience));
     }
 
     /// <summary>Opens a stream for a client.</summary>

@@ -34,6 +34,12 @@ internal static class StoppedMember
             Copy(options.DataDir, options.WalDir ?? Path.Combine(options.DataDir, "member", "wal"), copy);
             return await StartAsync(options, copy, read).ConfigureAwait(false);
         }
+        catch (DamagedFileException refusal) when (refusal.InnerException is DamagedFileException damage)
+        {
+            // The refusal names the copy, and its advice is for a member's start.
+            var original = Path.Combine(options.DataDir, "member", "snap", Path.GetFileName(damage.File)) + copy.Suffix;
+            throw new DamagedFileException(original, damage.Offset, damage.Reason);
+        }
         finally
         {
             Delete(copy.Path);

@@ -1,3 +1,7 @@
+using System.Runtime.CompilerServices;
+using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
 using Kv.Actors.Tests.Apply;
 using Kv.Persistence.Io;
 using Xunit;
@@ -25,6 +29,26 @@ public sealed class SegmentNodeTests : IDisposable
 
         await using var node = await KvNodeTests.StartAsync(DataDir);
         Assert.Equal(new string('v', 1000), TestRequests.Value(node.PublishedState.Current, "k"));
+    }
+
+    /// <summary>Regression: the watch hub kept the first changes of a new member for ever, and so their deleted segments stayed open.</summary>
+    [Fact]
+    public async Task No_part_of_a_node_keeps_a_version_that_a_compaction_has_removed()
+    {
+        await using var node = await KvNodeTests.StartAsync(DataDir);
+        await KvNodeTests.PutAsync(node, "k", "old");
+        var removed = VersionOfKey(node);
+        var revision = await KvNodeTests.PutAsync(node, "k", "new");
+        var compaction = new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision, Physical = true } };
+        Assert.True((await node.ProposeAsync<CompactionResponse>(compaction, CancellationToken.None)).Ok);
+        await TestCluster.UntilAsync(() =>
+        {
+            GC.Collect();
+            return !removed.IsAlive;
+        });
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static WeakReference VersionOfKey(KvNode node) => new(node.PublishedState.Current.Kv.Get("k"u8));
     }
 
     [Fact]

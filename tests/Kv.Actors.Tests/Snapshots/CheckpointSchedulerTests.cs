@@ -137,6 +137,19 @@ public sealed class CheckpointSchedulerTests
     }
 
     [Fact]
+    public void A_compaction_ends_the_wait_after_a_failure()
+    {
+        _schedule.Ask();
+        _schedule.Begin();
+        _schedule.End(isStored: false);
+        _schedule.Passed(TimeSpan.FromSeconds(1), TimeSpan.Zero);
+        Assert.Equal(CheckpointPhase.Idle, _schedule.Phase);
+        _schedule.Compacted();
+        _schedule.Passed(TimeSpan.Zero, TimeSpan.Zero);
+        Assert.Equal(CheckpointPhase.Due, _schedule.Phase);
+    }
+
+    [Fact]
     public void A_stopping_node_cancels_waiting_callers()
     {
         var (first, second) = (new TaskCompletionSource(), new TaskCompletionSource());
