@@ -77,7 +77,12 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
 
         // After a segment that was here already, the next needed byte may be in the middle of a chunk.
         var known = snapshot.Offset - chunk.Offset;
-        var isNext = known < chunk.Data.Length && (known == 0 || (known > 0 && snapshot.HasSegments && !chunk.IsTail));
+        if (known >= chunk.Data.Length)
+        {
+            return;                                            // the sender takes a repeated answer for a loss, and would send more duplicates
+        }
+
+        var isNext = known == 0 || (known > 0 && snapshot.HasSegments && !chunk.IsTail);
         if (isNext && chunk.IsTail)
         {
             await StoreAsync(snapshot, chunk.Data).ConfigureAwait(true);

@@ -4,8 +4,8 @@ namespace Kv.Actors.Peers;
 
 /// <summary>The sender's view of one snapshot transfer: the offset that the receiver has acknowledged, and the chunks in flight.</summary>
 /// <remarks>
-/// The receiver acknowledges each chunk with the number of contiguous bytes that it has. A duplicate acknowledgement indicates a loss, and everything from that
-/// offset is resent. The file may still be growing: full chunks are sent as they become available, and a final short chunk and the tail once it is complete.
+/// The receiver acknowledges each new chunk with the number of contiguous bytes that it has. A duplicate acknowledgement indicates a loss, and everything from
+/// that offset is resent. The file may still be growing: full chunks are sent as they become available, and the rest and the tail once it is complete.
 /// <code>
 ///  10 bytes, chunk 2, window 4      Acknowledge(0)   send 0, 2
 ///                                   Acknowledge(2)   send 4

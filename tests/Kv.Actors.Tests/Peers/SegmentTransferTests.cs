@@ -107,6 +107,7 @@ public sealed class SegmentTransferTests : PatientTestKit
         var (operations, setup) = (_leader.Disk.Operations, Setup(_follower));
         var receiver = new Recorder(Sys, Props.Create(() => new SnapshotReceiveActor(setup)));
         var inFlight = new Queue<PeerMessage>([offer]);
+        var received = 0L;
         for (var messages = 0; ; messages++)
         {
             Assert.InRange(messages, 0, 200);
@@ -117,7 +118,13 @@ public sealed class SegmentTransferTests : PatientTestKit
             }
 
             receiver.Child.Tell(message with { From = new NodeId(1) });
+            if (message is PeerMessage.SnapshotChunk duplicate && duplicate.Offset + duplicate.Data.Length <= received)
+            {
+                continue;                                      // it gets no answer
+            }
+
             var ack = (PeerMessage.SnapshotAck)(await receiver.NextAsync<PeerCommand.Send>()).Message;
+            received = ack.Offset;
             _clock.Advance(TimeSpan.FromSeconds(inFlight.Count == 0 ? 1 : 0));
             sender.Child.Tell(ack with { From = new NodeId(2) });
             if (ack.State != SnapshotState.Wanted)

@@ -54,7 +54,10 @@ public sealed class SnapshotReceiveActorTests()
 
         while (offset < transfer.BodyBytes)
         {
-            offset = await TellAsync(Piece(offset));
+            parent.Child.Tell(Piece(0));                               // a duplicate gets no answer, which would make the sender repeat its window
+            var next = await TellAsync(Piece(offset));
+            Assert.True(next > offset, $"offset {offset} was acknowledged twice");
+            offset = next;
         }
 
         parent.Child.Tell(new PeerMessage.SnapshotChunk(transfer.Source.Id, offset, transfer.Source.Tail, IsTail: true) { From = new NodeId(2) });

@@ -64,6 +64,10 @@ internal sealed class FileDamage(SimWorld world, Prng random, Action<string, int
         }
 
         Damage(kind, machine, path, segment);
+        if (kind == DamagedFile.CreationRecord && isRunning)
+        {
+            machine.Kill();                                    // its next start waits for all members, so that must not come after another damage
+        }
     }
 
     /// <summary>Sometimes kills a member in the middle of a leader's segment, and damages what it has received.</summary>
