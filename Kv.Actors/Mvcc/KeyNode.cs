@@ -37,6 +37,8 @@ internal abstract class KeyNode
     /// <summary>The number of spare places in new arrays, which allows that many changes without reallocation.</summary>
     protected const int SparePlaces = 16;
 
+    private const int MaxPlaces = Capacity + SparePlaces;
+
     internal long Stamp;
     internal int Count;
 
@@ -44,6 +46,8 @@ internal abstract class KeyNode
     /// <remarks>
     /// Their arrays live long enough to reach the old generation. There each one leaves a gap among the keys, which is too small for the runs of survivors that
     /// the collector moves as a whole: scattered puts left 100 bytes of gaps for each key. The pinned heap fills its gaps with the next arrays.
+    /// They all have the same size in bytes, because its allocator searches a list of gaps for one that fits: with mixed sizes, that search took most of a
+    /// put's time at three million keys.
     /// </remarks>
     internal bool PinsArrays;
     private int _shared;
@@ -227,7 +231,9 @@ internal abstract class KeyNode
     }
 
     /// <summary>Allocates an array for entries: see <see cref="PinsArrays"/>.</summary>
-    protected T[] NewArray<T>(int length) => PinsArrays ? GC.AllocateArray<T>(length, pinned: true) : new T[length];
+    /// <returns>An array of at least that length.</returns>
+    protected T[] NewArray<T>(int length) =>
+        PinsArrays && length == MaxPlaces ? GC.AllocateArray<T>(MaxPlaces * sizeof(ulong) / Unsafe.SizeOf<T>(), pinned: true) : new T[length];
 
     /// <summary>Moves the entries at <paramref name="places"/> to the start of new arrays.</summary>
     /// <param name="places">The place of each entry, in order.</param>
@@ -244,7 +250,7 @@ internal abstract class KeyNode
     protected void Renew()
     {
         Span<byte> places = _order;
-        var prefixes = NewArray<ulong>(Count + SparePlaces);
+        var prefixes = NewArray<ulong>(PinsArrays ? MaxPlaces : Count + SparePlaces);
         for (var i = 0; i < Count; i++)
         {
             prefixes[i] = _prefixes[places[i]];
