@@ -60,7 +60,8 @@ internal sealed partial class RaftActor
         // A failing disk needs no stack trace. The member continues, so the usual advice to start it again does not apply.
         var reason = cause is DiskFullException full ? $"no space left on the device that holds {full.Path}: free some space" : cause.Message;
         _log.Error(
-            cause is IOException ? null : cause, "checkpoint failed, the log keeps growing until one succeeds: index {0}: {1}", _checkpoints.Meta.Index, reason);
+            cause is IOException ? null : cause, "checkpoint failed, the log keeps growing until one succeeds: index {0}: {1}",
+            _checkpoints.Meta.Index, reason);
         _schedule.End(isStored: false);
         SaveDueCheckpoint();
     }

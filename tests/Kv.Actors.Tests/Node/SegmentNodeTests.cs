@@ -40,7 +40,7 @@ public sealed class SegmentNodeTests : IDisposable
         var removed = VersionOfKey(node);
         var revision = await KvNodeTests.PutAsync(node, "k", "new");
         var compaction = new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision, Physical = true } };
-        Assert.True((await node.ProposeAsync<CompactionResponse>(compaction, CancellationToken.None)).Ok);
+        Assert.True((await node.ProposeAsync<CompactionResponse>(compaction)).Ok);
         await TestCluster.UntilAsync(() =>
         {
             GC.Collect();
