@@ -127,6 +127,10 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
+    /// <remarks>There is nothing to stop. The override is a released name.</remarks>
+    protected override void PostStop() => base.PostStop();
+
+    /// <inheritdoc/>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) =>
         _executor.Run("checkpoint removal", () => DeleteWhere(
             metadata.PersistenceId,

@@ -138,7 +138,9 @@ internal sealed class ConsulApi : IAsyncDisposable
         ConsulRequest? request = null;
         try
         {
-            request = new ConsulRequest(http, target, route.Path.Length) { MaxResponseBytes = _store.Node.Settings.MaxResponseBytes, Clock = _store.Clock };
+            // As in etcd's API, one list of keys may exceed the limit: it is as large as the stored data. Other responses repeat data.
+            var maxBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes;
+            request = new ConsulRequest(http, target, route.Path.Length) { MaxResponseBytes = maxBytes, Clock = _store.Clock };
             await AdmitAsync(request).ConfigureAwait(false);
             var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
 

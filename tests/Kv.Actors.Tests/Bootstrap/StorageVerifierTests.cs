@@ -152,7 +152,7 @@ public sealed class StorageVerifierTests
 
         var segments = disk.Files()
             .Where(static path => path.StartsWith("/log/", StringComparison.Ordinal) && path.EndsWith(".kvwal", StringComparison.Ordinal)).ToArray();
-        var checkpoints = disk.Files().Where(static path => path.StartsWith("/data/member/snap/", StringComparison.Ordinal)).ToArray();
+        var checkpoints = disk.Files().Where(static path => path.EndsWith(".manifest", StringComparison.Ordinal)).ToArray();
         Assert.True(segments.Length > 3 && checkpoints.Length == 2);
         string[] gone = accident switch
         {

@@ -22,6 +22,7 @@ public sealed class HeapShapeTests
 
     private static long HolesAfterPuts(int leavesAtOnce)
     {
+        GC.Collect(2, GCCollectionMode.Forced, blocking: true, compacting: true);      // removes the holes that earlier tests have left
         var tree = new KeyTree(leavesAtOnce);
         for (var i = 1; i <= Keys; i++)
         {

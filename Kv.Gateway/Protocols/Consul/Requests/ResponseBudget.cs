@@ -28,7 +28,8 @@ internal sealed class ResponseBudget(ClientMemory? memory, long maxBytes) : IDis
             return true;
         }
 
-        Refusal = bytes > maxBytes ? TooLarge(maxBytes) : memory?.HasRoomFor(bytes - _held) == false ? NoRoom : null;
+        var mayFinish = _held > 0 && maxBytes == long.MaxValue;        // a response without a limit would otherwise be refused for its own size
+        Refusal = bytes > maxBytes ? TooLarge(maxBytes) : !mayFinish && memory?.HasRoomFor(bytes - _held) == false ? NoRoom : null;
         if (Refusal is null)
         {
             memory?.Hold(bytes - _held);

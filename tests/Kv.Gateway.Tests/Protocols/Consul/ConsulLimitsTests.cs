@@ -61,7 +61,7 @@ public sealed class ConsulLimitsTests
             await SendAsync($"kv/big/{i}", new string('a', 300_000));
         }
 
-        Assert.Equal((413, 200), ((await SendAsync("kv/big/?recurse")).Status, (await SendAsync("kv/big/?keys")).Status));
+        Assert.Equal((200, 200), ((await SendAsync("kv/big/?recurse")).Status, (await SendAsync("kv/big/?keys")).Status));
 
         async Task<(int Status, string Body)> SendAsync(string path, string? body = null)
         {

@@ -28,9 +28,9 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
         await new MemberNode(Store, "a.invalid", 8500).HeartbeatAsync();
         await FillAsync(0, 50);
         await MeasureAsync("warm-up");
-        var few = await MeasureAsync("few");
+        var few = await LeastAsync("few");
         await FillAsync(50, 500);
-        Assert.InRange(await MeasureAsync("all"), 1, few * 1.1);
+        Assert.InRange(await LeastAsync("all"), 1, few * 1.1);
     }
 
     /// <summary>The larger record stands for one of 0.1.0, which had no limit.</summary>
@@ -139,6 +139,18 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
     private async Task CommitAsync(TxnRequest txn) => Assert.True((await Store.ProposeAsync<TxnResponse>(new InternalRaftRequest { Txn = txn })).Ok);
 
     /// <summary>Returns the bytes that planning some changes allocates, together with the monitor's reaction to them.</summary>
+    /// <summary>Takes the least of several runs, because a thread's first use of a pooled buffer allocates it.</summary>
+    private async Task<double> LeastAsync(string id)
+    {
+        var least = double.MaxValue;
+        for (var run = 0; run < 8; run++)
+        {
+            least = Math.Min(least, await MeasureAsync($"{id}{run}"));
+        }
+
+        return least;
+    }
+
     private async Task<double> MeasureAsync(string id)
     {
         var (monitor, bytes) = (NewMonitor(), 0L);

@@ -38,6 +38,9 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
         }
 
         await node.Kv.CompactAsync(new CompactionRequest { Revision = last, Physical = true });
+
+        // The compaction's hash keeps the removed values until it has been computed.
+        await UntilAsync(() => Task.FromResult(node.Node.PublishedState.CompactionHashes.TryGet(last, out _)), static isHashed => isHashed);
         var held = GC.GetTotalMemory(forceFullCollection: true);
         stalled.Dispose();
         await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
