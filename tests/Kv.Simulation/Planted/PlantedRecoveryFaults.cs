@@ -19,17 +19,17 @@ internal static class PlantedRecoveryFaults
             Rule = RecoveryRun.StopRule,
         },
         new("a cluster that grew from one member splits", HiddenLineage,
-            Plan(static world => world.Rewrite = HidesLineage, Episode.Grow, Episode.LoseVolume), 79)
+            Plan(static world => world.Rewrite = HidesLineage, Episode.Grow, Episode.LoseVolume), 80)
         {
             Rule = SplitChecker.Rule,
         },
         new("the loser of a split serves again after a restart", "a disk that hides the file kvactors-split, on a member that nobody reaches afterwards",
-            Plan(ForgetsSplit, Episode.Grow, Episode.LoseVolume), 79)
+            Plan(ForgetsSplit, Episode.Grow, Episode.LoseVolume), 80)
         {
             Rule = SplitChecker.Rule,
         },
         new("a restore deletes the data that it replaces", "a disk that deletes a file instead of setting it aside",
-            Plan(static world => world.Mount = static (local, shared) => new DeletesSetAsideFiles(local, shared), Episode.Grow, Episode.RestoreBackup), 17)
+            Plan(static world => world.Mount = static (local, shared) => new DeletesSetAsideFiles(local, shared), Episode.Grow, Episode.RestoreBackup), 1)
         {
             Rule = LastCopyChecker.Rule,
         },
