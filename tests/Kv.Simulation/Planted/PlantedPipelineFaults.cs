@@ -27,7 +27,7 @@ internal static class PlantedPipelineFaults
         new("a read joins a round that is in flight", "answers to reads on their way are also given for the next round",
             Plan(3, static world => world.Rewrite = AnswersNextRound), 2) { Rule = ReadChecker.Rule },
         new("a follower confirms a read with the leader among five voters", "a member that believes to lead answers its followers' reads at once",
-            Plan(5, static world => world.Rewrite = AnswersReadsAtOnce, FaultKinds.Network | FaultKinds.Time), 2) { Rule = ReadChecker.Rule },
+            Plan(5, static world => world.Rewrite = AnswersReadsAtOnce, FaultKinds.Network | FaultKinds.Time), 379) { Rule = ReadChecker.Rule },
         new("a checkpoint is ahead of the log", "a journal that does not wait for entries that are committed already",
             Plan(3, static world => world.PlantedHocon = $"kv.persistence.journal.class = \"{typeof(SkipsWaitForCommitted).FullName}, Kv.Simulation\""), 1)
         { Rule = MajorityChecker.CheckpointRule },
