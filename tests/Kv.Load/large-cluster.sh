@@ -27,7 +27,12 @@ start() {
   pid[$1]=$!
 }
 
-ready() { until ctl "$1" --command-timeout=2s get none > /dev/null 2>&1; do kill -0 "${pid[$1]}"; sleep 0.2; done; }
+ready() {
+  until ctl "$1" --command-timeout=2s get none > /dev/null 2>&1; do
+    kill -0 "${pid[$1]}" 2>/dev/null || { tail -n 3 "$folder/m$1.log"; return 1; }
+    sleep 0.2
+  done
+}
 
 # report STEP DETAILS
 report() {
