@@ -53,8 +53,8 @@ put=(benchmark --endpoints="$(client "$leader")" put --key-size=16)
 report load "$("${put[@]}" --conns=100 --clients=500 --total="$keys" --key-space-size="$keys" --sequential-keys --val-size="$value_bytes" 2>/dev/null | slowest)"
 
 old=$(printf %x "$(status "$follower" MemberID)") before=$(written "$leader")
-disown "${pid[$follower]}"
 kill -9 "${pid[$follower]}"
+wait "${pid[$follower]}" 2>/dev/null || true           # a large process takes a while to release its ports
 ctl "$leader" member remove "$old" > /dev/null
 rm -rf "$folder/m$follower"
 until ctl "$leader" member add "m$follower" --peer-urls="$(peer "$follower")" > /dev/null 2>&1; do sleep 1; done
