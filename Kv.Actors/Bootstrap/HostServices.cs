@@ -4,6 +4,7 @@ using Kv.Actors.Raft;
 using Kv.Actors.Remoting;
 using Kv.Actors.Settings;
 using Kv.Persistence.Io;
+using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
 
 namespace Kv.Actors.Bootstrap;
@@ -31,6 +32,12 @@ public sealed record HostServices
 
     /// <summary>Reads a StatefulSet from Kubernetes by name, or throws <see cref="IOException"/>. Required if <c>kv.cluster.size</c> names one.</summary>
     public Func<string, CancellationToken, Task<WantedMembers>>? ReadStatefulSet { get; init; }
+
+    /// <summary>
+    /// Opens the bucket (<c>s3://…</c>) or directory of a continuous backup, without contacting it. Throws <see cref="InvalidDataException"/> for a malformed
+    /// location. Required for a node that writes or restores such a backup.
+    /// </summary>
+    internal Func<string, IObjectStore>? OpenObjectStore { get; init; }
 
     /// <summary>Replaces <see cref="Network"/> in simulations: carries messages between members.</summary>
     public IPeerTransport? Transport { get; init; }

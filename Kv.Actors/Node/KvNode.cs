@@ -3,6 +3,7 @@ using Kv.Actors.AkkaCluster;
 using Kv.Actors.Auth;
 using Kv.Actors.Backup;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.EventStore;
 using Kv.Actors.Extensions;
 using Kv.Actors.Integrity;
@@ -106,6 +107,9 @@ public sealed partial class KvNode : IAsyncDisposable
 
     /// <summary>The parameters of the node's parts.</summary>
     internal NodeSetup Setup => _setup;
+
+    /// <summary>The earlier states that the continuous backup holds; null without one.</summary>
+    internal IPastStates? PastStates { get; init; }
 
     /// <summary>The node's actors.</summary>
     internal NodeActors Actors => _parts.Actors;

@@ -15,7 +15,7 @@ public sealed class FolderOrderTests
         [
             ["Threading", "GarbageCollection", "Logging"],
             ["Io"],
-            ["Wal"],
+            ["Wal", "Objects"],
             ["Bolt", "Etcd", "Journal"],
             ["Checkpoint"],
             ["Incremental"],
@@ -35,6 +35,7 @@ public sealed class FolderOrderTests
             ["Settings", "Remoting"],
             ["Dispatch"],
             ["Clustering", "Backups"],
+            ["ContinuousBackups"],
             ["Bootstrap"],
             ["Requests"],
             ["Extensions"],
