@@ -7,6 +7,7 @@ using Kv.Gateway.Hosting.Discovery;
 using Kv.Gateway.Http;
 using Kv.Gateway.Logging;
 using Kv.Gateway.Peers;
+using Kv.Gateway.S3;
 
 namespace Kv.Gateway;
 
@@ -66,6 +67,7 @@ internal sealed class MemberHost : IAsyncDisposable
             Network = settings => PeerNetwork.Create(settings, _options, PeerPages.Create(_setup.Node, _setup.Metrics, peerLog), _setup.Metrics, peerLog),
             WaitsForDirectory = _log.WaitingForDirectory,
             ReadStatefulSet = StatefulSetReader.OfPod.ReadAsync,
+            OpenObjectStore = ObjectStores.Open,
         }).ConfigureAwait(false));
         _gateway = await _building.ConfigureAwait(false);
         _ = _gateway.Protocols.Context.Authorizer;             // reads the keys for tokens: invalid keys must fail the start, not the first call

@@ -17,6 +17,7 @@ public partial class ClockAndRandomTests
         ["Kv.Actors/Backups/BackupPace.cs"] = (["Task.Delay"], "lets the backup's own thread rest, by the clock that it is given"),
         ["Kv.Persistence/Io/LockHolder.cs"] = (["File"], "reads the system's list of locks"),
         ["Kv.Persistence/Io/RemovedFiles.cs"] = (["File", "Thread"], "a part of the file system above: the blocks of removed files, freed at a disk's pace"),
+        ["Kv.Persistence/Objects/DirectoryObjectStore.cs"] = (["File", "Guid.NewGuid"], "a directory that other processes share; simulations replace it"),
         ["Kv.Persistence/Io/StorageExceptions.cs"] = (["File"], "a property of that name"),
         ["Kv.Persistence/Threading/BackgroundExecutor.cs"] =
             (["ThreadPool"], "the one place where pool tasks are started, so that a simulation can take it over"),

@@ -1,0 +1,108 @@
+using System.Diagnostics.CodeAnalysis;
+using Amazon;
+using Amazon.Runtime;
+using Amazon.Runtime.Credentials;
+using Amazon.Runtime.Internal;
+using Amazon.Runtime.Internal.Util;
+using Amazon.S3;
+using Amazon.S3.Model;
+using Amazon.SecurityToken;
+
+namespace Kv.Gateway.S3;
+
+/// <summary>The SDK's client, configured from the environment, and limited to the parts of the protocol that S3-compatible servers have too.</summary>
+internal sealed class S3Client : AmazonS3Client
+{
+    /// <summary>The region that S3-compatible servers accept unless they are configured otherwise.</summary>
+    private const string DefaultRegion = "us-east-1";
+
+    private S3Client(AmazonS3Config config)
+        : base(config)
+    {
+    }
+
+    private S3Client(AWSCredentials credentials, AmazonS3Config config)
+        : base(credentials, config)
+    {
+    }
+
+    /// <summary>Whether no custom endpoint is set.</summary>
+    public bool IsAmazon => string.IsNullOrEmpty(Config.ServiceURL);
+
+    /// <summary>The server, for messages.</summary>
+    public string Endpoint => IsAmazon
+        ? $"Amazon S3 in {Config.RegionEndpoint.SystemName}"
+        : new Uri(Config.ServiceURL).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+
+    /// <summary>Reads the configuration. May block, because without a custom endpoint the region may come from the instance metadata.</summary>
+    /// <param name="account">Replaces the endpoint and credentials of the environment.</param>
+    public static S3Client Create(S3Account? account)
+    {
+        var config = new AmazonS3Config
+        {
+            MaxErrorRetry = 1,                                 // the caller retries too
+            MaxStaleConnectionRetries = 2,
+            BufferSize = S3ObjectStore.PieceBytes,
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+            HttpClientFactory = new S3HttpHandler.Factory(),
+            HttpClientCacheSize = 1,
+        };
+
+        // This SDK, unlike the AWS CLI, does not read AWS_DEFAULT_REGION.
+        var region = FallbackRegionFactory.GetRegionEndpoint(includeInstanceMetadata: false)
+            ?? (Environment.GetEnvironmentVariable("AWS_DEFAULT_REGION") is { Length: > 0 } name ? RegionEndpoint.GetBySystemName(name) : null);
+        if ((account?.Url ?? config.ServiceURL) is { Length: > 0 } url)
+        {
+            config.ServiceURL = url;                           // the setter also keeps the SDK from asking the instance metadata for a region
+            config.ForcePathStyle = true;
+            config.AuthenticationRegion = region?.SystemName ?? DefaultRegion;
+        }
+        else
+        {
+            config.RegionEndpoint = region
+                ?? FallbackRegionFactory.GetRegionEndpoint()
+                ?? throw new IOException("no region is configured: set AWS_REGION, or AWS_ENDPOINT_URL for an S3-compatible server");
+        }
+
+        return account is null ? new S3Client(config) : new S3Client(new BasicAWSCredentials(account.AccessKey, account.SecretKey), config);
+    }
+
+    /// <summary>Finds or renews the credentials, which the SDK then caches. Otherwise it would do so in a request, and could block a pool thread.</summary>
+    /// <remarks>To assume a role, the SDK creates the STS client by reflection. The attributes keep that client in the native build.</remarks>
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceClient))]
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceConfig))]
+    public void LoadCredentials()
+    {
+        try
+        {
+            DefaultAWSCredentialsIdentityResolver.GetCredentials(Config).GetCredentials();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new IOException(S3Errors.DescribeCredentials(e));
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override void CustomizeRuntimePipeline(RuntimePipeline pipeline)
+    {
+        base.CustomizeRuntimePipeline(pipeline);
+        pipeline.AddHandlerAfter<Marshaller>(new DeleteChecksum());
+    }
+
+    /// <summary>Gives a batch delete the Content-MD5 header, which every server accepts and older ones require, instead of the SDK's CRC-32.</summary>
+    private sealed class DeleteChecksum : PipelineHandler
+    {
+        public override Task<T> InvokeAsync<T>(IExecutionContext executionContext)
+        {
+            if (executionContext.RequestContext is { OriginalRequest: DeleteObjectsRequest, Request: var request })
+            {
+                request.ChecksumData = null;
+                ChecksumUtils.SetRequestChecksumMD5(request);
+            }
+
+            return base.InvokeAsync<T>(executionContext);
+        }
+    }
+}
