@@ -37,4 +37,8 @@ internal interface IIncomingSnapshot : IDisposable
     /// <summary>Closes its files and removes them.</summary>
     /// <exception cref="IOException">The disk is failing.</exception>
     void Delete();
+
+    /// <summary>Closes its files after a failure, and removes those that a later transfer cannot use.</summary>
+    /// <exception cref="IOException">The disk is failing.</exception>
+    void Abandon(IOException failure) => Delete();
 }

@@ -62,6 +62,9 @@ internal sealed class IncomingSegmentSnapshot : IIncomingSnapshot
     /// <inheritdoc/>
     public void Delete() => _files.Delete();
 
+    /// <inheritdoc/>
+    public void Abandon(IOException failure) => _files.Abandon(failure);
+
     private void Admit(OpenCheckpoint manifest, long missingBytes)
     {
         if (NodeCheckpoint.ReadRaft(manifest).Meta is var meta && (meta.Index, meta.Term) != (Message.Meta.Index, Message.Meta.Term))

@@ -130,7 +130,7 @@ internal sealed class SnapshotReceiveActor : HandlerActor, IWithTimers
         catch (IOException failure)
         {
             _log.Error(failure, "failed to receive a snapshot: {0}", failure.Message);
-            End(static snapshot => snapshot.Delete());
+            End(snapshot => snapshot.Abandon(failure));
             _setup.Shared.Metrics.Peers.SnapshotReceiveFailures.With(from.ToString()).Add();
             Answer(from, id, 0, SnapshotState.Refused, failure.Message);
         }

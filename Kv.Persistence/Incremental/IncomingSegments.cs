@@ -25,6 +25,7 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
     private (long Start, long End) _range;
     private long _unsynced;
     private int _failures;
+    private bool _isRefused;
 
     /// <summary>The offset in the stream of the next byte that is needed. It jumps ahead over files that are here, and back after a wrong checksum.</summary>
     public long Offset { get; private set; }
@@ -81,6 +82,25 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
         DeleteIfExists(ManifestTemporary);
         DeleteIfExists(manifestPath);
         directory.Sweep();
+    }
+
+    /// <summary>Ends a transfer that has failed. Its complete segments stay for the next one, unless it was refused or the disk is full.</summary>
+    /// <exception cref="IOException">The disk is failing.</exception>
+    public void Abandon(IOException failure)
+    {
+        if (_isRefused || failure is DiskFullException)
+        {
+            Delete();
+            return;
+        }
+
+        // An incomplete file is not continued: after a failed sync, the cache may hold data that the disk lacks.
+        Dispose();
+        DeleteIfExists(ManifestTemporary);
+        if (_next < _segments?.Count)
+        {
+            DeleteIfExists(directory.PartOf(_segments[_next]));
+        }
     }
 
     private void Begin()
@@ -164,8 +184,10 @@ internal sealed class IncomingSegments(SegmentDirectory directory, string manife
 
         directory.Sweep();
         using var manifest = CheckpointFile.Open(_disk, manifestPath);
-        admit(manifest, segments.Where(segment => !_disk.FileExists(directory.PathOf(segment))).Sum(static segment => segment.Bytes));
-        _segments = segments;
+        var missingBytes = segments.Where(segment => !_disk.FileExists(directory.PathOf(segment))).Sum(static segment => segment.Bytes);
+        _isRefused = true;                                     // unless the call returns
+        admit(manifest, missingBytes);
+        (_segments, _isRefused) = (segments, false);
         return null;
     }
 

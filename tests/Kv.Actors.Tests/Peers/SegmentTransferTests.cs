@@ -144,6 +144,41 @@ public sealed class SegmentTransferTests : PatientTestKit
         AssertFollowerHasLeadersState();
     }
 
+    /// <summary>Regression: every error deleted all received segments, so a large transfer to a disk with rare errors never ended.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_failed_transfer_keeps_its_complete_segments_unless_the_disk_is_full(bool isFull)
+    {
+        var (_, offer) = await OfferAsync();
+        var (setup, source) = (Setup(_follower), SegmentSource.Open(_leader.Segments, [1])!);
+        var receiver = new Recorder(Sys, Props.Create(() => new SnapshotReceiveActor(setup)));
+        var half = (int)_leader.ManifestBytes + 21_000;
+        await SendAsync(offer);
+        await SendAsync(new PeerMessage.SnapshotChunk(offer.Id, 0, source.Read(0, half), IsTail: false));
+        var complete = _follower.Files(".kvseg");
+        Assert.NotEmpty(complete);
+
+        var next = _follower.Disk.Operations + 1;
+        (_follower.FullFrom, _follower.Disk.FailAt) = isFull ? (next, long.MaxValue) : (long.MaxValue, next);
+        var ack = await SendAsync(new PeerMessage.SnapshotChunk(offer.Id, half, source.Read(half, 100), IsTail: false));
+        source.Release();
+        Assert.Equal(SnapshotState.Refused, ack.State);
+        Assert.Equal(isFull ? [] : complete, _follower.Files(".kvseg"));
+        Assert.Empty(_follower.Files(".part"));
+
+        _follower.FullFrom = long.MaxValue;
+        _follower.Receive(_leader);
+        _follower.Save();
+        AssertFollowerHasLeadersState();
+
+        async Task<PeerMessage.SnapshotAck> SendAsync(PeerMessage message)
+        {
+            receiver.Child.Tell(message with { From = new NodeId(1) });
+            return (PeerMessage.SnapshotAck)(await receiver.NextAsync<PeerCommand.Send>()).Message;
+        }
+    }
+
     [Fact]
     public async Task A_member_of_an_older_release_gets_no_segments()
     {

@@ -215,9 +215,9 @@ internal sealed class SegmentMember
 
             return sent;
         }
-        catch (IOException) when (!Disk.HasCrashed)
+        catch (IOException failure) when (!Disk.HasCrashed)
         {
-            incoming.Delete();
+            incoming.Abandon(failure);
             throw;
         }
         finally
