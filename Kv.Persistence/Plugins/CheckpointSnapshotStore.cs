@@ -217,6 +217,7 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             });
             source.Stored();
             DeleteOldest(info.PersistenceId);
+            DeleteDamagedDatabases(info.PersistenceId);
         }
         finally
         {
@@ -262,6 +263,22 @@ public sealed class CheckpointSnapshotStore : SnapshotStore
             foreach (var old in CheckpointFile.List(_disk, _directory, persistenceId).Skip(_keep))
             {
                 CheckpointFile.Delete(_disk, _directory, old);
+            }
+        }
+    }
+
+    /// <summary>Deletes the damaged checkpoints of format 1 once only later manifests are kept. Each is as large as the store.</summary>
+    private void DeleteDamagedDatabases(string persistenceId)
+    {
+        lock (_files)
+        {
+            foreach (var broken in CheckpointFile.ListBroken(_disk, _directory, persistenceId))
+            {
+                if (!CheckpointFile.IsManifest(broken.Path[..^CheckpointFile.BrokenSuffix.Length])
+                    && CheckpointFile.List(_disk, _directory, persistenceId).All(kept => kept.HasSegments && kept.SequenceNr >= broken.SequenceNr))
+                {
+                    CheckpointFile.Delete(_disk, _directory, broken);
+                }
             }
         }
     }

@@ -31,6 +31,20 @@ public sealed class SegmentNodeTests : IDisposable
         Assert.Equal(new string('v', 1000), TestRequests.Value(node.PublishedState.Current, "k"));
     }
 
+    /// <summary>Regression: the file is as large as the store, and stayed for ever.</summary>
+    [Fact]
+    public async Task A_migration_deletes_a_damaged_checkpoint_of_format_1()
+    {
+        await WriteAsync();
+        Format1Directory.Convert(DataDir);
+        var newest = Files("*.db").Max(StringComparer.Ordinal)!;
+        await File.WriteAllTextAsync($"{newest}.broken", "damaged", TestContext.Current.CancellationToken);
+        await using var node = await KvNodeTests.StartAsync(DataDir);
+        await node.CheckpointAsync(CancellationToken.None);
+        await node.CheckpointAsync(CancellationToken.None);
+        Assert.Empty(Files("*.db*"));
+    }
+
     /// <summary>Regression: the watch hub kept the first changes of a new member for ever, and so their deleted segments stayed open.</summary>
     [Fact]
     public async Task No_part_of_a_node_keeps_a_version_that_a_compaction_has_removed()
