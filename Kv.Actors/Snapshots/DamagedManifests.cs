@@ -44,9 +44,21 @@ internal static class DamagedManifests
             throw received;
         }
 
+        if (damaged.Count == 0 && usable is { } only && LacksSuccessor(store, persistenceId, only, leastSequenceNr))
+        {
+            return [$"the newest checkpoint seems to have been deleted: starting from {only.Path} and the log, which have the same state"];
+        }
+
         return [.. damaged.Select(bad => $"skipping checkpoint {bad.Entry.Path} in favor of the next older one, and keeping it as "
             + $"{CheckpointFile.SetAside(disk, directory, persistenceId, bad.Entry)}: {bad.Damage.Message}")];
     }
+
+    /// <summary>Whether a later manifest is missing. The log is truncated up to a checkpoint only after the next one was saved.</summary>
+    /// <remarks>The log of a restored member begins at its initial checkpoint. A manifest that was set aside has had its warning.</remarks>
+    private static bool LacksSuccessor(SegmentStore store, string persistenceId, CheckpointFile.Entry newest, long leastSequenceNr) =>
+        newest is { HasSegments: true, SequenceNr: > ICheckpointStore.InitialSequenceNr } && newest.SequenceNr == leastSequenceNr
+        && CheckpointFile.List(store.Files.Disk, store.Files.Path, persistenceId).Count == 1
+        && !CheckpointFile.ListBroken(store.Files.Disk, store.Files.Path, persistenceId).Any(broken => broken.SequenceNr >= newest.SequenceNr);
 
     /// <summary>Verifies the leader's snapshots that are newer than a checkpoint. The log after that checkpoint may continue from them.</summary>
     private static DamagedFileException? FindReceivedDamage(SegmentStore store, CheckpointFile.Entry? checkpoint)

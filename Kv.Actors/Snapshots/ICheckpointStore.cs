@@ -43,7 +43,7 @@ internal interface ICheckpointStore
 
     /// <summary>Verifies the newest manifest and its segments, and sets it aside if it is damaged and an older checkpoint can take its place.</summary>
     /// <param name="leastSequenceNr">The oldest checkpoint that the log continues from; 0 if it is complete.</param>
-    /// <returns>A warning for each manifest that was set aside.</returns>
+    /// <returns>A warning for each manifest that was set aside, or for a newest manifest that is missing.</returns>
     /// <exception cref="DamagedFileException">No checkpoint can take its place. No file was changed.</exception>
     IReadOnlyList<string> SetDamagedAside(long leastSequenceNr);
 

@@ -114,6 +114,22 @@ public sealed class SegmentCheckpointTests
         Assert.InRange(member.SegmentBytesOnDisk, 1200 * 400, 1200 * 430);
     }
 
+    [Fact]
+    public void A_start_warns_if_the_newest_manifest_was_deleted()
+    {
+        var member = Loaded(Plenty);
+        Assert.Empty(member.Checkpoints.SetDamagedAside(leastSequenceNr: 0));
+        member.Put(5);
+        member.Save();
+        var (newest, older) = (member.Saved[0], member.Saved[1]);
+        Assert.Empty(member.Checkpoints.SetDamagedAside(older.SequenceNr));
+
+        member.Disk.Rename(newest.Path, $"{newest.Path}.broken");
+        Assert.Empty(member.Checkpoints.SetDamagedAside(older.SequenceNr));
+        member.Disk.Delete($"{newest.Path}.broken");
+        Assert.Contains($"deleted: starting from {older.Path}", Assert.Single(member.Checkpoints.SetDamagedAside(older.SequenceNr)), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(0, true)]
     [InlineData(Plenty, false)]
