@@ -8,6 +8,7 @@ namespace Kv.Gateway.Ui;
 /// <remarks><code>
 ///  listed                    if the user may
 ///  a lease                   read one of its keys, or see its Consul session; the other keys are neither listed nor counted
+///  a session's locked key    read that key, but not the key under consul/lock/ that is attached to the lease
 ///  a lease without keys      read all keys
 ///  a lock or an election     read its whole queue, as a contender must
 ///  a Consul lock             read the locked key
@@ -86,15 +87,34 @@ internal sealed class LeaseEndpoints(UiSetup setup, MemberReports reports, UiSca
         return (isNamed && view.Access.CanRead(KeyRange.All.Key, KeyRange.All.End))
             || lease.Keys.Any(key => view.Access.CanRead(key) && (isNamed || query.Matches(key)))
             || (FindSession(view, lease.SessionId) is { } session
-                && (isNamed || query.MatchesText(lease.SessionId) || query.MatchesText(session.Name) || query.MatchesText(session.Node)));
+                && (isNamed || query.MatchesText(lease.SessionId) || query.MatchesText(session.Name) || query.MatchesText(session.Node)
+                    || ReadableKeys(view, lease, session).Any(key => query.Matches(key))));
     }
 
     /// <summary>Lists the keys that match the search first.</summary>
     private LeaseRow RowOf(StoreView view, ListQuery query, LeaseEntry lease)
     {
-        var readable = lease.Keys.Where(key => view.Access.CanRead(key));
+        var session = FindSession(view, lease.SessionId);
+        var readable = ReadableKeys(view, lease, session);
         var listed = readable.Where(key => query.Matches(key)).Concat(readable.Where(key => !query.Matches(key))).Take(MaxListedKeys);
-        return new LeaseRow(lease, [.. listed], view.Access.IsUnlimited ? lease.Keys.Count : readable.Count(), FindSession(view, lease.SessionId));
+        return new LeaseRow(lease, [.. listed], view.Access.IsUnlimited ? lease.Keys.Count : readable.Count(), session);
+    }
+
+    /// <summary>Enumerates the keys of a lease that the user may read. The key that a visible session has locked stands in for a hidden lock key.</summary>
+    private IEnumerable<byte[]> ReadableKeys(StoreView view, LeaseEntry lease, SessionInfo? session)
+    {
+        foreach (var key in lease.Keys)
+        {
+            if (view.Access.CanRead(key))
+            {
+                yield return key;
+            }
+            else if (session is not null && setup.Inventory.LockNameIn(key) is { } name && setup.Inventory.FindLock(view, name) is { } held
+                && held.SessionId == session.Id)
+            {
+                yield return held.Value.Key;
+            }
+        }
     }
 
     /// <summary>Whether the user may see a lock, and it still exists: the index may be older than the state.</summary>

@@ -112,8 +112,15 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
         var dba = await _node.AddUserAsync("dba", "consul/kv/pg/");
         var seen = Assert.Single(await ListAsync("locks", dba))!;
         Assert.Equal(("pg/leader", null, null), (Text(seen["key"]), (string?)seen["queue"]![0]!["session"]!["name"], (string?)seen["queue"]![0]!["lease"]));
-        await member.ConsulAsync("session/create", """{"Name":"own","Checks":[]}""", dba);
-        Assert.Equal("own", (string)Assert.Single(await ListAsync("leases", dba, static items => items.Count > 0))!["session"]!["name"]!);
+        var own = (string)JsonNode.Parse(await member.ConsulAsync("session/create", """{"Name":"own","Checks":[]}""", dba))!["ID"]!;
+        await member.ConsulAsync($"kv/hidden?acquire={own}");
+        await member.ConsulAsync($"kv/pg/own?acquire={own}", "db2", dba);
+        await ListAsync("locks?text=pg/own", member.Root, static items => items.Count == 1);
+        var listed = Assert.Single(await ListAsync("leases", dba))!;
+        Assert.Equal(("own", 1), ((string)listed["session"]!["name"]!, (int)listed["keyCount"]!));
+        Assert.Equal("consul/kv/pg/own", Text(Assert.Single(listed["keys"]!.AsArray())!["key"]));
+        Assert.Single(await ListAsync("leases?text=pg/own", dba));
+        Assert.Empty(await ListAsync("leases?text=hidden", dba));
         var stranger = await _node.AddUserAsync("stranger", "elsewhere/");
         Assert.Empty(await ListAsync("locks", stranger));
         Assert.Empty(await ListAsync("leases", stranger));
