@@ -135,12 +135,11 @@ internal sealed class ConsulApi : IAsyncDisposable
                 : ConsulAnswer.Text(StatusCodes.Status405MethodNotAllowed, $"method {method} not allowed");
         }
 
-        ConsulRequest? request = null;
+        // As in etcd's API, one list of keys may exceed the limit: it is as large as the stored data. Other responses repeat data.
+        var maxBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes;
+        var request = new ConsulRequest(http, target, route.Path.Length) { MaxResponseBytes = maxBytes, Clock = _store.Clock };
         try
         {
-            // As in etcd's API, one list of keys may exceed the limit: it is as large as the stored data. Other responses repeat data.
-            var maxBytes = route.Path == "/v1/kv/" ? long.MaxValue : _store.Node.Settings.MaxResponseBytes;
-            request = new ConsulRequest(http, target, route.Path.Length) { MaxResponseBytes = maxBytes, Clock = _store.Clock };
             await AdmitAsync(request).ConfigureAwait(false);
             var answer = (await route.Handler(request).ConfigureAwait(false)).Rendered(request);
 
@@ -152,8 +151,7 @@ internal sealed class ConsulApi : IAsyncDisposable
         }
         catch (ConsulRefusal refused)
         {
-            if (request is not null && refused.Status is not (StatusCodes.Status403Forbidden or StatusCodes.Status429TooManyRequests)
-                && ConsulAudit.LacksUser(request))
+            if (refused.Status is not (StatusCodes.Status403Forbidden or StatusCodes.Status429TooManyRequests) && ConsulAudit.LacksUser(request))
             {
                 await _store.IdentifyAsync(request).ConfigureAwait(false);
             }
@@ -166,6 +164,11 @@ internal sealed class ConsulApi : IAsyncDisposable
     /// <exception cref="ConsulRefusal">The request is refused.</exception>
     private async ValueTask AdmitAsync(ConsulRequest request)
     {
+        if (request.ParameterError is { } invalid)
+        {
+            throw ConsulRefusal.BadRequest(invalid);
+        }
+
         QueryParameters.Check(request);
         if (request.Route == "/v1/catalog/datacenters")
         {

@@ -27,38 +27,15 @@ internal sealed class ConsulRequest
     /// <summary>Parses the shared parameters.</summary>
     /// <param name="target">Its path and parameters.</param>
     /// <param name="routeLength">The length of the route, which precedes <see cref="Rest"/>.</param>
-    /// <exception cref="ConsulRefusal">A parameter is invalid.</exception>
     public ConsulRequest(HttpContext http, RequestTarget target, int routeLength)
     {
         (Http, _target, _routeLength) = (http, target, routeLength);
         (IsStale, IsConsistent, IsPretty) = (Has("stale"), Has("consistent"), Has("pretty"));
-        var isBounded = false;
-        if (this["max_stale"] is { Length: > 0 } age)
-        {
-            isBounded = GoDuration.TryParse(age, out var oldest)
-                ? oldest > TimeSpan.Zero
-                : throw ConsulRefusal.BadRequest($"Invalid max_stale value \"{age}\"");
-        }
-
-        if (IsConsistent && (IsStale || isBounded || Has("cached")))
-        {
-            throw ConsulRefusal.BadRequest($"Cannot specify ?{(IsStale || isBounded ? "stale" : "cached")} with ?consistent, conflicting semantics.");
-        }
-
-        IsStale &= !isBounded;                                 // a member does not know the age of its state, but a linearizable read meets any bound
-        if (this["wait"] is { Length: > 0 } wait)
-        {
-            Wait = !GoDuration.TryParse(wait, out var time) ? throw ConsulRefusal.BadRequest("Invalid wait time") : time > TimeSpan.Zero ? time : Wait;
-            Wait = Wait < _maxWait ? Wait : _maxWait;
-        }
-
-        if (this["index"] is { Length: > 0 } index)
-        {
-            Index = ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-                ? (long)Math.Min(number, long.MaxValue)
-                : throw ConsulRefusal.BadRequest("Invalid index");
-        }
+        ParameterError = ParseConsistency() ?? ParseBlocking();
     }
+
+    /// <summary>The reason to refuse the request if a shared parameter is invalid; otherwise null.</summary>
+    public string? ParameterError { get; }
 
     /// <summary>The request.</summary>
     public HttpContext Http { get; }
@@ -85,13 +62,13 @@ internal sealed class ConsulRequest
     public ReadOnlySpan<byte> RestBytes => _target.PathBytes.AsSpan(_routeLength);
 
     /// <summary>A blocking query returns when its index exceeds this value; 0 for a query that does not block.</summary>
-    public long Index { get; private init; }
+    public long Index { get; private set; }
 
     /// <summary>The maximum wait of a blocking query.</summary>
-    public TimeSpan Wait { get; } = _defaultWait;
+    public TimeSpan Wait { get; private set; }
 
     /// <summary>Whether the query may be served from this member's local state.</summary>
-    public bool IsStale { get; }
+    public bool IsStale { get; private set; }
 
     /// <summary>Whether the client asks for a linearizable read. Every read is linearizable unless it is <see cref="IsStale"/>.</summary>
     public bool IsConsistent { get; }
@@ -283,5 +260,41 @@ internal sealed class ConsulRequest
         {
             throw ConsulRefusal.BadRequest($"{failure}: invalid JSON: a text has half of a surrogate pair");
         }
+    }
+
+    private string? ParseConsistency()
+    {
+        var oldest = TimeSpan.Zero;
+        if (this["max_stale"] is { Length: > 0 } age && !GoDuration.TryParse(age, out oldest))
+        {
+            return $"Invalid max_stale value \"{age}\"";
+        }
+
+        var isBounded = oldest > TimeSpan.Zero;
+        if (IsConsistent && (IsStale || isBounded || Has("cached")))
+        {
+            return $"Cannot specify ?{(IsStale || isBounded ? "stale" : "cached")} with ?consistent, conflicting semantics.";
+        }
+
+        IsStale &= !isBounded;                                 // a member does not know the age of its state, but a linearizable read meets any bound
+        return null;
+    }
+
+    private string? ParseBlocking()
+    {
+        var (time, number) = (TimeSpan.Zero, 0UL);
+        if (this["wait"] is { Length: > 0 } wait && !GoDuration.TryParse(wait, out time))
+        {
+            return "Invalid wait time";
+        }
+
+        if (this["index"] is { Length: > 0 } index && !ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out number))
+        {
+            return "Invalid index";
+        }
+
+        Wait = time <= TimeSpan.Zero ? _defaultWait : time < _maxWait ? time : _maxWait;
+        Index = (long)Math.Min(number, long.MaxValue);
+        return null;
     }
 }

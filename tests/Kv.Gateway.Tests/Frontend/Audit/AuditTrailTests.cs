@@ -159,6 +159,8 @@ public sealed class AuditTrailTests : IDisposable
             await SendAsync("PUT", "catalog/deregister?token=none:none", """{"Node":"default","ServiceID":"consul"}""");
             await SendAsync("PUT", "agent/check/register?token=none:none", """{"Name":"disk","TTL":"1h"}""");
             await SendAsync("DELETE", "kv/a?ns=x&token=alice:alice");
+            await SendAsync("PUT", "kv/b?wait=soon&token=alice:alice", Secret);
+            await SendAsync("PUT", "kv/c?index=last&token=alice:alice", Secret);
         }
 
         var lines = Read(file).SkipWhile(static line => line["path"] is null).ToList();
@@ -169,7 +171,7 @@ public sealed class AuditTrailTests : IDisposable
                 "alice get /v1/agent/service/deregister/w1 200 web", "alice put /v1/session/create 200", "alice put /v1/kv/c 200",
                 $"alice put /v1/session/destroy/{session} 200", "none put /v1/kv/a 403", "none put /v1/agent/service/register 403 db",
                 "authenticate alice", "authenticate", "none put /v1/txn 409", "none put /v1/catalog/deregister 403",
-                "none put /v1/agent/check/register 403", "alice delete /v1/kv/a 400",
+                "none put /v1/agent/check/register 403", "alice delete /v1/kv/a 400", "alice put /v1/kv/b 400", "alice put /v1/kv/c 400",
             ],
             lines.Select(static line => Summary(line).Split(" [")[0]));
         Assert.Equal(
