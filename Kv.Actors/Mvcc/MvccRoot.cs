@@ -185,6 +185,19 @@ public sealed class MvccRoot : IKvReader
         _ => null,
     };
 
+    /// <summary>Enumerates the keys of a range that were live at a revision, in key order. The revision must not be compacted.</summary>
+    internal IEnumerable<KeyVersion> LiveAt(KeyRange range, long revision)
+    {
+        var cursor = new KeyCursor(_tree, range);
+        while (cursor.MoveNext())
+        {
+            if (KeySlot.LiveAt(cursor.Slot, revision) is { } version)
+            {
+                yield return version;
+            }
+        }
+    }
+
     /// <summary>Enumerates the live keys that have a lease, in key order. O(keys).</summary>
     internal IEnumerable<KeyVersion> LeasedKeys()
     {

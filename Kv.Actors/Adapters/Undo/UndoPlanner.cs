@@ -1,0 +1,63 @@
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+
+namespace Kv.Actors.Adapters.Undo;
+
+/// <summary>The keys of a store as of a revision that it has not compacted.</summary>
+internal readonly record struct KeysAt(MvccRoot Root, long Revision);
+
+/// <summary>Compares two states of the selected keys, and decides what an undo does with each key that differs in its value or lease.</summary>
+/// <remarks><code>
+///  then              now               action
+///  1                 -                 Recreate
+///  1                 2                 Revert
+///  -                 2                 Delete
+///  1, lease A        - or 2            Recreate or Revert, attached to A; LeaseGone if A no longer exists
+///  anything else     2, lease B        Leased: an undo never takes a key from its lease
+/// </code></remarks>
+/// <param name="scope">The selected keys.</param>
+/// <param name="old">The state to return to, from the store's history or from a backup.</param>
+/// <param name="current">The state of the preview.</param>
+/// <param name="leaseExists">Whether a lease exists now.</param>
+internal sealed class UndoPlanner(UndoScope scope, KeysAt old, KeysAt current, Func<LeaseId, bool> leaseExists)
+{
+    /// <summary>Whether two versions have the same value and lease. Null is a missing key.</summary>
+    /// <exception cref="IOException">A value cannot be read from its file.</exception>
+    public static bool AreEqual(KeyVersion? one, KeyVersion? other) =>
+        ReferenceEquals(one, other)
+        || (one is not null && other is not null && one.Lease == other.Lease && one.ValueLength == other.ValueLength
+            && one.ReadValue().Span.SequenceEqual(other.ReadValue().Span));
+
+    /// <summary>Enumerates the keys that differ, in ascending order. It takes O(selected keys) time and holds at most two values.</summary>
+    /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>
+    public IEnumerable<UndoStep> Steps(CancellationToken cancel)
+    {
+        foreach (var range in scope.Ranges)
+        {
+            using var olds = old.Root.LiveAt(range, old.Revision).GetEnumerator();
+            using var currents = current.Root.LiveAt(range, current.Revision).GetEnumerator();
+            var (hasOld, hasCurrent) = (olds.MoveNext(), currents.MoveNext());
+            while (hasOld || hasCurrent)
+            {
+                cancel.ThrowIfCancellationRequested();
+                var order = !hasOld ? 1 : !hasCurrent ? -1 : KeyComparer.Compare(olds.Current.Key.AsSpan(), currents.Current.Key);
+                var (then, now) = (order <= 0 ? olds.Current : null, order >= 0 ? currents.Current : null);
+                if (!AreEqual(then, now))
+                {
+                    yield return new UndoStep(Decide(then, now), then, now);
+                }
+
+                hasOld = order <= 0 ? olds.MoveNext() : hasOld;
+                hasCurrent = order >= 0 ? currents.MoveNext() : hasCurrent;
+            }
+        }
+    }
+
+    private UndoAction Decide(KeyVersion? then, KeyVersion? now) =>
+        scope.IsReserved((then ?? now)!.Key) ? UndoAction.Reserved
+        : now is { Lease.IsNone: false } && now.Lease != then?.Lease ? UndoAction.Leased
+        : then is null ? UndoAction.Delete
+        : !then.Lease.IsNone && !leaseExists(then.Lease) ? UndoAction.LeaseGone
+        : now is null ? UndoAction.Recreate
+        : UndoAction.Revert;
+}
