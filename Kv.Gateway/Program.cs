@@ -1,6 +1,7 @@
 using System.Collections;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
+using Kv.Gateway.Hosting.Undo;
 using Kv.Gateway.Unix;
 using Kv.Persistence.Io;
 
@@ -25,6 +26,16 @@ internal static class Program
 
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(static pair => (string)pair.Key, static pair => (string?)pair.Value ?? "", StringComparer.Ordinal);
+        if (args is [UndoCommand.Name, .. var undoArguments])
+        {
+            var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
+            var undo = new UndoCommand(Console.In, text, errors, TimeProvider.System)
+            {
+                ReadPassword = Console.IsInputRedirected ? null : UndoCommand.ReadHiddenLine,
+            };
+            return await undo.RunAsync(undoArguments, environment);
+        }
+
         RecoverRequest? recover = null;
         if (args is [RecoverCommand.Name, .. var rest] && RecoverRequest.TryRead(rest, out recover) is { } wrong)
         {

@@ -2,6 +2,7 @@ using Kv.Gateway.Consul;
 using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Ui;
+using Kv.Gateway.Undo;
 using Kv.Gateway.V2;
 
 namespace Kv.Gateway;
@@ -25,10 +26,12 @@ internal sealed class ProtocolList : IAsyncDisposable
             _all.Add(new V2Protocol(context));
         }
 
-        _all.Add(Etcd);
+        var json = Etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true);      // its users check the origin themselves
+        var undo = new UndoProtocol(context, json.Handle);
+        _all.AddRange([Etcd, undo]);
         if (context.Options.EnableUi)
         {
-            _all.Add(new UiProtocol(context, Etcd, new ConsulInventory()));
+            _all.Add(new UiProtocol(context, Etcd, undo.UseChecked(json.Handle), new ConsulInventory()));
         }
 
         if (context.Options.Consul is { } consul)

@@ -14,6 +14,7 @@ internal sealed class ProtocolContext : IDisposable
 {
     private readonly Lazy<RequestAuthorizer> _authorizer;
     private readonly Lazy<PasswordHasher> _passwords;
+    private readonly Lazy<MemberInsight> _insight;
     private readonly AuditLog? _auditLog;
 
     /// <exception cref="IOException">The audit log cannot be opened.</exception>
@@ -22,6 +23,7 @@ internal sealed class ProtocolContext : IDisposable
         (Options, Node, Metrics, Logs, Log, Stopping) = (options, node, metrics, logs, log, stopping);
         _authorizer = new(() => new RequestAuthorizer(node(), Clock));
         _passwords = new(() => new PasswordHasher(node().Settings.Auth.BcryptCost));
+        _insight = new(() => new MemberInsight(node()));
         Access = new HttpAccess(options.Cors, options.HostWhitelist);
         Memory = new ResponseMemory(() => node().Settings.MaxResponseBytes);
         if (options.Audit is { } audit)
@@ -54,6 +56,9 @@ internal sealed class ProtocolContext : IDisposable
 
     /// <summary>Hashes and verifies passwords.</summary>
     public PasswordHasher Passwords => _passwords.Value;
+
+    /// <summary>Read access to the node's internals. There is a single instance, because it holds the revision times.</summary>
+    public MemberInsight Insight => _insight.Value;
 
     /// <summary>Enforces <c>--cors</c> and <c>--host-whitelist</c> on the client port.</summary>
     public HttpAccess Access { get; }

@@ -14,7 +14,7 @@ internal static class UiCalls
         StringComparer.Ordinal,
         "/v3/kv/range", "/v3/watch", "/v3/lease/timetolive", "/v3/lease/leases", "/v3/cluster/member/list", "/v3/maintenance/status", "/v3/maintenance/hash",
         "/v3/maintenance/hashkv", "/v3/maintenance/snapshot", "/v3/auth/user/get", "/v3/auth/user/list",
-        "/v3/auth/role/get", "/v3/auth/role/list", "/v3/takeover/status");
+        "/v3/auth/role/get", "/v3/auth/role/list", "/v3/takeover/status", "/v3/undo/preview");
 
     /// <summary>Whether a call cannot change anything.</summary>
     public static bool OnlyRead(string path) => _reading.Contains(path) || _withoutUser.Contains(path);

@@ -21,7 +21,7 @@ internal sealed class UiPages : IAsyncDisposable
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; "
         + "frame-ancestors 'none'";
 
-    private static readonly TimeSpan _firstSample = TimeSpan.FromSeconds(1), _lastNote = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _firstSample = TimeSpan.FromSeconds(1);
 
     private readonly UiSetup _setup;
     private readonly UiGuard _guard;
@@ -54,7 +54,6 @@ internal sealed class UiPages : IAsyncDisposable
         if (_sampling is not null)
         {
             await _sampling.DisposeAsync().ConfigureAwait(false);
-            await _setup.Insight.Noting.WaitAsync(_lastNote, _setup.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -69,7 +68,6 @@ internal sealed class UiPages : IAsyncDisposable
     {
         _history.Take();
         _api.DropIdleIndexes();
-        _ = _setup.Insight.NoteAsync();
     }
 
     private Task AnswerAsync(HttpContext http, string path)

@@ -1,23 +1,23 @@
-using Kv.Gateway.Http;
-
 namespace Kv.Gateway.Ui;
 
 /// <summary>Serves the web UI under <c>/ui/</c> on the client port.</summary>
 /// <param name="context">The member's shared services.</param>
-/// <param name="etcd">The web UI shows its calls and watches, and makes changes through its JSON API.</param>
+/// <param name="etcd">The web UI shows its calls and watches.</param>
+/// <param name="calls">Serves the calls under <c>/v3/</c> through which the web UI makes changes, without checking their origin.</param>
 /// <param name="inventory">Reads the services, sessions and locks that the web UI lists.</param>
-internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, IInventory inventory) : IProtocol
+internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, RequestDelegate calls, IInventory inventory) : IProtocol
 {
     private readonly UiPages _pages = new(new UiSetup
     {
         Node = context.Node,
+        FindInsight = () => context.Insight,
         Samples = etcd.Samples!,
         Watches = etcd.Watches!,
         CallsOf = path => etcd.Calls.Find(path)?.Calls ?? 0,
         Authors = context.Authors,
         Inventory = inventory,
         Authorizer = () => context.Authorizer,
-        Calls = etcd.Json(TextResponses.NotFound, new HttpAccess([], ["*"]), takesCertificates: true).Handle,
+        Calls = calls,
         HostWhitelist = context.Options.HostWhitelist,
         Clock = context.Clock,
     });

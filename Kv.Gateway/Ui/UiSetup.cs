@@ -9,13 +9,14 @@ namespace Kv.Gateway.Ui;
 /// <summary>The parts of a member that the web UI uses.</summary>
 internal sealed record UiSetup
 {
-    private MemberInsight? _insight;
-
     /// <summary>Returns the node; called only once the server has started.</summary>
     public required Func<KvNode> Node { get; init; }
 
-    /// <summary>Read access to the node's internals. There is a single instance, because it holds the revision times.</summary>
-    public MemberInsight Insight => _insight ?? Interlocked.CompareExchange(ref _insight, new MemberInsight(Node()), null) ?? _insight!;
+    /// <summary>Returns the member's <see cref="Insight"/>; called only once the server has started.</summary>
+    public required Func<MemberInsight> FindInsight { get; init; }
+
+    /// <summary>Read access to the node's internals.</summary>
+    public MemberInsight Insight => FindInsight();
 
     /// <summary>Load by client and method, from a sample of the calls.</summary>
     public required CallSamples Samples { get; init; }
@@ -35,7 +36,7 @@ internal sealed record UiSetup
     /// <summary>Identifies the caller.</summary>
     public required Func<RequestAuthorizer> Authorizer { get; init; }
 
-    /// <summary>Serves etcd's JSON API under <c>/v3/</c>, without the CORS checks.</summary>
+    /// <summary>Serves etcd's JSON API and the calls of an undo under <c>/v3/</c>, without the CORS checks.</summary>
     public required RequestDelegate Calls { get; init; }
 
     /// <summary><c>--host-whitelist</c>.</summary>

@@ -23,7 +23,7 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
     /// <exception cref="RpcException">UNAUTHENTICATED when the user must log in.</exception>
     public static async ValueTask<UiUser> FindAsync(HttpContext http, UiSetup setup, bool needsUser = true)
     {
-        var (call, authorizer) = (new Credentials(http), setup.Authorizer());
+        var (call, authorizer) = (new HttpCredentials(http), setup.Authorizer());
         var root = (await authorizer.FindRootAsync(call, linearizable: false).ConfigureAwait(false)).OrRefuse();
         var caller = authorizer.FindCaller(call, root.Auth).OrRefuse();
         var error = root.Auth.FindAccess(caller, out var access);
@@ -44,47 +44,4 @@ internal sealed record UiUser(StoreRoot Root, string? Name, KeyAccess Access, bo
     /// <summary>Returns the state with the user's permissions, as the rules of Consul's adapter take it.</summary>
     /// <exception cref="RpcException">A takeover is still copying the keys.</exception>
     public StoreView View() => Root.Kv.IsPartial ? throw UiResponse.Exception(KvError.TakeoverCopying) : new StoreView(Root, Access) { User = Name ?? "" };
-
-    /// <summary>Presents an HTTP request's credentials as a gRPC call context, which the authorizer expects.</summary>
-    private sealed class Credentials : ServerCallContext
-    {
-        private readonly HttpContext _http;
-
-        public Credentials(HttpContext http)
-        {
-            _http = http;
-            if (http.Request.Headers.Authorization is [{ Length: > 0 } token])
-            {
-                RequestHeadersCore.Add("authorization", token);
-            }
-
-            this.With(http.Features);
-        }
-
-        protected override string MethodCore => _http.Request.Path.Value ?? "";
-
-        protected override string HostCore => "";
-
-        protected override string PeerCore => "";
-
-        protected override DateTime DeadlineCore => DateTime.MaxValue;
-
-        protected override Metadata RequestHeadersCore { get; } = [];
-
-        protected override CancellationToken CancellationTokenCore => _http.RequestAborted;
-
-        protected override Metadata ResponseTrailersCore { get; } = [];
-
-        protected override Status StatusCore { get; set; }
-
-        protected override WriteOptions? WriteOptionsCore { get; set; }
-
-        protected override AuthContext AuthContextCore => throw new NotSupportedException("The identity is in the features.");
-
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-            throw new NotSupportedException("No call is made on behalf of a web UI user.");
-
-        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) =>
-            throw new NotSupportedException("The response is not a gRPC message.");
-    }
 }

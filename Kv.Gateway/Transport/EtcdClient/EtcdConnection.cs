@@ -73,7 +73,8 @@ internal sealed class EtcdConnection : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Channel.Dispose();
 
-    private static SslClientAuthenticationOptions Tls(EtcdClientOptions options, string host)
+    /// <summary>Creates the TLS options for a connection to a host. It throws as <see cref="OpenAsync"/> does for its files.</summary>
+    public static SslClientAuthenticationOptions Tls(EtcdClientOptions options, string host)
     {
         var tls = new SslClientAuthenticationOptions
         {

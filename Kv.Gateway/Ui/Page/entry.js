@@ -75,9 +75,10 @@ export function entryPanel(key, { changed }) {
   const tabs = { value: h('a', 'Value'), history: h('a', 'History') };
   const edit = changeButton('Edit', () => startEditing());
   const remove = changeButton('Delete …', async () => (await import('./remove.js')).removeKey(entry, reload));
+  const undo = changeButton('Undo …', async () => (await import('./undo.js')).undoKey(key, reload));
   const lease = changeButton('Lease …', async () => (await import('./lease.js')).leaseDialog(entry.lease), { hidden: true });
   const when = moments(key);
-  const bar = h('div.toolbar', h('nav.tabs', { 'aria-label': 'Parts' }, tabs.value, tabs.history), when.element, h('span.buttons', edit, remove, lease));
+  const bar = h('div.toolbar', h('nav.tabs', { 'aria-label': 'Parts' }, tabs.value, tabs.history), when.element, h('span.buttons', edit, undo, remove, lease));
   const element = h('article', h('p.up', h('a', { href: '#/keys/' }, 'All keys')), heading(key, false), meta, bar, note, body);
   let entry = null;                                        // the key being shown; null if there is none
   let leaseEnd = null;                                     // by this machine's clock

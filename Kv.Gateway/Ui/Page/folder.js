@@ -12,8 +12,9 @@ export function folderPanel(folder, { changed }) {
   const live = changesPanel(folder);
   const create = async () => (await import('./edit.js')).createKey(folder, changed);
   const remove = changeButton(folder.length === 0 ? 'Delete all keys …' : 'Delete the folder …', async () => (await import('./remove.js')).removeFolder(folder, changed), { class: 'change plain' });
+  const undo = changeButton('Undo …', async () => (await import('./undo.js')).undoFolder(folder, () => { changed(); count(); }));
   const element = h('article', folder.length > 0 ? h('p.up', h('a', { href: '#/keys/' }, 'All keys')) : null, heading(folder, true), total, same,
-    h('div.buttons.spread', changeButton('New key …', create), live.button, remove), live.element);
+    h('div.buttons.spread', changeButton('New key …', create), live.button, undo, remove), live.element);
 
   async function count() {
     try {

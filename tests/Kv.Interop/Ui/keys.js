@@ -146,6 +146,36 @@ module.exports = {
     assert.ok(await visitor.get('shop'));
   },
 
+  async 'a deleted folder and a changed key are undone'(visitor) {
+    await visitor.put('undo/<img src=x>', 'a');
+    const { header } = await visitor.put('undo/b', 'b');
+    await visitor.call('kv/deleterange', { key: base64('undo/'), range_end: base64('undo0') });
+    await visitor.put('undo/c', 'c');
+    await visitor.reopen('#/keys/undo/');
+    await visitor.button('Undo …').click();
+    await visitor.field('Return to').fill('2999-01-01 00:00');
+    await visitor.button('Preview', visitor.dialog).click();
+    await visitor.see(/in the future/, visitor.dialog);
+    await visitor.field('Return to').fill(header.revision);
+    await visitor.button('Preview', visitor.dialog).click();
+    await visitor.see('2 keys to recreate', visitor.dialog);
+    await visitor.see('undo/<img src=x>', visitor.dialog);
+    await visitor.isAccessible('the preview of an undo');
+    await visitor.put('undo/c', 'late');
+    await visitor.confirm('Write 3 keys');
+    await visitor.see('1 key skipped (changed after the preview)', visitor.dialog);
+    assert.deepStrictEqual([String(await visitor.get('undo/b')), String(await visitor.get('undo/c'))], ['b', 'late']);
+
+    await visitor.reopen('#/keys/undo/c');
+    await visitor.button('Undo …').click();
+    await visitor.button('Preview', visitor.dialog).click();
+    await visitor.see('1 key to change back', visitor.dialog);
+    await visitor.confirm('Write 1 key');
+    await visitor.hear('The undo is complete: 1 key written.');
+    assert.strictEqual(String(await visitor.get('undo/c')), 'c');
+    await visitor.call('kv/deleterange', { key: base64('undo/'), range_end: base64('undo0') });
+  },
+
   async 'a folder with 100,000 keys opens at once, at any of them'(visitor) {
     const { page } = visitor;
     const name = (i) => `many/${String(i).padStart(6, '0')}`;

@@ -1,0 +1,200 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Grpc.Core;
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Adapters.Undo;
+using Kv.Actors.Auth;
+using Kv.Actors.Model;
+using Kv.Actors.State;
+using Kv.Gateway.Audit;
+using Kv.Gateway.Grpc;
+using Kv.Gateway.Http;
+
+namespace Kv.Gateway.Undo;
+
+/// <summary>Reads the requests of an undo and streams its responses, in the format of <see cref="UndoWire"/>.</summary>
+internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
+{
+    private const int MaxBodyBytes = 1 << 20, MaxAuditTargets = 100;
+
+    /// <summary>Interval of progress lines. They let a client tell a long undo from a dead member, and keep proxies from closing the connection.</summary>
+    private static readonly TimeSpan _progressInterval = TimeSpan.FromSeconds(1);
+
+    private delegate Task<Result<UndoReport>> Call(IStoreCaller caller, UndoRequest request, UndoScope scope, UndoTally tally);
+
+    /// <summary>Sends an error: as the response, or as its last line if it has started.</summary>
+    public static Task RefuseAsync(HttpContext http, Status status)
+    {
+        var failure = new UndoFailure((int)status.StatusCode, status.Detail);
+        if (http.Response.HasStarted)
+        {
+            return SendAsync(http, new UndoLine(Error: failure));
+        }
+
+        http.Response.StatusCode = status.StatusCode switch
+        {
+            StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
+            StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            StatusCode.Unimplemented => StatusCodes.Status405MethodNotAllowed,
+            StatusCode.ResourceExhausted => StatusCodes.Status429TooManyRequests,
+            StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
+            _ => StatusCodes.Status400BadRequest,
+        };
+        return SendAsync(http, JsonSerializer.SerializeToUtf8Bytes(failure, UndoWire.Default.UndoFailure));
+    }
+
+    public Task PreviewAsync(HttpContext http) => AnswerAsync(http, isWriting: false, async (caller, request, scope, tally) =>
+    {
+        var preview = await undo.PreviewAsync(caller, scope, request.To ?? "", tally).ConfigureAwait(false);
+        return preview.Ok ? UndoReports.Of(preview.Value, tally) : preview.Error;
+    });
+
+    public Task ApplyAsync(HttpContext http) => AnswerAsync(http, isWriting: true, async (caller, request, scope, tally) =>
+    {
+        AuditScope.Current?.Targets = [.. Targets("prefix", request.Prefixes).Concat(Targets("key", request.Keys)).Take(MaxAuditTargets)];
+        if (request.Plan is not { } plan || !ulong.TryParse(plan.Cluster, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var cluster))
+        {
+            return new UndoError(UndoErrorKind.Invalid, "the request lacks the plan of a preview");
+        }
+
+        var applied = await undo.ApplyAsync(caller, scope, new UndoPlan(cluster, plan.To, plan.Revision, plan.Checksum), tally).ConfigureAwait(false);
+        return applied.Ok ? UndoReports.Of(applied.Value, tally) : applied.Error;
+    });
+
+    private static IEnumerable<(string, string)> Targets(string kind, IReadOnlyList<byte[]>? keys) =>
+        (keys ?? []).Select(key => (kind, Encoding.UTF8.GetString(key)));
+
+    private static Task SendAsync(HttpContext http, UndoLine line) => SendAsync(http, JsonSerializer.SerializeToUtf8Bytes(line, UndoWire.Default.UndoLine));
+
+    private static Task SendAsync(HttpContext http, byte[] json)
+    {
+        if (!http.Response.HasStarted)
+        {
+            http.Response.ContentType = "application/json";
+            http.Response.Headers.XContentTypeOptions = "nosniff";
+        }
+
+        return JsonBody.SendCountedAsync(http, (byte[])[.. json, (byte)'\n'], isOnly: false);
+    }
+
+    private static async Task<Result<UndoRequest>> ReadAsync(HttpContext http)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        while (await http.Request.Body.ReadAsync(body.GetMemory(4096), http.RequestAborted).ConfigureAwait(false) is > 0 and var read)
+        {
+            body.Advance(read);
+            if (body.WrittenCount > MaxBodyBytes)
+            {
+                return new UndoError(UndoErrorKind.Invalid, $"the request exceeds {MaxBodyBytes} bytes: select fewer prefixes and keys");
+            }
+        }
+
+        try
+        {
+            return JsonSerializer.Deserialize(body.WrittenSpan, UndoWire.Default.UndoRequest) switch
+            {
+                null => new UndoError(UndoErrorKind.Invalid, "the request is null"),
+                { Limit: < 0 or > UndoWire.MaxLimit } => new UndoError(UndoErrorKind.Invalid, $"the limit must be between 0 and {UndoWire.MaxLimit}"),
+                var request when (request.Prefixes ?? []).Concat(request.Keys ?? []).Any(static key => key is null) =>
+                    new UndoError(UndoErrorKind.Invalid, "a prefix or key is null"),
+                var request => request,
+            };
+        }
+        catch (JsonException wrong)
+        {
+            return new UndoError(UndoErrorKind.Invalid, $"the request is not valid at {wrong.Path}");
+        }
+    }
+
+    private async Task AnswerAsync(HttpContext http, bool isWriting, Call call)
+    {
+        try
+        {
+            if (await RunAsync(http, isWriting, call).ConfigureAwait(false) is { } status)
+            {
+                await RefuseAsync(http, status).ConfigureAwait(false);
+            }
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or IOException && http.RequestAborted.IsCancellationRequested)
+        {
+            return;                                            // the client has disconnected
+        }
+    }
+
+    /// <returns>The error; null if the report has been sent.</returns>
+    private async Task<Status?> RunAsync(HttpContext http, bool isWriting, Call call)
+    {
+        var request = await ReadAsync(http).ConfigureAwait(false);
+        var scope = request.Ok ? UndoScope.Create(request.Value.Prefixes ?? [], request.Value.Keys ?? [], request.Value.All) : request.Error;
+        if (!scope.Ok)
+        {
+            return UndoReports.StatusOf(scope.Error);
+        }
+
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, context.Stopping);
+        var tally = new UndoTally(request.Value!.Limit);
+        var running = call(new Caller(new HttpCredentials(http), context, ended.Token), request.Value, scope.Value, tally);
+        Result<UndoReport> report;
+        try
+        {
+            while (!await EndsSoonAsync(running).ConfigureAwait(false))
+            {
+                await SendAsync(http, new UndoLine(UndoReports.Progress(tally, isWriting))).ConfigureAwait(false);
+            }
+
+            report = await running.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (context.Stopping.IsCancellationRequested)
+        {
+            report = KvError.Stopped;
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+            await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);       // so that the audit line has the last transaction
+        }
+
+        if (report.Ok)
+        {
+            await SendAsync(http, new UndoLine(report.Value)).ConfigureAwait(false);
+            return null;
+        }
+
+        var status = UndoReports.StatusOf(report.Error);
+        return isWriting && tally.Writes > 0 ? new Status(status.StatusCode, $"{status.Detail} (after {tally.Writes} keys were written)") : status;
+    }
+
+    private async Task<bool> EndsSoonAsync(Task running)
+    {
+        await running.WaitAsync(_progressInterval, context.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        return running.IsCompleted;
+    }
+
+    /// <summary>The user of a request, identified by token or certificate as in a gRPC call.</summary>
+    private sealed class Caller(ServerCallContext credentials, ProtocolContext context, CancellationToken aborted) : IStoreCaller
+    {
+        public CancellationToken Aborted => aborted;
+
+        public string User { get; private set; } = "";
+
+        public ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root)
+        {
+            var caller = context.Authorizer.FindCaller(credentials, root.Auth);
+            if (!caller.Ok)
+            {
+                return ValueTask.FromResult<Outcome<KeyAccess>>(caller.Error);
+            }
+
+            User = caller.Value.User;
+            if (User.Length > 0)
+            {
+                AuditScope.Current?.LoggedIn(User);
+            }
+
+            var error = root.Auth.FindAccess(caller.Value, out var access);
+            return ValueTask.FromResult<Outcome<KeyAccess>>(error == KvError.None ? access : error);
+        }
+    }
+}

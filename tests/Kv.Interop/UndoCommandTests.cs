@@ -1,0 +1,94 @@
+using System.Text.Json.Nodes;
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Interop;
+
+/// <summary>Tests <c>kvactors undo</c> against a real member.</summary>
+public sealed class UndoCommandTests
+{
+    private static readonly Dictionary<string, string> _api3 = new() { ["ETCDCTL_API"] = "3" };
+
+    [InteropFact("etcdctl")]
+    public async Task A_user_undoes_a_deletion_with_its_own_permissions_while_another_client_writes()
+    {
+        await using var member = KvServer.Prepare("a");
+        var audit = Path.Combine(member.Scratch, "audit.log");
+        member.UseFlags("--bcrypt-cost=4", "--enable-ui=false", "--enable-grpc-gateway=false", $"--audit-log-path={audit}");
+        await member.LaunchAsync();
+        await EtcdctlAsync(
+            member, "put app/a old", "put app/b old", "put app/\u001b[2J old", "put shared/a old", "del --prefix app/", "put shared/a wrong",
+            "user add root:root", "user add alice:secret", "role add app", "role grant-permission app readwrite --prefix app/",
+            "role grant-permission app read --prefix shared/", "user grant-role alice app", "auth enable");
+        string[] alice = ["--user=alice:secret", "--to=5"];
+
+        AssertEnds(1, "log in with --user", await UndoAsync(member, ["--prefix=app/", "--to=5"]));
+        AssertEnds(1, "authentication failed", await UndoAsync(member, ["--prefix=app/", "--to=5", "--user=alice:wrong"]));
+        AssertEnds(1, "may not read", await UndoAsync(member, [.. alice, "--prefix=ap"]));
+        AssertEnds(1, "may not write", await UndoAsync(member, [.. alice, "--prefix=app/", "shared/a", "--yes"]));
+        AssertEnds(1, "use --yes", await UndoAsync(member, [.. alice, "--prefix=app/"]));
+        AssertEnds(0, "3 keys to recreate\n      app/\\x1b[2J\n", await UndoAsync(member, [.. alice, "--hex", "--prefix=6170702f", "--dry-run"]));
+
+        var variables = new Dictionary<string, string>
+        {
+            ["ETCDCTL_ENDPOINTS"] = $"127.0.0.1:{FreePorts.Next()},{member.Endpoint}",
+            ["ETCDCTL_USER"] = "alice",
+            ["ETCDCTL_PASSWORD"] = "secret",
+        };
+        using (var undo = Command.Start(KvServer.Host, [KvServer.Assembly(), "undo", "--prefix", "app/", "--to", "5"], variables))
+        {
+            Assert.StartsWith("Undo from revision 7 to revision 5", await undo.StandardOutput.ReadLineAsync(), StringComparison.Ordinal);
+            await EtcdctlAsync(member, "--user=root:root put app/b late");
+            await undo.StandardInput.WriteLineAsync("yes");
+            var (output, error) = (await undo.StandardOutput.ReadToEndAsync(), await undo.StandardError.ReadToEndAsync());
+            await undo.WaitForExitAsync();
+            AssertEnds(3, "2 keys recreated\n  1 key skipped (changed after the preview)\n      app/b\n", new CommandResult(undo.ExitCode, output, error));
+            Assert.Contains("trying the next endpoint", error, StringComparison.Ordinal);
+        }
+
+        Assert.Equal("old\nold\nlate\nwrong\n", await EtcdctlAsync(member, "--user=root:root get --from-key a --print-value-only"));
+        AssertEnds(0, "1 key changed back", await UndoAsync(member, [.. alice, "app/b", "--yes"]));
+        AssertEnds(0, "nothing to write", await UndoAsync(member, [.. alice, "--prefix=app/"]));
+
+        // The member records the time of its revision without the web UI too, for the first time a second after its start.
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (await UndoAsync(member, [.. alice, "--prefix=app/", "--to=0s", "--dry-run"]) is var timed
+            && !timed.Output.Contains("before the requested time", StringComparison.Ordinal))
+        {
+            Assert.False(patience.IsCancellationRequested, timed.ToString());
+        }
+
+        await member.TerminateAsync();
+        var lines = (await File.ReadAllLinesAsync(audit)).Select(static line => JsonNode.Parse(line)!);
+        Assert.Equal(
+            ["alice 2", "alice 1"],
+            lines.Where(static line => (string?)line["path"] == "/v3/undo/apply").Select(static line => $"{line["user"]} {line["changes"]!.AsArray().Count}"));
+    }
+
+    [Theory]
+    [InlineData("--prefix= --to=1", "is empty")]
+    [InlineData("app/ --prefix --to=1", "--prefix needs a value")]
+    [InlineData("--key=app/a --to=1", "To undo one key")]
+    [InlineData("--prefix=a", "--to is missing")]
+    [InlineData("--prefix=a --to=1 --user=alice", "needs a password")]
+    public async Task A_wrong_command_line_is_refused_before_any_connection(string arguments, string message) => AssertEnds(
+        2, message, await Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "undo", $"--endpoints=127.0.0.1:{FreePorts.Next()}", .. arguments.Split(' ')]));
+
+    private static void AssertEnds(int exitCode, string text, CommandResult result) =>
+        Assert.True(result.ExitCode == exitCode && (result.Output + result.Error).Contains(text, StringComparison.Ordinal), result.ToString());
+
+    private static Task<CommandResult> UndoAsync(KvServer member, string[] arguments) =>
+        Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "undo", $"--endpoints={member.Url}", .. arguments]);
+
+    /// <summary>Runs commands in order, and returns the output of the last.</summary>
+    private static async Task<string> EtcdctlAsync(KvServer member, params string[] commands)
+    {
+        var output = "";
+        foreach (var command in commands)
+        {
+            output = (await Command.RunAsync("etcdctl", [$"--endpoints={member.Endpoint}", .. command.Split(' ')], variables: _api3)).Succeeded();
+        }
+
+        return output;
+    }
+}
