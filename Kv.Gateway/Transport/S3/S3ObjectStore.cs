@@ -157,10 +157,13 @@ internal sealed class S3ObjectStore : IObjectStore
             StartAfter = string.CompareOrdinal(after, folder) > 0 ? _location.Prefix + after : null,
         };
         var found = new List<ObjectEntry>();
+
+        // Some servers list folder by folder, or ignore the prefix if the start is outside it.
         await ReadPagesAsync(request, page => found.AddRange((page.S3Objects ?? [])
+            .Where(listed => listed.Key?.StartsWith(request.Prefix, StringComparison.Ordinal) == true)
             .Select(listed => new ObjectEntry(NameOf(listed.Key), listed.Size ?? 0))
             .Where(entry => ObjectNames.IsValid(entry.Name) && string.CompareOrdinal(entry.Name, after) > 0)), call).ConfigureAwait(false);
-        found.Sort(static (a, b) => string.CompareOrdinal(a.Name, b.Name));          // some servers list folder by folder
+        found.Sort(static (a, b) => string.CompareOrdinal(a.Name, b.Name));
         return found;
     }
 

@@ -1,0 +1,159 @@
+using System.Collections.Concurrent;
+
+namespace Kv.Testing.Processes;
+
+/// <summary>An S3 server on loopback, with one bucket and one access key: SeaweedFS, behind a proxy that can simulate outages.</summary>
+/// <remarks>The start takes some seconds, so the tests of a class should share a server, each with a prefix of its own.</remarks>
+public sealed class S3Server : IAsyncDisposable
+{
+    /// <summary>The need that tests name to <see cref="Prerequisites"/>.</summary>
+    public const string Program = "weed";
+
+    /// <summary>The bucket, which exists after the start. The key may not create others.</summary>
+    public const string Bucket = "backups";
+
+    /// <summary>The id of the access key.</summary>
+    public const string AccessKey = "kvtestaccesskey";
+
+    /// <summary>The secret of the access key.</summary>
+    public const string SecretKey = "kvtestsecretkey";
+
+    private static readonly string[] s_services = ["master", "volume", "filer", "s3"];
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-s3-").FullName;
+    private readonly int _firstPort = FreePorts.Next(2 * s_services.Length);
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private readonly ConcurrentQueue<string> _log = [];
+    private readonly OutageProxy _proxy;
+    private BackgroundProcess? _process;
+
+    private S3Server()
+    {
+        _proxy = new OutageProxy(PortOf("s3"));
+        File.WriteAllText(Path.Combine(_folder, "s3.json"), $$"""
+            { "identities": [{
+                "name": "test",
+                "credentials": [{ "accessKey": "{{AccessKey}}", "secretKey": "{{SecretKey}}" }],
+                "actions": ["Read", "Write", "List"] }] }
+            """);
+
+        // One volume for a bucket instead of seven, and no maintenance scripts.
+        File.WriteAllText(Path.Combine(_folder, "master.toml"), "[master.volume_growth]\ncopy_1 = 1\n[master.maintenance]\nscripts = \"\"\n");
+    }
+
+    /// <summary>The endpoint.</summary>
+    public string Url => $"http://127.0.0.1:{_proxy.Port}";
+
+    /// <summary>The environment for a process that uses this server and nothing else.</summary>
+    public IReadOnlyDictionary<string, string> Variables =>
+        new Dictionary<string, string>(AwsEnvironment.For(Url)) { ["AWS_ACCESS_KEY_ID"] = AccessKey, ["AWS_SECRET_ACCESS_KEY"] = SecretKey };
+
+    /// <summary>A command prefix that sets <see cref="Variables"/>, for <see cref="KvServer.StartUnderAsync"/>.</summary>
+    public string[] Launcher => ["env", .. Variables.Select(static variable => $"{variable.Key}={variable.Value}")];
+
+    /// <summary>The bytes that clients have sent, including headers.</summary>
+    public long BytesReceived => _proxy.BytesReceived;
+
+    /// <summary>Starts a server and waits until it accepts objects. Skips or fails the calling test if SeaweedFS is not installed.</summary>
+    public static async Task<S3Server> StartAsync()
+    {
+        Prerequisites.Require(Program);
+        AwsEnvironment.IsolateThisProcess();
+        var server = new S3Server();
+        try
+        {
+            await server.LaunchAsync();
+            return server;
+        }
+        catch
+        {
+            await server.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Accepts connections but stops answering, also in the middle of a request, until <see cref="Resume"/>.</summary>
+    public void Hang() => _proxy.Hang();
+
+    /// <summary>Resets all open and new connections, until <see cref="Resume"/>.</summary>
+    public void Refuse() => _proxy.Refuse();
+
+    /// <summary>Ends an outage immediately.</summary>
+    public void Resume() => _proxy.Resume();
+
+    /// <summary>Kills SeaweedFS. Its objects remain for <see cref="LaunchAsync"/>.</summary>
+    public async Task StopAsync()
+    {
+        if (Interlocked.Exchange(ref _process, null) is { } process)
+        {
+            await process.DisposeAsync();
+            foreach (var service in s_services)
+            {
+                File.Delete($"/tmp/seaweedfs-{service}-grpc-{PortOf(service) + 1}.sock");      // no flag moves these
+            }
+        }
+    }
+
+    /// <summary>Starts SeaweedFS again, on the same data and ports.</summary>
+    public async Task LaunchAsync()
+    {
+        string[] arguments =
+        [
+            $"-logdir={_folder}", "server", $"-dir={_folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3", $"-s3.config={_folder}/s3.json",
+            .. s_services.SelectMany(service => new[] { $"-{service}.port={PortOf(service)}", $"-{service}.port.grpc={PortOf(service) + 1}" }),
+            $"-filer.localSocket={_folder}/filer.sock", $"-s3.localSocket={_folder}/s3.sock", "-s3.port.iceberg=0", "-s3.iam=false",
+            "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024", "-volume.max=64", "-volume.minFreeSpace=0",
+        ];
+        _process = BackgroundProcess.Adopt(Command.Start(Program, arguments, AwsEnvironment.For(Url), _folder), _log.Enqueue);
+
+        // A file in the filer's folder of buckets creates the bucket and its volume. Its name is foreign to an object store.
+        await UntilAsync("store a file", async () =>
+        {
+            using var content = new ByteArrayContent(new byte[4096]);
+            using var response = await _http.PutAsync(new Uri($"http://127.0.0.1:{PortOf("filer")}/buckets/{Bucket}/_ready"), content);
+            return response.IsSuccessStatusCode;
+        });
+        await UntilAsync("answer S3 requests", async () =>
+        {
+            using var response = await _http.GetAsync(new Uri($"http://127.0.0.1:{PortOf("s3")}/status"));
+            return response.IsSuccessStatusCode;
+        });
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _proxy.DisposeAsync();
+        await StopAsync();
+        _http.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private int PortOf(string service) => _firstPort + (2 * Array.IndexOf(s_services, service));
+
+    private async Task UntilAsync(string wanted, Func<Task<bool>> succeeds)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (!await TryAsync(succeeds))
+        {
+            if (patience.IsCancellationRequested || _process is not { IsRunning: true })
+            {
+                throw new TimeoutException($"SeaweedFS does not {wanted}:\n{string.Join('\n', _log.TakeLast(20))}");
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(50));
+        }
+    }
+
+    private static async Task<bool> TryAsync(Func<Task<bool>> succeeds)
+    {
+        try
+        {
+            return await succeeds();
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+}
