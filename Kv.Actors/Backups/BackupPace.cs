@@ -12,6 +12,9 @@ internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
 
     private (long Time, ulong Index) _began = (clock.GetTimestamp(), appliedIndex());
 
+    /// <summary>Counts work from now on.</summary>
+    public void Restart() => _began = (clock.GetTimestamp(), appliedIndex());
+
     /// <summary>Returns the pause that is due for the work done since the last pause; zero for none.</summary>
     public TimeSpan Due()
     {
@@ -27,7 +30,7 @@ internal sealed class BackupPace(TimeProvider clock, Func<ulong> appliedIndex)
         if (clock.GetElapsedTime(_began.Time) >= _shortestWork)
         {
             Task.Delay(Due(), clock).GetAwaiter().GetResult();
-            _began = (clock.GetTimestamp(), appliedIndex());
+            Restart();
         }
     }
 }

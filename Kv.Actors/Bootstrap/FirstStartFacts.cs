@@ -40,12 +40,12 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
     }
 
     /// <summary>Finds the backup to restore. Later questions also go to its members.</summary>
-    public DiskFacts.NamedBackup ReadBackup()
+    public async Task<DiskFacts.NamedBackup> ReadBackupAsync()
     {
         RestorePlan plan;
         try
         {
-            plan = RestorePlan.Create(host.Disk, settings, current: null);
+            plan = await RestorePlan.CreateAsync(host, settings, current: null).ConfigureAwait(false);
         }
         catch (Exception unusable) when (unusable is InvalidDataException or IOException or UnauthorizedAccessException)
         {

@@ -59,4 +59,9 @@ public sealed record HostServices
 
     /// <summary>Seed of the random numbers; null for one from the current time.</summary>
     public ulong? Seed { get; init; }
+
+    /// <summary>Calls <see cref="OpenObjectStore"/>.</summary>
+    /// <exception cref="InvalidDataException">The location is malformed, or this host has no object stores.</exception>
+    internal IObjectStore OpenStore(string location) => (OpenObjectStore ?? throw new InvalidDataException(
+        $"A setting cannot be used: {location} is a continuous backup, which only the server and an embedded member support"))(location);
 }

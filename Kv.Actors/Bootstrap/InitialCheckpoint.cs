@@ -1,6 +1,7 @@
 using Kv.Actors.Apply;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Snapshots;
@@ -31,16 +32,19 @@ internal sealed class InitialCheckpoint
     /// <param name="term">Term of that entry.</param>
     /// <param name="lastTerm">The highest term that the member has seen.</param>
     /// <param name="values">The database's file, from <see cref="LeaveLargeValuesIn"/>; null copies all values into memory.</param>
+    /// <param name="keys">The keys if they are loaded already, so that the source has only the other buckets.</param>
     /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
     public static InitialCheckpoint Create(
-        IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm, ValuesInFile? values = null)
+        IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm, ValuesInFile? values = null,
+        MvccStore? keys = null)
     {
         var members = identity.InitialMembers;
-        var machine = new StateMachine(identity.Member, quotaBytes: 0);
+        var machine = new StateMachine(identity.Member, quotaBytes: 0).CreateEmpty(keys);
         machine.Restore(
             isRestored ? new WithoutMembers(source) : source,
             new SnapshotMeta(index, term, isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value))),
-            file: values);
+            file: values,
+            keysAreLoaded: keys is not null);
         // The number of the first term includes the database's hash, which distinguishes clusters restored from different databases.
         var firstTerm = TermHistory.NumberOf(identity.Cluster.Value, DatabaseHash.Compute(machine.Root), term);
         machine.BeginTerm(new Entry(term, 1, EntryType.TermStart, TermHistory.ToData(firstTerm)));

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Remoting;
@@ -52,11 +53,12 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
     /// <exception cref="StorageException">The start is refused because data is missing or damaged.</exception>
     public async Task<StartedMember> CarryOutAsync(StartPlan plan)
     {
+        using var download = _facts.Backup?.Plan?.Continuous;
         var outcome = plan switch
         {
             StartPlan.Resume resume => Resume(resume),
             StartPlan.Bootstrap bootstrap => new Outcome(bootstrap.Identity, _facts.Log!.After) { Doubt = bootstrap.Doubt },
-            StartPlan.Restore restore => Restore(restore.Plan) with { Doubt = restore.Doubt },
+            StartPlan.Restore restore => await RestoreAsync(restore.Plan).ConfigureAwait(false) with { Doubt = restore.Doubt },
             StartPlan.Join join => Join(join),
             StartPlan.Rejoin { Old: { } old } rejoin => await ReplaceDataAsync(rejoin.Reason, old).ConfigureAwait(false),
             StartPlan.Rejoin rejoin => await RejoinWithoutDataAsync(rejoin.Reason).ConfigureAwait(false),
@@ -88,7 +90,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
                 _answers = _answers with { WhileWaitingForBackups = await FirstStart.WaitForBackupDirectoryAsync().ConfigureAwait(false) };
                 break;
             case StartStep.ReadBackup:
-                _facts = _facts with { Backup = FirstStart.ReadBackup() };
+                _facts = _facts with { Backup = await FirstStart.ReadBackupAsync().ConfigureAwait(false) };
                 break;
             case StartStep.WaitForOtherMembers:
                 var reply = await FirstStart.WaitForOtherMembersAsync(member!, _facts.Stored!.HasServed).ConfigureAwait(false);
@@ -154,8 +156,18 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         return ForcedCluster.Begin(disk, _settings, identity, basis, host.Clock.GetUtcNow());
     }
 
-    private Outcome Restore(RestorePlan plan)
+    private async Task<Outcome> RestoreAsync(RestorePlan plan)
     {
+        if (plan.Continuous is { } continuous)
+        {
+            _log.Info("downloading a continuous backup: {0} point {1}", plan.Backup.Path, continuous.Position);
+            await continuous.RebuildAsync(host.Disk, ScratchDirectory.ForRestore(_settings.DataDir), host.Stopping).ConfigureAwait(false);
+            foreach (var warning in continuous.Warnings)
+            {
+                _log.Warning("{0}", warning);
+            }
+        }
+
         var restored = RestoredBackup.Read(disk, plan, LineageOrigin.RestoreAtStart, [], _settings.RestoreBumpsRevision ? 0 : null, host.Clock);
         RestoredBackup.Begin(disk, _directory);
         restored.Save(disk, _directory.SnapPath, host.Clock);

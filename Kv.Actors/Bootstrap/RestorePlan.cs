@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Kv.Actors.Backups;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
@@ -23,6 +24,9 @@ internal sealed record RestorePlan
 
     /// <summary>The backup.</summary>
     public required StoredBackup Backup { get; init; }
+
+    /// <summary>The point to download if the backup is a continuous one; null for a file. The plan's user disposes it.</summary>
+    public ContinuousRestore? Continuous { get; init; }
 
     /// <summary>Newer backups that were skipped because they are damaged.</summary>
     public required IReadOnlyList<string> Damaged { get; init; }
@@ -52,26 +56,62 @@ internal sealed record RestorePlan
     public string? LaterBackup => Newer is [var later, ..] ? Describe(later, Backup.Lineage) : null;
 
     /// <summary>The reason to refuse this backup at a start, as there is a newer one: the setting may be a leftover. Null if there is none.</summary>
-    public string? WhyOutdated => LaterBackup is not { } later ? null : string.Create(
-        CultureInfo.InvariantCulture,
-        $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is {later}. Nothing was restored. "
-        + $"To restore that one, name it in --restore-from. "
-        + $"To restore {Backup.FileName} on purpose, run on every member: kvactors recover --restore-from={Backup.Path}");
+    public string? WhyOutdated =>
+        LaterBackup is { } later ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"--restore-from names {Backup.Path} (revision {Backup.Revision}), but there is {later}. Nothing was restored. "
+            + $"To restore that one, name it in --restore-from. To restore {Backup.FileName} on purpose, run on every member: "
+            + $"kvactors recover --restore-from={Backup.Path}{(Continuous is null ? "" : $" --restore-to={Backup.Revision}")}")
+        : Continuous?.Successor is { } successor
+            ? $"--restore-to names a point in {Backup.Path}, but a cluster that was restored from that timeline has continued in {successor}. "
+                + $"Nothing was restored. To restore the latest state, remove --restore-to. To go back on purpose, set --restore-from={Backup.Path}"
+        : null;
 
     /// <summary>Names a backup that has later data than a lineage, and says how the two relate.</summary>
     public static string Describe(StoredBackup later, Lineage earlier) =>
         (BackupHistory.AreOne(later.Lineage, earlier) || later.Lineage.Replaces(earlier) ? "a newer backup" : "a backup of another history of this cluster")
         + string.Create(CultureInfo.InvariantCulture, $": {later.Path} (revision {later.Revision})");
 
-    /// <summary>Finds the backup that the settings name, and chooses the members.</summary>
+    /// <summary>Finds the backup of either kind that the settings name, and chooses the members.</summary>
     /// <param name="settings">The member's settings.</param>
     /// <param name="current">The data that the restore replaces; null without any.</param>
     /// <exception cref="InvalidDataException">There is no backup, or it cannot be used; the message says why.</exception>
+    /// <exception cref="IOException">The bucket or directory of a continuous backup has failed.</exception>
+    public static async Task<RestorePlan> CreateAsync(HostServices host, KvSettings settings, StoreRoot? current)
+    {
+        if (!ContinuousRestore.IsAt(host.Disk, settings.RestoreFrom))
+        {
+            return Create(host.Disk, settings, current);
+        }
+
+        if (settings.RestoreTo.Time > host.Clock.GetUtcNow().ToUnixTimeMilliseconds())
+        {
+            throw new InvalidDataException($"--restore-to is {settings.RestoreTo}, which is in the future. A time without a zone is in UTC");
+        }
+
+        var keys = BackupKeys.Read(host.Disk, settings.ContinuousBackup.KeyFile);
+        var continuous = await ContinuousRestore
+            .FindAsync(settings.RestoreFrom, settings.RestoreTo, OwnerOf(settings), keys, host.OpenStore, host.Executor, host.Stopping).ConfigureAwait(false);
+        return Create(host.Disk, settings, current, continuous.Backup, []) with { Continuous = continuous };
+    }
+
+    /// <summary>Like <see cref="CreateAsync"/>, for a file or a directory of scheduled backups.</summary>
     public static RestorePlan Create(IDisk disk, KvSettings settings, StoreRoot? current)
     {
-        var flagged = InitialCluster.CreateMembers(settings.InitialMembers, settings.ClusterToken);
-        var owner = BackupOwner.Of(settings, MemberIds.Cluster(flagged.Select(static member => member.Id)));
-        var (backup, damaged) = BackupSearch.Find(disk, settings.RestoreFrom, owner);
+        var (backup, damaged) = BackupSearch.Find(disk, settings.RestoreFrom, OwnerOf(settings));
+        return settings.RestoreTo == RestorePoint.Latest
+            ? Create(disk, settings, current, backup, damaged)
+            : throw new InvalidDataException($"--restore-to needs a continuous backup (--backup-to), and {settings.RestoreFrom} is not one");
+    }
+
+    /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
+    public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.InitialMembers };
+
+    private static BackupOwner OwnerOf(KvSettings settings) => BackupOwner.Of(
+        settings, MemberIds.Cluster(InitialCluster.CreateMembers(settings.InitialMembers, settings.ClusterToken).Select(static member => member.Id)));
+
+    private static RestorePlan Create(IDisk disk, KvSettings settings, StoreRoot? current, StoredBackup backup, IReadOnlyList<string> damaged)
+    {
         var (saved, present) = (Voters(backup.Members), Voters(current?.Members ?? MemberSet.Empty));
         var known = settings.InitialMembers.Concat(present).Concat(settings.RestoreMembers)
             .SelectMany(static member => member.PeerUrls).Concat(settings.AdvertisePeerUrls);
@@ -95,7 +135,7 @@ internal sealed record RestorePlan
             Backup = backup,
             Damaged = damaged,
             Current = current is null ? null : (current.Lineage, current.Kv.CurrentRevision),
-            Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, owner),
+            Newer = BackupSearch.NewerThan(disk, settings.Backup.Directory, backup, OwnerOf(settings)),
             Members = members,
             Token = token,
             Initial = whyNot is null ? new MemberIdentity(self!.Id, cluster, members, []) : null,
@@ -105,9 +145,6 @@ internal sealed record RestorePlan
                 : null,
         };
     }
-
-    /// <summary>Returns the plan with another identity, as the first pod of a StatefulSet may restore alone.</summary>
-    public RestorePlan WithInitial(MemberIdentity initial) => this with { Initial = initial, Members = initial.InitialMembers };
 
     /// <summary>Why the flags may differ between the members; null if there is no sign of that.</summary>
     private static string? WhyNotByFlags(KvSettings settings, List<InitialMember> present) =>

@@ -43,7 +43,7 @@ internal sealed class RestoredBackup
         }
     }
 
-    /// <summary>Loads the backup of a plan that includes this member.</summary>
+    /// <summary>Loads the backup of a plan that includes this member. A continuous backup must have been rebuilt.</summary>
     /// <param name="plan">The backup and the members.</param>
     /// <param name="origin">Whether a start or an operator has requested the restore.</param>
     /// <param name="replaced">Lineages that this member had.</param>
@@ -57,11 +57,12 @@ internal sealed class RestoredBackup
         InitialCheckpoint checkpoint;
         try
         {
-            using var reader = new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
+            var rebuilt = plan.Continuous is null ? null : plan.Continuous.State ?? throw new ArgumentException($"{path} is not downloaded", nameof(plan));
+            using var reader = rebuilt?.OpenMetadata() ?? new BoltReader(BoltSource.From(disk.Open(path, DiskOpen.Read)));
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
-            checkpoint = InitialCheckpoint.Create(
-                source, initial, isRestored: true, index, term: 1, lastTerm: 1, InitialCheckpoint.LeaveLargeValuesIn(disk, path, reader.Bytes));
+            var values = rebuilt is null ? InitialCheckpoint.LeaveLargeValuesIn(disk, path, reader.Bytes) : null;
+            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, values, rebuilt?.Keys);
         }
         catch (DamagedFileException unreadable)
         {
@@ -69,7 +70,8 @@ internal sealed class RestoredBackup
         }
 
         var (saved, revision) = (checkpoint.Root.Lineage, checkpoint.Root.Kv.CurrentRevision);
-        var highest = plan.Newer.Select(static newer => newer.Revision).Append(revision).Append(seenRevision ?? 0).Max();
+        IReadOnlyList<StoredBackup> givenUp = [.. plan.Newer, .. plan.Continuous?.GivenUp ?? []];
+        var highest = givenUp.Select(static newer => newer.Revision).Append(revision).Append(seenRevision ?? 0).Max();
         var lineage = new Lineage(0, origin, checkpoint.Basis)
         {
             FirstRevision = seenRevision is null ? 0 : Lineage.RevisionAbove(highest, clock.GetUtcNow().ToUnixTimeMilliseconds()),
@@ -77,7 +79,7 @@ internal sealed class RestoredBackup
             MayHideNewerData = origin == LineageOrigin.RestoreAtStart
                 && plan.Members.Any(member => plan.Backup.Members.All.Any(earlier => earlier.IsAt(member.PeerUrls))),
         };
-        lineage = BackupHistory.GiveUp(lineage.Replacing(replaced).Replacing(saved, revision), plan.Newer);
+        lineage = BackupHistory.GiveUp(lineage.Replacing(replaced).Replacing(saved, revision), givenUp);
         lineage = plan.Current is { } current ? lineage.Replacing(current.Lineage, current.Revision) : lineage;
         return new RestoredBackup(initial with { Lineage = lineage }, checkpoint);
     }

@@ -146,6 +146,9 @@ public sealed class NodeMetrics
     /// <summary><c>kvactors_backup_failures_total</c>: Backups that could not be written or verified.</summary>
     public Counter BackupFailures { get; }
 
+    /// <summary><c>kvactors_continuous_backup_*</c>.</summary>
+    internal ContinuousBackupMetrics ContinuousBackup { get; }
+
     /// <summary><c>kvactors_akka_held_turns_total</c>: Number of times a busy actor in the Akka cluster was throttled.</summary>
     public Counter HeldTurns { get; }
 
@@ -368,6 +371,7 @@ public sealed class NodeMetrics
         UnrelatedBackupHistories = registry.Gauge(
             "kvactors_backup_unrelated_histories", "Histories of this cluster in the backup directory that this member's data does not descend from.");
         BackupFailures = registry.Counter("kvactors_backup_failures_total", "Scheduled backups that could not be written or verified.");
+        ContinuousBackup = new ContinuousBackupMetrics(registry);
         HeldTurns = registry.Counter(
             "kvactors_akka_held_turns_total", "Number of times a busy actor in the Akka cluster was throttled because the store needed the CPU.");
         CheckpointDuration = registry.Histogram("etcd_snap_db_save_total_duration_seconds", "Time to write a checkpoint, in seconds.", 0.1, 2, 10);

@@ -3,6 +3,7 @@ using Kv.Actors.AkkaCluster;
 using Kv.Actors.Auth;
 using Kv.Actors.Backup;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackup;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.EventStore;
 using Kv.Actors.Extensions;
@@ -57,6 +58,7 @@ public sealed partial class KvNode : IAsyncDisposable
         _snapshots = new TemporarySnapshots(disk, directory.SnapPath, setup.Shared.Executor);
         Takeover = new TakeoverReplicator(setup, disk, directory.SnapPath);
         Backup = new BackupFeature(_parts);
+        ContinuousBackup = new ContinuousBackupFeature(_parts, _stopping.Token);
         _integrity = new IntegrityFeature(_parts);
         _extensions = new ExtensionHost(_parts, plan.Extensions, areInCluster: plan.Cluster is not null);
         AkkaCluster = new AkkaClusterFeature(_parts, plan.Cluster, _extensions, Attach);
@@ -69,6 +71,7 @@ public sealed partial class KvNode : IAsyncDisposable
             new EventStoreFeature(_parts, _extensions.Services),
             _extensions,
             AkkaCluster,
+            ContinuousBackup,                                  // last, so that it uploads what the others write when they stop
         ];
     }
 
@@ -109,7 +112,10 @@ public sealed partial class KvNode : IAsyncDisposable
     internal NodeSetup Setup => _setup;
 
     /// <summary>The earlier states that the continuous backup holds; null without one.</summary>
-    internal IPastStates? PastStates { get; init; }
+    internal IPastStates? PastStates => ContinuousBackup.PastStates;
+
+    /// <summary>The continuous backup.</summary>
+    internal ContinuousBackupFeature ContinuousBackup { get; }
 
     /// <summary>The node's actors.</summary>
     internal NodeActors Actors => _parts.Actors;

@@ -1,5 +1,6 @@
 using Kv.Actors.Backups;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
 using Kv.Actors.Settings;
@@ -31,6 +32,7 @@ public sealed class MemberRecovery
     private readonly TimeProvider _clock;
     private StoreRoot? _current;
     private RestoredBackup? _backup;
+    private ContinuousRestore? _download;
 
     /// <summary>Reads the settings of the member.</summary>
     /// <param name="hocon">HOCON texts that override <c>hocon/reference.conf</c>. Earlier texts take precedence.</param>
@@ -117,13 +119,34 @@ public sealed class MemberRecovery
         .SelectMany(static backup => backup.Members.All)
         .FirstOrDefault()?.Label;
 
-    /// <summary>Reads the backup that the settings name, and changes nothing.</summary>
+    /// <summary>Reads the backup file that the settings name, and changes nothing.</summary>
     /// <exception cref="InvalidDataException">
     /// There is none, it cannot be used, or this member is not in the cluster that it creates; the message says why.
     /// </exception>
-    public BackupSummary ReadBackup()
+    public BackupSummary ReadBackup() => ReadBackup(RestorePlan.Create(_disk, _settings, _current));
+
+    /// <summary>Like <see cref="ReadBackup()"/>, and also downloads a continuous backup. <see cref="DeleteDownload"/> must follow in any case.</summary>
+    /// <param name="host">Opens the bucket or directory.</param>
+    /// <param name="downloading">Called with the location and the point before the download begins.</param>
+    /// <exception cref="IOException">The bucket or the disk has failed.</exception>
+    internal async Task<BackupSummary> ReadBackupAsync(HostServices host, Action<string>? downloading = null)
     {
-        var plan = RestorePlan.Create(_disk, _settings, _current);
+        var plan = await RestorePlan.CreateAsync(host with { Disk = _disk, Clock = _clock }, _settings, _current).ConfigureAwait(false);
+        _download = plan.Continuous;
+        if (_download is not null && plan.WhyNotHere is null)
+        {
+            downloading?.Invoke($"{plan.Backup.Path} at {_download.Position}");
+            await _download.RebuildAsync(_disk, ScratchDirectory.ForRestore(_settings.DataDir), host.Stopping).ConfigureAwait(false);
+        }
+
+        return ReadBackup(plan);
+    }
+
+    /// <summary>Deletes the files that <see cref="ReadBackupAsync"/> has downloaded.</summary>
+    internal void DeleteDownload() => _download?.Dispose();
+
+    private BackupSummary ReadBackup(RestorePlan plan)
+    {
         if (plan.WhyNotHere is { } why)
         {
             throw new InvalidDataException(why);
@@ -134,6 +157,7 @@ public sealed class MemberRecovery
         string?[] warnings =
         [
             plan.Note,
+            .. plan.Continuous?.Warnings ?? [],
             plan.LaterBackup is { } later ? $"There is {later}." : null,
             plan.Damaged.Count > 0 ? $"Newer backups are damaged: {string.Join(", ", plan.Damaged)}." : null,
         ];

@@ -4,6 +4,7 @@ using Akka.Streams;
 using Kv.Actors.Apply;
 using Kv.Actors.Auth;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Extensions;
 using Kv.Actors.Lease;
 using Kv.Actors.Lineages;
@@ -17,6 +18,7 @@ using Kv.Actors.Settings;
 using Kv.Actors.Snapshots;
 using Kv.Actors.State;
 using Kv.Persistence.Io;
+using Kv.Persistence.Objects;
 using Kv.Persistence.Plugins;
 using Kv.Persistence.Threading;
 
@@ -46,6 +48,7 @@ internal sealed class NodeBootstrapper
     private ActorSystem? _system;
     private MemberStart? _start;
     private TopLevelActors? _topLevel;
+    private IObjectStore? _backupStore;
 
     private NodeBootstrapper(Config config, ActorSystem? given, NodeMetrics metrics, HostServices host)
     {
@@ -86,6 +89,12 @@ internal sealed class NodeBootstrapper
 
     private async Task<KvNode> StartAsync()
     {
+        if (_settings.ContinuousBackup is { To.Length: > 0 } backup && !_host.IsCopy)
+        {
+            BackupKeys.Read(_host.Disk, backup.KeyFile);       // a wrong setting ends the start, and a bucket that is down does not
+            _backupStore = _host.OpenStore(backup.To);
+        }
+
         var locked = await LockedDirectory.OpenAsync(_disk, _settings, _host).ConfigureAwait(false);
         var directory = _directory = locked.Directory;
         var checkpoints = ICheckpointStore.For(_disk, directory.SnapPath, RaftActor.Id, _settings.StoreFiles);
@@ -164,6 +173,7 @@ internal sealed class NodeBootstrapper
             new ReceivedSnapshots(_disk, directory.SnapPath) { Checkpoints = checkpoints })
         {
             Checkpoints = checkpoints,
+            AppliedLog = _backupStore is null ? null : new AppliedLog(settings.ContinuousBackup.BufferBytes),
         };
         member.Status.WaitForData(() => LineageAgreement.IsCurrent(member.PublishedState.Current, member.Status.Lineage, identity.Member));
         var setup = new NodeSetup(settings, member, new SharedServices(clock, executor, _metrics), _host)
@@ -181,6 +191,7 @@ internal sealed class NodeBootstrapper
             Lessor = new SynchronizedLessor(clock, settings.Lessor),
             DiskWait = _wait,
             Transport = transport,
+            BackupStore = _backupStore,
             HasExtensionRemoting = _systems.HasExtensionRemoting,
         };
         checkpoints.Attach(
@@ -203,6 +214,7 @@ internal sealed class NodeBootstrapper
         }
 
         _start?.Abandon();
+        _backupStore?.Dispose();
         _directory?.Dispose();
     }
 }

@@ -20,6 +20,9 @@ internal sealed record MemberState(
     /// <summary>The member's checkpoints.</summary>
     public ICheckpointStore Checkpoints { get; init; } = ICheckpointStore.For(Snapshots.Disk, Snapshots.Directory, RaftActor.Id);
 
+    /// <summary>The applied entries that wait for the continuous backup; null without one.</summary>
+    public AppliedLog? AppliedLog { get; init; }
+
     /// <summary>See <see cref="NodeStatus.HasCurrentData"/>.</summary>
     public bool HasCurrentData => Status.HasCurrentData;
 

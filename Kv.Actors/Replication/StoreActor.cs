@@ -121,10 +121,13 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         long bytes = 0;
         _isRecovery = batch.IsRecovery;
         var entries = batch.Entries;
+        var backup = _setup.Member.AppliedLog;
+        var time = backup is null ? 0 : _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var entry in batch.Entries)
         {
             bytes += entry.Size;
             _appliedTerm = entry.Term;
+            var endsTurn = false;
             if (entry.IsConfChange)
             {
                 ApplyMembership(entry);
@@ -136,11 +139,14 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
             else if (!entry.Data.IsEmpty)
             {
                 lap = ApplyRequest(entry, lap);
-                if (!_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn)
-                {
-                    entries = batch.Entries.Slice(0, (int)(entry.Index - batch.Entries.FirstIndex) + 1);
-                    break;
-                }
+                endsTurn = !_isRecovery && _spent + _setup.Shared.Clock.GetElapsedTime(started, lap) >= _setup.Limits.ApplyTurn;
+            }
+
+            backup?.Add(entry, _machine.Store.CurrentRevision, time);
+            if (endsTurn)
+            {
+                entries = batch.Entries.Slice(0, (int)(entry.Index - batch.Entries.FirstIndex) + 1);
+                break;
             }
         }
 

@@ -10,6 +10,7 @@ using Kv.Actors.Peers;
 using Kv.Actors.Remoting;
 using Kv.Actors.Replication;
 using Kv.Actors.Settings;
+using Kv.Persistence.Objects;
 
 namespace Kv.Actors.Requests;
 
@@ -52,6 +53,9 @@ internal sealed record NodeSetup(KvSettings Settings, MemberState Member, Shared
 
     /// <summary>Whether the node's own actor system uses Akka.Remote, so that extensions on different members reach each other.</summary>
     public bool HasExtensionRemoting { get; init; }
+
+    /// <summary>The bucket or directory of the continuous backup; null without one.</summary>
+    public IObjectStore? BackupStore { get; init; }
 
     /// <summary>The handlers of other members' calls.</summary>
     public PeerRpcHandlers Handlers { get; } = new();

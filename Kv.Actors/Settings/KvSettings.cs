@@ -185,8 +185,14 @@ public sealed record KvSettings
     /// <summary>Scheduled backups.</summary>
     public BackupSettings Backup { get; init; } = BackupSettings.None;
 
-    /// <summary>The backup that a new cluster starts from: a file, or a directory whose newest backup is used; empty for an empty store.</summary>
+    /// <summary>The continuous backup.</summary>
+    internal ContinuousBackupSettings ContinuousBackup { get; init; } = new();
+
+    /// <summary>The backup that a new cluster starts from: a file, a directory or a bucket; empty for an empty store.</summary>
     public string RestoreFrom { get; init; } = "";
+
+    /// <summary>The point of a continuous backup to restore.</summary>
+    internal RestorePoint RestoreTo { get; init; }
 
     /// <summary>The members of a restored cluster; empty to take them from the backup or the flags.</summary>
     public IReadOnlyList<InitialMember> RestoreMembers { get; init; } = [];
@@ -333,6 +339,7 @@ public sealed record KvSettings
                 Keep = AtLeast(config, "kv.backup.keep", 0),
                 KeepFor = NotNegative(config, "kv.backup.keep-for"),
             },
+            ContinuousBackup = ContinuousBackupSettings.Read(config),
             Consul = new ConsulSettings
             {
                 Datacenter = config.GetString("kv.consul.datacenter") is { Length: > 0 } datacenter
@@ -359,6 +366,7 @@ public sealed record KvSettings
             ManagesMembers = Switch(config, "kv.cluster.manage"),
             Size = ReadSize(config),
             RestoreFrom = config.GetString("kv.cluster.restore-from"),
+            RestoreTo = ContinuousBackupSettings.ReadRestorePoint(config),
             RestoreMembers = ReadRestoreMembers(config),
             RestoreBumpsRevision = Switch(config, "kv.cluster.restore-bump-revision"),
             Auth = ReadAuth(config),

@@ -373,8 +373,21 @@ public static class EtcdFlags
                 "backup-keep-for", Duration, Backups, "kv.backup.keep-for",
                 "Age at which backups are deleted. 0 means no limit. At least as many backups are kept as are scheduled in that time."),
             Yes(
+                "backup-to", Text, Backups, "kv.backup.continuous.to",
+                "Location of the continuous backup: s3://BUCKET/PREFIX, or a directory that all members share. Empty means none."),
+            Yes(
+                "backup-retention", Duration, Backups, "kv.backup.continuous.retention",
+                "How far back the continuous backup can be restored. 0 keeps everything."),
+            Yes(
+                "backup-key-file", Text, Backups, "kv.backup.continuous.key-file",
+                "File with the keys of the continuous backup, one on each line. The first encrypts, and all decrypt. Empty means no encryption."),
+            Yes(
                 "restore-from", Text, Backups, "kv.cluster.restore-from",
-                "Backup to restore a new cluster from: a file, or a directory whose newest backup is used. Used only by a member without data."),
+                "Backup to restore a new cluster from: a file, a directory whose newest backup is used, or the location of a continuous backup. "
+                    + "Used only by a member without data."),
+            Yes(
+                "restore-to", Text, Backups, "kv.cluster.restore-to",
+                "Point of a continuous backup to restore: a revision, or a time such as 2026-12-26T14:05:00Z. Empty means the latest state."),
             Yes(
                 "restore-members", FlagKind.List, Backups, "kv.cluster.restore-members",
                 "Members of the restored cluster, as name=peer URL. Empty means the members in the backup, "

@@ -1,7 +1,9 @@
 using System.Globalization;
+using Kv.Actors.Bootstrap;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
+using Kv.Gateway.S3;
 using Kv.Persistence.Io;
 
 namespace Kv.Gateway.Hosting;
@@ -41,6 +43,10 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
                 ? $"the recovery is not complete: {failure.Message}. Run this command again. The previous data is kept (*.set-aside)"
                 : $"nothing was changed: {failure.Message}").ConfigureAwait(false);
             return 1;
+        }
+        finally
+        {
+            recovery?.DeleteDownload();
         }
     }
 
@@ -94,7 +100,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
             recovery.UseCurrent(state);
         }
 
-        var backup = recovery.ReadBackup();
+        var host = HostServices.Real with { OpenObjectStore = ObjectStores.Open };
+        var backup = await recovery.ReadBackupAsync(host, source => output.WriteLine($"Downloading {source}")).ConfigureAwait(false);
         var existingData = content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back";
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}

@@ -65,7 +65,15 @@ internal sealed record RecoverRequest(IReadOnlyList<string> Flags)
                     : "--put-back and --restore-from cannot be given together");
         }
 
+        var point = EtcdFlags.Find("restore-to")!;
+        if (given.TryGetValue(point, out var to) && (to.Length == 0 || from is null))
+        {
+            return new ConfigResult.Refused(
+                2, from is null ? "--restore-to needs --restore-from" : "--restore-to is empty: name a revision or a time, or leave the flag out");
+        }
+
         given.TryAdd(backup, "");
+        given.TryAdd(point, "");
         var own = given.Where(static pair => pair.Key.Name.StartsWith("restore-", StringComparison.Ordinal));
         request = request with { Hocon = string.Concat(own.Select(static pair => $"{pair.Key.HoconKey} = {HoconOverlay.Value(pair.Key, pair.Value)}\n")) };
         return null;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Kv.Actors.Bootstrap;
 using Kv.Actors.Membership;
 using Kv.Actors.Metrics;
@@ -24,6 +25,7 @@ internal sealed class TestCluster : IAsyncDisposable
     private readonly string _hocon;
     private readonly Dictionary<string, string> _urls = [];
     private readonly Dictionary<string, KvNode> _nodes = [];
+    private readonly ConcurrentDictionary<string, MemoryObjectStore> _stores = new();
 
     /// <summary>Creates a cluster that is not bootstrapped yet.</summary>
     /// <param name="remote">Over loopback ports, rather than over <see cref="Network"/>.</param>
@@ -35,12 +37,18 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Replacement disks by member name. They must be set before the members start.</summary>
     public Dictionary<string, IDisk> Disks { get; } = [];
 
+    /// <summary>The objects at <see cref="MemoryObjectStore.Url"/>.</summary>
+    public ConcurrentDictionary<string, byte[]> Bucket { get; init; } = new();
+
     public IReadOnlyDictionary<string, KvNode> Nodes => _nodes;
 
     /// <summary>The answer of Kubernetes, for members whose number it decides.</summary>
     public Func<string, CancellationToken, Task<WantedMembers>>? ReadStatefulSet { get; init; }
 
     public KvNode this[string name] => _nodes[name];
+
+    /// <summary>Returns a member's client of <see cref="Bucket"/>.</summary>
+    public MemoryObjectStore StoreOf(string name) => _stores.GetOrAdd(name, _ => new MemoryObjectStore(Bucket));
 
     public string Url(string name)
     {
@@ -82,6 +90,7 @@ internal sealed class TestCluster : IAsyncDisposable
                 Transport = Network.From(Url(name)),
                 Disk = Disks.GetValueOrDefault(name, HostServices.Real.Disk),
                 ReadStatefulSet = ReadStatefulSet,
+                OpenObjectStore = _ => StoreOf(name),
             };
         var node = await KvNode.StartAsync(hocon, new NodeMetrics(new MetricsRegistry()), environment);
         lock (_urls)

@@ -1,0 +1,58 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.ContinuousBackups;
+
+/// <summary>Decides whether a member uploads a new base.</summary>
+/// <remarks>
+/// Members write their checkpoints at different moments, so their segments differ. The member that uploaded the last base therefore uploads the next one, and
+/// needs only its new segments. The member that uploads the log steps in if that base is unusable or long overdue.
+/// </remarks>
+/// <param name="Self">This member.</param>
+/// <param name="Interval">The longest time between two bases.</param>
+/// <param name="Tip">The end of the timeline.</param>
+internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip Tip)
+{
+    /// <summary>Less log than this replays in about a second, and is not worth a base.</summary>
+    public const long MinLogBytes = 128 << 20;
+
+    /// <summary>Whether the newest base is unreadable or incomplete, or has another key than this member uses.</summary>
+    public bool IsUnusable { get; init; }
+
+    /// <summary>The members in the newest base, which a restore would create.</summary>
+    public MemberSet? BaseMembers { get; init; }
+
+    /// <summary>The size of the segments that this member would have to upload.</summary>
+    public long MissingBytes { get; init; }
+
+    /// <summary>Returns the reason for a new base; null if none is due on this member.</summary>
+    /// <param name="applied">This member's applied index.</param>
+    /// <param name="members">The current members.</param>
+    /// <param name="time">In milliseconds since 1970.</param>
+    public string? WhyDue(ulong applied, MemberSet members, long time)
+    {
+        var uploadsLog = (Tip.Tail?.Member ?? Tip.Base?.Segments.Member) == Self;
+        if (Tip.Base is not { } last || Tip.NeedsBase || IsUnusable)
+        {
+            return !uploadsLog ? null
+                : Tip.Base is null ? "the timeline has none"
+                : Tip.NeedsBase ? "the log has a gap"
+                : "the last one is incomplete or has another key";
+        }
+
+        var isFirstChoice = members.Find(last.Segments.Member) is null ? uploadsLog : last.Segments.Member == Self;
+        if (applied <= last.Position.Index || !(isFirstChoice || uploadsLog))
+        {
+            return null;
+        }
+
+        // A base that is at most half as large as the log that it replaces keeps all uploads below twice the size of the writes.
+        return Math.Abs(time - last.Position.Time) >= Interval.TotalMilliseconds * (isFirstChoice ? 1 : 2) ? "the interval has passed"
+            : Tip.LogBytes >= Math.Max(MinLogBytes, 2 * MissingBytes) ? "the log has grown"
+            : isFirstChoice && BaseMembers is { } before && !Voters(before).SequenceEqual(Voters(members)) ? "the members have changed"
+            : null;
+    }
+
+    private static IEnumerable<string> Voters(MemberSet members) =>
+        members.All.Where(static member => !member.IsLearner).SelectMany(static member => member.PeerUrls.Prepend(member.Name));
+}

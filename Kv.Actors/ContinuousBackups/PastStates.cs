@@ -1,0 +1,185 @@
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Settings;
+
+namespace Kv.Actors.ContinuousBackups;
+
+/// <summary>Rebuilds earlier states of a running member from its continuous backup, one at a time.</summary>
+/// <param name="directory">The scratch directory.</param>
+/// <param name="current">Returns the timeline that the member uploads to; null if it is not known yet.</param>
+/// <param name="stopping">Cancelled when the member stops.</param>
+internal sealed class PastStates(BackupSource source, string directory, Func<TimelineName?> current, CancellationToken stopping) : IPastStates
+{
+    /// <summary>An unused state is kept this long, which is enough to read a preview and confirm it.</summary>
+    private static readonly TimeSpan _keepTime = TimeSpan.FromMinutes(5);
+
+    private readonly Lock _gate = new();
+    private Held? _held;
+
+    /// <inheritdoc/>
+    public async Task<long> FindRevisionAsync(long time, CancellationToken cancel)
+    {
+        // Entries that the member replayed at its start have the time of that start, so only those after the last upload are used.
+        var pending = source.Log.Range;
+        var target = await FindAsync(new RestorePoint(null, time), cancel).ConfigureAwait(false);
+        if (target.Timeline.Name != current() || target.Position != target.Newest || source.Root.AppliedIndex <= target.Newest.Index)
+        {
+            return target.Position.Revision;
+        }
+
+        var next = target.Newest.Index + 1;
+        if (source.Log.FindLast(next, entry => entry.Time <= time) is { } recent)
+        {
+            return recent.Revision;
+        }
+
+        return source.Log.Range?.First <= next ? target.Position.Revision
+            : pending?.First <= next ? await FindRevisionAsync(time, cancel).ConfigureAwait(false)     // it has just been uploaded
+            : throw new InvalidDataException($"{RestorePoint.FormatTime(time)} is not in the backup, which ends at {target.Newest}");
+    }
+
+    /// <inheritdoc/>
+    public async Task<IPastState> OpenAsync(long revision, CancellationToken cancel)
+    {
+        while (true)
+        {
+            var (held, isEntered) = Enter(revision);
+            if (!isEntered)
+            {
+                await held.Closed.Task.WaitAsync(cancel).ConfigureAwait(false);
+                continue;
+            }
+
+            try
+            {
+                return new Reader(this, held, (await held.State.Task.WaitAsync(cancel).ConfigureAwait(false)).Root.Kv);
+            }
+            catch
+            {
+                Leave(held);
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Becomes a user of the state of a revision, or returns the state of another revision that has to be closed first.</summary>
+    private (Held Held, bool IsEntered) Enter(long revision)
+    {
+        Held held;
+        bool isNew;
+        lock (_gate)
+        {
+            isNew = _held is null;
+            held = _held ??= new Held(revision, source.Shared.Executor.Promise<RebuiltState>(), source.Shared.Executor.Promise());
+            if (held.Revision == revision && !held.IsClosing)
+            {
+                held.Users++;
+                if (!isNew)
+                {
+                    return (held, true);
+                }
+            }
+            else
+            {
+                held.IsWanted = true;
+            }
+        }
+
+        if (isNew)
+        {
+            _ = HoldAsync(held);
+        }
+
+        return (held, isNew);
+    }
+
+    private void Leave(Held held)
+    {
+        lock (_gate)
+        {
+            (held.Users, held.LastUsed) = (held.Users - 1, source.Now);
+        }
+    }
+
+    /// <summary>Rebuilds a state, and deletes it once it is unused and either has expired or is in the way of another one.</summary>
+    private async Task HoldAsync(Held held)
+    {
+        try
+        {
+            var target = await FindAsync(new RestorePoint(held.Revision, null), stopping).ConfigureAwait(false);
+            using var state = await new TimelineRestore(source.Disk, directory, target).RunAsync(stopping).ConfigureAwait(false);
+            held.LastUsed = source.Now;
+            held.State.SetResult(state);
+            while (!TryClose(held))
+            {
+                await source.DelayAsync(TimeSpan.FromSeconds(0.25), stopping).ConfigureAwait(false);
+            }
+        }
+#pragma warning disable CA1031 // the callers that wait for the state get the exception
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            held.State.TrySetException(failure);
+        }
+
+        lock (_gate)
+        {
+            _held = null;
+        }
+
+        held.Closed.SetResult();
+    }
+
+    private bool TryClose(Held held)
+    {
+        lock (_gate)
+        {
+            return held.IsClosing = held.Users == 0 && (held.IsWanted || source.Now.Since(held.LastUsed) >= _keepTime);
+        }
+    }
+
+    private async Task<RestoreTarget> FindAsync(RestorePoint point, CancellationToken cancel)
+    {
+        var own = current() ?? throw new IOException($"this member has not reached the backup in {source.Store.Location} yet");
+        var (timeline, ancestors) = (await source.OpenAsync(own, cancel).ConfigureAwait(false), source.Root.Lineage.Ancestors);
+        var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
+        if (bases is not [var first, ..] || !TimelineSearch.IsAtOrBefore(first.Position, point))
+        {
+            var choice = await TimelineChoice.ReadAsync(source.Store, name => ancestors.Contains(name.Lineage), timeline.Keys, timeline.Executor, cancel)
+                .ConfigureAwait(false);
+            if (choice.Readable.Count > 0)
+            {
+                (timeline, bases, _) = choice.Choose(named: null, owner: null, point);
+            }
+        }
+
+        return await TimelineSearch.FindAsync(timeline, bases, point, cancel).ConfigureAwait(false);
+    }
+
+    private sealed record Held(long Revision, TaskCompletionSource<RebuiltState> State, TaskCompletionSource Closed)
+    {
+        public int Users { get; set; }
+
+        public MonotonicTime LastUsed { get; set; }
+
+        /// <summary>Whether a caller waits for another revision.</summary>
+        public bool IsWanted { get; set; }
+
+        public bool IsClosing { get; set; }
+    }
+
+    private sealed class Reader(PastStates owner, Held held, MvccRoot keys) : IPastState
+    {
+        private int _isDisposed;
+
+        public MvccRoot Keys => keys;
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+            {
+                owner.Leave(held);
+            }
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using Google.Protobuf;
+using Kv.Actors.Apply;
+using Kv.Actors.Mvcc;
+using Kv.Actors.Raft;
+using Kv.Actors.Replication;
+using Kv.Actors.Snapshots;
+using Kv.Actors.State;
+using Kv.Persistence.Bolt;
+using Kv.Persistence.Checkpoint;
+using Kv.Persistence.Incremental;
+using Kv.Persistence.Io;
+using static System.FormattableString;
+
+namespace Kv.Actors.ContinuousBackups;
+
+/// <summary>A state that is rebuilt outside a member: it loads a base, and applies log entries with the members' own state machine.</summary>
+/// <remarks>Values stay in the files of a scratch directory, so a large store needs memory only for its keys. One caller at a time.</remarks>
+internal sealed class RebuiltState : IDisposable
+{
+    /// <summary>The size of the values that stay in memory. Replayed values are moved to a segment after twice as many bytes.</summary>
+    private const long MemoryBytes = 128 << 20;
+
+    private readonly ScratchDirectory _scratch;
+    private readonly ICheckpointStore _files;
+    private readonly StateMachine _machine;
+    private long _unsavedBytes;
+
+    /// <summary>Loads a base whose segments are in a scratch directory. That directory is disposed with this object.</summary>
+    /// <exception cref="DamagedFileException">A segment does not match the manifest.</exception>
+    public RebuiltState(ScratchDirectory scratch, BaseContent content, BackupPosition position)
+    {
+        (_scratch, Position) = (scratch, position);
+        _files = ICheckpointStore.For(scratch, scratch.Path, RaftActor.Id, new StoreFileLimits { MemoryBytes = MemoryBytes });
+        using var manifest = content.Open();
+        _machine = _files.LoadSegments(manifest, content.Meta, new StateMachine(default, quotaBytes: 0));
+    }
+
+    /// <summary>The position of <see cref="Root"/>.</summary>
+    public BackupPosition Position { get; private set; }
+
+    /// <summary>The state. Its values can be read until this object is disposed.</summary>
+    public StoreRoot Root => _machine.Root;
+
+    /// <summary>The keys, for a state machine that takes them over.</summary>
+    public MvccStore Keys => _machine.Store;
+
+    /// <summary>Damage that did not prevent the restore, because an older base could be used; null for none.</summary>
+    public string? Warning { get; set; }
+
+    /// <summary>Applies the entries of a log object that follow <see cref="Position"/>, up to an index.</summary>
+    /// <exception cref="InvalidDataException">
+    /// An entry is malformed or does not continue this state; the message continues a sentence about the object. The state is then unusable.
+    /// </exception>
+    public void Apply(LogContent log, ulong upTo)
+    {
+        var term = Root.AppliedTerm;
+        var start = Position.Index + 1;
+        foreach (var (electionBefore, entry, after) in log.Entries().SkipWhile(next => next.Entry.Index < start).TakeWhile(next => next.Entry.Index <= upTo))
+        {
+            if (entry.Index != Position.Index + 1 || electionBefore != Position.Election)
+            {
+                throw new InvalidDataException("it is from another history than the objects before it");
+            }
+
+            Apply(entry);
+            if (Keys.CurrentRevision != after.Revision)
+            {
+                throw new InvalidDataException(Invariant($"its entry {entry.Index} leads to revision {Keys.CurrentRevision} instead of {after.Revision}"));
+            }
+
+            (Position, term) = (after, entry.Term);
+        }
+
+        while (Keys.IsCompacting)
+        {
+            Keys.CompactStep();
+        }
+
+        _machine.Publish(Position.Index, term);
+        _machine.TakeLeaseChanges();
+        Keys.TakeChanges();
+        MoveValuesToFiles(log.Bytes);
+    }
+
+    /// <summary>Writes the state in the format of <c>etcdctl snapshot save</c>.</summary>
+    /// <param name="path">The file, which must not exist.</param>
+    public void Export(IDisk disk, string path) =>
+        CheckpointFile.WriteDatabase(disk, path, writer => EtcdSchema.Write(Root.Kv, EtcdMetadataMapper.From(Root), new BoltBucketSink(writer)));
+
+    /// <summary>Returns the state without its keys, as a database in memory. The caller disposes the reader.</summary>
+    public BoltReader OpenMetadata()
+    {
+        using var stream = new MemoryStream();
+        var writer = new BoltWriter(stream);
+        EtcdSchema.Write(Root.Kv, EtcdMetadataMapper.From(Root), new BoltBucketSink(writer), records: []);
+        writer.Finish();
+        return new BoltReader(BoltSource.From(stream.ToArray()));
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _scratch.Dispose();
+
+    private void Apply(Entry entry)
+    {
+        try
+        {
+            if (entry.IsConfChange)
+            {
+                _machine.Apply(RaftWire.DecodeConfChange(entry));
+            }
+            else if (entry.Type == EntryType.TermStart)
+            {
+                _machine.BeginTerm(entry);
+            }
+            else if (!entry.Data.IsEmpty)
+            {
+                _machine.Apply(RequestReader.Read(entry.Data), entry.Index, isAwaited: false);
+            }
+        }
+        catch (Exception bad) when (bad is InvalidProtocolBufferException or NewerDataException)
+        {
+            throw new InvalidDataException(Invariant($"its entry {entry.Index} cannot be applied: {bad.Message}"), bad);
+        }
+    }
+
+    private void MoveValuesToFiles(long appliedBytes)
+    {
+        if ((_unsavedBytes += appliedBytes) < 2 * MemoryBytes)
+        {
+            return;
+        }
+
+        var segments = (IManifestSource)_files.Capture(Root, new RaftEvent.Checkpoint(Root.Meta, default, default));
+        segments.WriteSegments(sync: static _ => { }, log: static _ => { });
+        segments.Stored();
+        _unsavedBytes = 0;
+    }
+}

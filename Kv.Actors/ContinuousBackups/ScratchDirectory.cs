@@ -1,0 +1,97 @@
+using Kv.Persistence.Io;
+
+namespace Kv.Actors.ContinuousBackups;
+
+/// <summary>A directory for the temporary files of a restore. Nothing is synced, and disposing it closes and deletes the files.</summary>
+/// <remarks>A store leaves its files to the garbage collector, which would keep their space for an unknown time.</remarks>
+internal sealed class ScratchDirectory : IDisk, IDisposable
+{
+    private readonly UnsyncedDisk _disk;
+    private readonly List<IDiskFile> _opened = [];
+
+    /// <summary>Creates the directory, or empties it.</summary>
+    public ScratchDirectory(IDisk disk, string path)
+    {
+        (_disk, Path) = (new UnsyncedDisk(disk), path);
+        disk.CreateDirectory(path);
+        Clear(disk, path);
+    }
+
+    /// <summary>The directory.</summary>
+    public string Path { get; }
+
+    /// <summary>Returns the directory that a restore of a member uses.</summary>
+    public static string ForRestore(string dataDir) => $"{dataDir.TrimEnd('/')}/restore.tmp";
+
+    /// <summary>Returns the directory in which a running member rebuilds past states.</summary>
+    public static string ForPastStates(string dataDir) => $"{dataDir.TrimEnd('/')}/undo.tmp";
+
+    /// <summary>Deletes the files in a directory, if it exists.</summary>
+    public static void Clear(IDisk disk, string path)
+    {
+        foreach (var name in disk.DirectoryExists(path) ? disk.List(path) : [])
+        {
+            disk.Delete($"{path}/{name}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public IDiskFile Open(string path, DiskOpen mode)
+    {
+        var file = _disk.Open(path, mode);
+        lock (_opened)
+        {
+            _opened.Add(file);
+        }
+
+        return file;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_opened)
+        {
+            _opened.ForEach(static file => file.Dispose());
+            _opened.Clear();
+        }
+
+        Clear(_disk, Path);
+    }
+
+    /// <inheritdoc/>
+    public bool DirectoryExists(string path) => _disk.DirectoryExists(path);
+
+    /// <inheritdoc/>
+    public bool FileExists(string path) => _disk.FileExists(path);
+
+    /// <inheritdoc/>
+    public void CreateDirectory(string path) => _disk.CreateDirectory(path);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> List(string directory) => _disk.List(directory);
+
+    /// <inheritdoc/>
+    public void Rename(string from, string to) => _disk.Rename(from, to);
+
+    /// <inheritdoc/>
+    public void Delete(string path) => _disk.Delete(path);
+
+    /// <inheritdoc/>
+    public void SyncDirectory(string directory) => _disk.SyncDirectory(directory);
+
+    /// <inheritdoc/>
+    public IDisposable Lock(string path) => _disk.Lock(path);
+
+    /// <inheritdoc/>
+    public long CreatedAt(string path) => _disk.CreatedAt(path);
+
+    /// <inheritdoc/>
+    public FileIdentity IdentityOf(string path) => _disk.IdentityOf(path);
+
+    /// <inheritdoc/>
+    public IOpenWatch? WatchOpens(string path) => _disk.WatchOpens(path);
+
+    /// <inheritdoc/>
+    public DiskSpace Space(string path) => _disk.Space(path);
+}

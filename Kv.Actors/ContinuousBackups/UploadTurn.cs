@@ -1,0 +1,50 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.ContinuousBackups;
+
+/// <summary>Decides whether this member uploads the pending entries. Not thread-safe.</summary>
+/// <remarks>
+/// The member that uploaded the newest object continues. If the timeline stops growing, the others take over one after another, in the order of their ids.
+/// Raft's leader plays no part, so an election interrupts nothing, and a member that cannot reach the bucket is replaced like one that is down. Two members
+/// that upload at the same time only duplicate entries, and the names of their objects decide which one continues.
+/// </remarks>
+/// <param name="self">This member.</param>
+/// <param name="interval">The time between two uploads.</param>
+internal sealed class UploadTurn(NodeId self, TimeSpan interval)
+{
+    private const int MaxPatience = 64;
+    private (string Tail, MonotonicTime Since)? _stalled;
+    private bool _hasUploaded;
+    private int _patience = 1;
+
+    /// <summary>Decides after a listing at which entries were pending.</summary>
+    /// <param name="tail">The newest log object; null without any.</param>
+    /// <param name="canContinue">Whether this member has the next entry. If not, it waits for all others, because its upload would leave a gap.</param>
+    public bool IsMine(LogObject? tail, MemberSet members, bool canContinue, MonotonicTime now)
+    {
+        var isUploader = tail?.Member == self;
+        if (_hasUploaded && !isUploader)
+        {
+            _patience = Math.Min(2 * _patience, MaxPatience);  // the other member was only slow, and duplicates would slow it further
+        }
+
+        _stalled = _stalled is { } stalled && stalled.Tail == (tail?.Name ?? "") ? stalled : (tail?.Name ?? "", now);
+        var rank = members.All.Count(member => member.Id != tail?.Member && member.Id.Value < self.Value);
+        var intervals = members.Count == 1 || (isUploader && canContinue) ? 0
+            : !canContinue ? rank + members.Count + 1.5
+            : tail is null ? rank
+            : (rank + 1.5) * _patience;
+        _hasUploaded = now.Since(_stalled.Value.Since) >= interval * intervals;
+        return _hasUploaded;
+    }
+
+    /// <summary>Records that a request has failed. The uploader may have had the same failure, so the wait for it starts again.</summary>
+    public void Failed() => (_stalled, _hasUploaded) = (null, false);
+
+    /// <summary>Records that the timeline is up to date with the entries of the previous interval.</summary>
+    public void CaughtUp() => _patience = 1;
+
+    /// <summary>Records that no entries are pending.</summary>
+    public void Idle() => (_stalled, _hasUploaded, _patience) = (null, false, 1);
+}

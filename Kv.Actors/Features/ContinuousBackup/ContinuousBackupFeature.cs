@@ -1,0 +1,116 @@
+using Akka.Actor;
+using Kv.Actors.ContinuousBackups;
+using Kv.Actors.Messaging;
+using Kv.Actors.Replication;
+using Kv.Actors.Requests;
+
+namespace Kv.Actors.ContinuousBackup;
+
+/// <summary>Uploads the member's changes to a bucket or directory, if the settings name one.</summary>
+internal sealed class ContinuousBackupFeature : NodeFeature
+{
+    /// <summary>The time that a stopping member waits for its last upload.</summary>
+    private static readonly TimeSpan _flushTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly NodeParts _node;
+    private readonly BackupSource? _source;
+    private readonly LogUploader? _uploader;
+    private readonly CancellationToken _stopping;
+    private readonly long _startTime;
+    private IActorRef? _actor;
+    private volatile string? _error;
+
+    /// <summary>Creates the feature without contacting the store.</summary>
+    /// <param name="stopping">Cancelled when the node stops.</param>
+    public ContinuousBackupFeature(NodeParts node, CancellationToken stopping)
+    {
+        (_node, _stopping) = (node, stopping);
+        var setup = node.Setup;
+        if (setup is not { BackupStore: { } store, Member.AppliedLog: { } log })
+        {
+            return;
+        }
+
+        _source = new BackupSource(setup.Settings.ContinuousBackup, store, setup.Host.Disk, setup.Member, setup.Shared)
+        {
+            Log = log,
+            ReadLinearizableAsync = async cancel => await node.Reads.LinearizableAsync(cancel).ConfigureAwait(false) is { Ok: true } read ? read.Value : null,
+            CheckpointAsync = CheckpointAsync,
+            DelayAsync = (time, cancel) => Task.Delay(time, setup.Shared.Clock, cancel),
+        };
+        (_uploader, _startTime) = (new LogUploader(_source), _source.Time);
+        PastStates = new PastStates(_source, ScratchDirectory.ForPastStates(setup.Settings.DataDir), () => _uploader.Tip?.Timeline, stopping);
+    }
+
+    /// <summary>The earlier states in the backup; null without one.</summary>
+    public IPastStates? PastStates { get; }
+
+    /// <summary>The state of the backup as of now; null without one.</summary>
+    public ContinuousBackupStatus? Status
+    {
+        get
+        {
+            if (_source is not { } source)
+            {
+                return null;
+            }
+
+            var tip = _uploader!.Tip;
+            var next = (tip?.End?.Index ?? 0) + 1;
+
+            // A write that is no longer in memory is counted from the earliest time at which it can have been made.
+            var lag = source.Root.AppliedIndex < next ? 0
+                : source.Time - (source.Log.FindLast(next, entry => entry.Index == next)?.Time ?? tip?.End?.Time ?? _startTime);
+            var location = tip is null ? source.Store.Location : $"{source.Store.Location}/{tip.Timeline}";
+            return new ContinuousBackupStatus(location, tip?.End, TimeSpan.FromMilliseconds(Math.Max(0, lag)), _error);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void Start()
+    {
+        var (disk, dataDir) = (_node.Setup.Host.Disk, _node.Setup.Settings.DataDir);
+        ScratchDirectory.Clear(disk, ScratchDirectory.ForRestore(dataDir));    // a crash may have left a download
+        ScratchDirectory.Clear(disk, ScratchDirectory.ForPastStates(dataDir));
+        if (_source is not { } source)
+        {
+            return;
+        }
+
+        _stopping.Register(source.Store.Dispose);
+        var metrics = source.Shared.Metrics.ContinuousBackup;
+        metrics.NewestWrite.From(() => (_uploader!.Tip?.End?.Time ?? 0) / 1000.0);
+        metrics.Lag.From(() => Status!.Lag.TotalSeconds);
+        metrics.Failing.From(() => _error is null ? 0 : 1);
+        metrics.BufferBytes.From(() => source.Log.Bytes);
+        _actor = _node.TopLevel.Start(
+            ActorProps.Of(() => new ContinuousBackupActor(source, _uploader!, error => _error = error, _stopping)), "continuous-backup");
+    }
+
+    /// <summary>Uploads the last changes, so that a cluster that is stopped can be restored elsewhere without a loss.</summary>
+    public override async Task StopAsync()
+    {
+        if (_actor is null || !_uploader!.HasPending || _node.Setup.Ended.Task.IsCompleted)
+        {
+            return;
+        }
+
+        var done = _node.Setup.Shared.Executor.Promise();
+        _actor.Tell(new ContinuousBackupActor.Flush(done), ActorRefs.NoSender);
+        try
+        {
+            await done.Task.WaitAsync(_flushTimeout, _node.Setup.Shared.Clock).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            _node.Logger(nameof(ContinuousBackupFeature)).Warning("stopping although the last changes may not have been uploaded: {0}", Status!.Location);
+        }
+    }
+
+    private Task CheckpointAsync(CancellationToken cancel)
+    {
+        var done = _node.Setup.Shared.Executor.Promise();
+        _node.Actors.Raft.Tell(new RaftCommand.Checkpoint(done), ActorRefs.NoSender);
+        return done.Task.WaitAsync(cancel);
+    }
+}

@@ -1,0 +1,183 @@
+using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackups;
+using Kv.Actors.Node;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+using Kv.Actors.Settings;
+using Kv.Actors.Tests.Node;
+using Kv.Testing;
+using Xunit;
+using static Kv.Actors.Tests.Apply.TestRequests;
+using static Kv.Actors.Tests.ContinuousBackups.BackedUpCluster;
+
+namespace Kv.Actors.Tests.ContinuousBackups;
+
+/// <summary>Tests that states of whole nodes come back from their continuous backup.</summary>
+public class PointInTimeRestoreTests
+{
+    [Fact]
+    public async Task Each_revision_is_restored_with_the_keys_leases_and_users_of_that_moment()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.base-interval = 1s", "a");
+        var (random, states, leases) = (new Random(43), new Dictionary<long, string>(), new List<long>());
+        for (var step = 1; step <= 90; step++)
+        {
+            var before = cluster["a"].PublishedState.Current.Kv;
+            var root = await cluster.ApplyAsync("a", (step % 9) switch
+            {
+                1 => Grant(step, 600),
+                3 => Put($"leased{step}", "x", leases[^1]),
+                5 when step % 2 == 0 => Revoke(leases[0]),
+                6 => Delete($"k{random.Next(5)}"),
+                7 => Compact(before.CurrentRevision),
+                8 => new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = $"u{step}", Options = new() { NoPassword = true } } },
+                _ => Put($"k{random.Next(5)}", $"{step}"),
+            });
+            leases = [.. root.Leases.InOrder().Select(static lease => lease.Id.Value)];
+            if (root.Kv.CurrentRevision > before.CurrentRevision)
+            {
+                states[root.Kv.CurrentRevision] = Describe(root);
+            }
+
+            if (step == 45)
+            {
+                await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count > 1);
+            }
+        }
+
+        await cluster.UploadedAsync();
+        foreach (var (revision, state) in states)
+        {
+            Assert.Equal(state, await cluster.RebuildAsync(At(revision)));
+        }
+
+        Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
+        Assert.Contains($"use --restore-to={states.Keys.Max()}.", await cluster.RefusalAsync(At(states.Keys.Max() + 1)), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(cluster.PathOf("scratch")));
+    }
+
+    [Fact]
+    public async Task A_time_gives_the_state_before_the_first_later_write_whether_it_is_uploaded_or_not()
+    {
+        await using var cluster = await StartAsync("", "a");
+        var before = await cluster.ApplyAsync("a", Put("k", "right"));
+        var time = await PassMillisecondAsync();
+        await cluster.ApplyAsync("a", Delete("k"));
+        Assert.Equal(before.Kv.CurrentRevision, await cluster["a"].PastStates!.FindRevisionAsync(time, CancellationToken.None));
+        await cluster.UploadedAsync();
+        Assert.Equal(before.Kv.CurrentRevision, await cluster["a"].PastStates!.FindRevisionAsync(time, CancellationToken.None));
+        Assert.Equal(Describe(before), await cluster.RebuildAsync(new RestorePoint(null, time)));
+        Assert.Contains("begins at revision 1", await cluster.RefusalAsync(new RestorePoint(null, time - 3_600_000)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_running_member_opens_compacted_revisions_one_after_another()
+    {
+        await using var cluster = await StartAsync("", "a");
+        var (first, second) = (await cluster.ApplyAsync("a", Put("k", "1")), await cluster.ApplyAsync("a", Put("k", "2")));
+        await cluster.ApplyAsync("a", Compact(await cluster.PutAsync("a", "k", "3"), physical: true));
+        await cluster.UploadedAsync();
+        var past = cluster["a"].PastStates!;
+        Task<IPastState> waiting;
+        using (var state = await past.OpenAsync(first.Kv.CurrentRevision, CancellationToken.None))
+        {
+            waiting = past.OpenAsync(second.Kv.CurrentRevision, CancellationToken.None);
+            using var again = await past.OpenAsync(first.Kv.CurrentRevision, CancellationToken.None);
+            Assert.Same(state.Keys, again.Keys);
+            Assert.Equal(DescribeKeys(first.Kv), DescribeKeys(state.Keys));
+            Assert.False(waiting.IsCompleted);
+        }
+
+        using (var state = await waiting.WaitAsync(TestCluster.Patience))
+        {
+            Assert.Equal(DescribeKeys(second.Kv), DescribeKeys(state.Keys));
+        }
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => past.OpenAsync(1000, CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task Three_members_go_back_to_a_revision_and_their_successor_is_restored_next()
+    {
+        string[] names = ["a", "b", "c"];
+        await using var cluster = await StartAsync("", names);
+        await cluster.ApplyAsync("a", Grant(7, 600));
+        var good = await cluster.ApplyAsync("a", Put("k", "good", lease: 7));
+        await cluster.ApplyAsync("a", Delete("k"));
+        await LoseAllAsync(cluster);
+        var first = cluster.Objects("/");
+
+        var back = $"{Restore}kv.cluster.restore-to = {good.Kv.CurrentRevision}";
+        await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names, more: back)));
+        Assert.Equal("good", await cluster.GetAsync("b", "k"));
+        Assert.Equal(DescribeKeys(good.Kv), DescribeKeys(cluster["b"].PublishedState.Current.Kv));
+        Assert.Equal(7, Assert.Single(cluster["b"].PublishedState.Current.Leases.InOrder()).Id.Value);
+        await cluster.PutAsync("a", "later", "1");
+        await cluster.UploadedAsync();
+        using (var past = await cluster["c"].PastStates!.OpenAsync(good.Kv.CurrentRevision + 1, CancellationToken.None))
+        {
+            Assert.Null(past.Keys.Get("k"u8));                 // from the timeline before the restore
+        }
+
+        await LoseAllAsync(cluster);
+        Assert.Subset(cluster.Objects("/").ToHashSet(), first.ToHashSet());
+        var plan = await RestorePlan.CreateAsync(HostOf(cluster), KvSettings.Read(NodeBootstrapper.Merge(cluster.HoconOf("a", names, more: back))), null);
+        Assert.Contains("remove --restore-to", plan.WhyOutdated, StringComparison.Ordinal);
+
+        await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names, more: Restore)));
+        Assert.Equal(("good", "1"), (await cluster.GetAsync("c", "k"), await cluster.GetAsync("c", "later")));
+    }
+
+    [Fact]
+    public async Task Recover_restores_a_point_on_a_member_that_has_data()
+    {
+        await using var cluster = await StartAsync("", "a");
+        var good = await cluster.ApplyAsync("a", Put("k", "good"));
+        await cluster.PutAsync("a", "k", "bad");
+        await cluster.StopAllAsync();
+
+        var recovery = cluster.Recovery("a", ["a"], more: $"{Restore}kv.cluster {{ restore-to = {good.Kv.CurrentRevision}, restore-bump-revision = off }}");
+        Assert.Equal(good.Kv.CurrentRevision, (await recovery.ReadBackupAsync(HostOf(cluster))).Revision);
+        recovery.Restore();
+        recovery.DeleteDownload();
+        await cluster.StartAsync("a", ["a"]);
+        Assert.Equal(Describe(good), Describe(cluster["a"].PublishedState.Current));
+
+        var other = await cluster.ApplyAsync("a", Put("k", "other"));
+        await cluster.UploadedAsync();
+        Assert.Equal(Describe(other), await cluster.RebuildAsync(At(other.Kv.CurrentRevision)));      // both timelines have this revision
+    }
+
+    [Fact]
+    public async Task A_restore_does_not_choose_between_two_clusters_that_share_a_prefix()
+    {
+        await using var one = await StartAsync("", "a");
+        await using var two = new TestCluster(hocon: Hocon) { Bucket = one.Bucket };
+        await two.StartAsync("a", ["a"]);
+        var states = (await one.ApplyAsync("a", Put("k", "one")), await two.ApplyAsync("a", Put("k", "two")));
+        await Task.WhenAll(one.UploadedAsync(), two.UploadedAsync());
+
+        Assert.Contains("unrelated histories", await one.RefusalAsync(RestorePoint.Latest), StringComparison.Ordinal);
+        Assert.Equal(Describe(states.Item1), await one.RebuildAsync(RestorePoint.Latest, from: one["a"].ContinuousBackup.Status!.Location));
+        Assert.Equal(Describe(states.Item2), await one.RebuildAsync(RestorePoint.Latest, from: two["a"].ContinuousBackup.Status!.Location + "/"));
+        await TestCluster.UntilAsync(() => two["a"].Metrics.ContinuousBackup.UnrelatedTimelines.Value == 1);
+    }
+
+    private static HostServices HostOf(TestCluster cluster) => HostServices.Real with { OpenObjectStore = _ => new MemoryObjectStore(cluster.Bucket) };
+
+    private static async Task LoseAllAsync(TestCluster cluster)
+    {
+        var names = cluster.Nodes.Keys.ToList();
+        await cluster.UploadedAsync();
+        await cluster.StopAllAsync();
+        names.ForEach(cluster.LoseData);
+    }
+
+    /// <summary>Returns the current time, and waits until the clock has passed it.</summary>
+    private static async Task<long> PassMillisecondAsync()
+    {
+        var time = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        await TestCluster.UntilAsync(() => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() > time);
+        return time;
+    }
+}

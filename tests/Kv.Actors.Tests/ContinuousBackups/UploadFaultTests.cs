@@ -1,0 +1,162 @@
+using Kv.Actors.ContinuousBackups;
+using Kv.Actors.Settings;
+using Kv.Actors.Tests.Node;
+using Xunit;
+using static Kv.Actors.Tests.Apply.TestRequests;
+using static Kv.Actors.Tests.ContinuousBackups.BackedUpCluster;
+
+namespace Kv.Actors.Tests.ContinuousBackups;
+
+/// <summary>Tests the uploads of whole nodes when members or the bucket fail.</summary>
+public class UploadFaultTests
+{
+    [Fact]
+    public async Task Another_member_continues_without_a_gap_when_the_uploader_loses_the_bucket()
+    {
+        await using var cluster = await StartAsync("", "a", "b", "c");
+        var uploader = cluster.Nodes.Single(node => node.Value.Status.Self == Tail(cluster).Member).Key;
+        cluster.CutOff(true, uploader);
+        var first = await cluster.PutAsync(uploader, "k", "1");
+        var last = await cluster.PutAsync(uploader, "k", "2");
+        await TestCluster.UntilAsync(() => Tail(cluster).Last.Revision >= last);
+
+        Assert.NotEqual(cluster[uploader].Status.Self, Tail(cluster).Member);
+        Assert.StartsWith($"{first}: 6B=", await cluster.RebuildAsync(At(first)), StringComparison.Ordinal);
+        await TestCluster.UntilAsync(() => cluster[uploader].ContinuousBackup.Status is { Error: "the bucket is down", Lag.Ticks: > 0 });
+        cluster.CutOff(false, uploader);
+        await cluster.UploadedAsync();
+        Assert.Single(cluster.Objects("/bases/"));
+        Assert.All(cluster.Nodes.Values, static node => Assert.Equal(0, node.Metrics.ContinuousBackup.Lag.Value));
+    }
+
+    [Fact]
+    public async Task An_outage_beyond_the_buffer_leaves_a_gap_and_a_new_base()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.buffer-bytes = 1MiB", "a");
+        var before = await cluster.ApplyAsync("a", Put("k", "before"));
+        await cluster.UploadedAsync();
+        cluster.CutOff(true, "a");
+        for (var i = 0; i < 30; i++)
+        {
+            await cluster.PutAsync("a", "large", new string('x', 100_000));
+            Assert.InRange(cluster["a"].Metrics.ContinuousBackup.BufferBytes.Value, 1, 1 << 20);
+        }
+
+        cluster.CutOff(false, "a");
+        await cluster.UploadedAsync();
+        Assert.Equal(1, cluster["a"].Metrics.ContinuousBackup.Gaps.Value);
+        Assert.Equal(Describe(before), await cluster.RebuildAsync(At(before.Kv.CurrentRevision)));
+        Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
+        var refusal = await cluster.RefusalAsync(At(before.Kv.CurrentRevision + 5));
+        Assert.Contains("has a gap", refusal, StringComparison.Ordinal);
+        Assert.Contains($"={before.Kv.CurrentRevision}. The next one is revision {before.Kv.CurrentRevision + 30} ", refusal, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_member_uploads_when_it_stops_and_uploads_from_its_log_what_it_could_not()
+    {
+        await using var cluster = await StartAsync("", "a");
+        var flushed = Describe(await cluster.ApplyAsync("a", Put("k", "1")));
+        await cluster.StopAsync("a");
+        Assert.Equal(flushed, await cluster.RebuildAsync(RestorePoint.Latest));
+
+        cluster.CutOff(true, "a");
+        await cluster.StartAsync("a", ["a"]);
+        var missed = await cluster.ApplyAsync("a", Put("k", "2"));
+        var expected = Describe(missed);
+        await cluster.PutAsync("a", "k", "3");
+        await cluster.StopAsync("a");
+        cluster.CutOff(false, "a");
+        await cluster.StartAsync("a", ["a"]);
+        await cluster.UploadedAsync();
+        Assert.Equal(expected, await cluster.RebuildAsync(At(missed.Kv.CurrentRevision)));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]                                           // the new log has already passed the end of the timeline
+    public async Task A_member_whose_disk_was_rolled_back_leaves_its_timeline_alone(int writes)
+    {
+        await using var cluster = await StartAsync("", "a");
+        await cluster.StopAsync("a");
+        var image = Directory.GetFiles(cluster.PathOf("a"), "*", SearchOption.AllDirectories).ToDictionary(static path => path, File.ReadAllBytes);
+        await cluster.StartAsync("a", ["a"]);
+        for (var i = 0; i < 10; i++)
+        {
+            await cluster.PutAsync("a", "k", "lost");
+        }
+
+        await cluster.UploadedAsync();
+        var (lost, location) = (Describe(cluster["a"].PublishedState.Current), cluster["a"].ContinuousBackup.Status!.Location);
+        await cluster.StopAsync("a");
+        Array.ForEach(Directory.GetFiles(cluster.PathOf("a"), "*", SearchOption.AllDirectories), File.Delete);
+        foreach (var (path, bytes) in image)
+        {
+            await File.WriteAllBytesAsync(path, bytes);
+        }
+
+        cluster.CutOff(true, "a");
+        await cluster.StartAsync("a", ["a"]);
+        for (var i = 0; i < writes; i++)
+        {
+            await cluster.PutAsync("a", "k", "new");
+        }
+
+        cluster.CutOff(false, "a");
+        await cluster.UploadedAsync();
+        Assert.Equal($"{location}-1", cluster["a"].ContinuousBackup.Status!.Location);
+        Assert.Equal(lost, await cluster.RebuildAsync(RestorePoint.Latest, from: location));
+        Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest, from: $"{location}-1"));
+        Assert.Contains("unrelated histories", await cluster.RefusalAsync(RestorePoint.Latest), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_segment_is_uploaded_once_and_again_only_if_it_is_lost()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.base-interval = 1s", "a");
+        var puts = new List<string>();
+        cluster.StoreOf("a").Before = (verb, name, _) =>
+        {
+            lock (puts)
+            {
+                puts.AddRange(verb == "put" && name.Contains("/segments/", StringComparison.Ordinal) ? [name] : []);
+            }
+
+            return Task.CompletedTask;
+        };
+        for (var bases = 2; bases <= 3; bases++)
+        {
+            await cluster.PutAsync("a", $"k{bases}", "v");
+            await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count >= bases);
+        }
+
+        Assert.Equal(cluster.Objects("/segments/"), puts);
+        Assert.True(cluster.Bucket.TryRemove(puts[0], out _));
+        await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count == 4);
+        Assert.Equal([puts[0], puts[1], puts[0]], puts);
+    }
+
+    [Fact]
+    public async Task Retention_leaves_a_complete_chain_and_no_unused_object()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.retention = 1s", "a");
+        var first = await cluster.ApplyAsync("a", Put("k", "first"));
+        await TestCluster.UntilAsync(() => cluster.Objects("/segments/").Count > 0);
+        string[] early = [cluster.Objects("/bases/")[0], cluster.Objects("/log/")[0], cluster.Objects("/segments/")[0]];
+        while (early.Any(cluster.Bucket.ContainsKey))
+        {
+            var bases = cluster.Objects("/bases/")[^1];
+            await cluster.ApplyAsync("a", Compact(await cluster.PutAsync("a", "k", "later"), physical: true));
+            await TestCluster.UntilAsync(() => cluster.Objects("/bases/")[^1] != bases);
+        }
+
+        var last = Describe(cluster["a"].PublishedState.Current);
+        await cluster.StopAsync("a");
+        var oldest = BaseObject.TryParse(cluster.Objects("/bases/")[0].Split('/', 2)[1])!.Position.Revision;
+        Assert.StartsWith($"{oldest}: 6B=", await cluster.RebuildAsync(At(oldest)), StringComparison.Ordinal);
+        Assert.Equal(last, await cluster.RebuildAsync(RestorePoint.Latest));
+        Assert.Contains($"begins at revision {oldest}", await cluster.RefusalAsync(At(first.Kv.CurrentRevision)), StringComparison.Ordinal);
+    }
+
+    private static LogObject Tail(TestCluster cluster) => LogObject.TryParse(cluster.Objects("/log/")[^1].Split('/', 2)[1], 0)!;
+}
