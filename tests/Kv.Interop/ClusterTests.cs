@@ -105,7 +105,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await _servers[1].KillAsync();
         await _servers[2].KillAsync();
         Assert.Equal("k\nv\n", await CtlAt(0, "get", "k", "--consistency=s"));
-        var write = await RunAt(_servers[0].Endpoint, "put", "k", "w", "--command-timeout=20s");
+        var write = await RunAt(_servers[0].Endpoint, "put", "k", "w", "--command-timeout=3s");
         Assert.NotEqual(0, write.ExitCode);
         Assert.Matches("etcdserver: request timed out|context deadline exceeded", write.Error);
         using var http = new HttpClient();

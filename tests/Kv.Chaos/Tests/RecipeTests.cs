@@ -15,9 +15,11 @@ public sealed class RecipeTests(ITestOutputHelper output)
 {
     private static readonly int _seconds = TestLength.Of(12, 40);
 
+    /// <summary>The recipes also run against etcd without faults, in Kv.Client.Tests.</summary>
+    public static TheoryData<string> Servers => TestLength.IncludesSlow ? ["kv", "etcd"] : ["kv"];
+
     [Theory]
-    [InlineData("kv")]
-    [InlineData("etcd")]
+    [MemberData(nameof(Servers))]
     public async Task Locks_elections_queues_barriers_and_groups_keep_their_promises_under_faults(string server)
     {
         if (server == "etcd")

@@ -29,10 +29,10 @@ internal static class PlantedPipelineFaults
         new("a follower confirms a read with the leader among five voters", "a member that believes to lead answers its followers' reads at once",
             Plan(5, static world => world.Rewrite = AnswersReadsAtOnce, FaultKinds.Network | FaultKinds.Time), 379) { Rule = ReadChecker.Rule },
         new("a checkpoint is ahead of the log", "a journal that does not wait for entries that are committed already",
-            Plan(3, static world => world.PlantedHocon = $"kv.persistence.journal.class = \"{typeof(SkipsWaitForCommitted).FullName}, Kv.Simulation\""), 1)
+            Plan(3, static world => world.PlantedHocon = $"kv.persistence.journal.class = \"{typeof(SkipsWaitForCommitted).FullName}, Kv.Simulation\""), 9)
         { Rule = MajorityChecker.CheckpointRule },
         new("a member applies without limit ahead of its disk", "members whose limit is higher than the one that is checked",
-            Plan(3, static world => world.PlantedHocon = "kv.raft.max-unsynced-bytes = 1GiB"), 2) { Rule = MajorityChecker.UnsyncedRule },
+            Plan(3, static world => world.PlantedHocon = "kv.raft.max-unsynced-bytes = 1GiB"), 7) { Rule = MajorityChecker.UnsyncedRule },
     ];
 
     private static SimPlan Plan(int members, Action<SimWorld> plant, FaultKinds faults = FaultKinds.None) =>
