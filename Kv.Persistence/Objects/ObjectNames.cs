@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Kv.Persistence.Objects;
 
-/// <summary>The rules for the names in an <see cref="IObjectStore"/>. Files and objects with other names are foreign, and are never listed or changed.</summary>
+/// <summary>The rules for the names in an <see cref="IObjectStore"/>. Files and objects with other names are foreign, and are left alone.</summary>
 internal static class ObjectNames
 {
     private static readonly SearchValues<char> Allowed = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789-.");

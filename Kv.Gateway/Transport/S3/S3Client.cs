@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Amazon;
 using Amazon.Runtime;
-using Amazon.Runtime.Credentials;
 using Amazon.Runtime.Internal;
 using Amazon.Runtime.Internal.Util;
 using Amazon.S3;
@@ -76,7 +75,7 @@ internal sealed class S3Client : AmazonS3Client
     {
         try
         {
-            DefaultAWSCredentialsIdentityResolver.GetCredentials(Config).GetCredentials();
+            ((AWSCredentials)Config.IdentityResolverConfiguration.GetIdentityResolver<AWSCredentials>().ResolveIdentity(Config)).GetCredentials();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Runtime.Versioning;
 using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
-using Xunit;
 
 namespace Kv.Persistence.Tests.Objects;
 

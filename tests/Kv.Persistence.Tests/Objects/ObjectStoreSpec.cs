@@ -1,5 +1,7 @@
 using Kv.Persistence.Objects;
+#pragma warning disable IDE0005 // Only one of the two projects that compile this file has it as a global using.
 using Xunit;
+#pragma warning restore IDE0005
 
 namespace Kv.Persistence.Tests.Objects;
 

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Kv.Testing.Processes;
 
 /// <summary>An S3 server on loopback, with one bucket and one access key: SeaweedFS, behind a proxy that can simulate outages.</summary>
-/// <remarks>The start takes some seconds, so the tests of a class should share a server, each with a prefix of its own.</remarks>
+/// <remarks>The start takes up to 17 s, mostly idle, so the tests of a class should share a server, each with its own prefix.</remarks>
 public sealed class S3Server : IAsyncDisposable
 {
     /// <summary>The need that tests name to <see cref="Prerequisites"/>.</summary>
@@ -107,12 +107,10 @@ public sealed class S3Server : IAsyncDisposable
         _process = BackgroundProcess.Adopt(Command.Start(Program, arguments, AwsEnvironment.For(Url), _folder), _log.Enqueue);
 
         // A file in the filer's folder of buckets creates the bucket and its volume. Its name is foreign to an object store.
-        await UntilAsync("store a file", async () =>
-        {
-            using var content = new ByteArrayContent(new byte[4096]);
-            using var response = await _http.PutAsync(new Uri($"http://127.0.0.1:{PortOf("filer")}/buckets/{Bucket}/_ready"), content);
-            return response.IsSuccessStatusCode;
-        });
+        await UntilAsync("store a file", StoreFileAsync);
+
+        // Once it has a volume, SeaweedFS 4.18 delays writes until 15 s after its start. Tests must not take that for a slow upload.
+        await UntilAsync("store a second file", StoreFileAsync);
         await UntilAsync("answer S3 requests", async () =>
         {
             using var response = await _http.GetAsync(new Uri($"http://127.0.0.1:{PortOf("s3")}/status"));
@@ -130,6 +128,13 @@ public sealed class S3Server : IAsyncDisposable
     }
 
     private int PortOf(string service) => _firstPort + (2 * Array.IndexOf(s_services, service));
+
+    private async Task<bool> StoreFileAsync()
+    {
+        using var content = new ByteArrayContent(new byte[4096]);
+        using var response = await _http.PutAsync(new Uri($"http://127.0.0.1:{PortOf("filer")}/buckets/{Bucket}/_ready"), content);
+        return response.IsSuccessStatusCode;
+    }
 
     private async Task UntilAsync(string wanted, Func<Task<bool>> succeeds)
     {
