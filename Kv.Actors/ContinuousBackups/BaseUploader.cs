@@ -37,6 +37,7 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline)
                 file.Dispose();                                // a later checkpoint may have deleted it
             }
 
+            await WaitForLogAsync(position.Index, cancel).ConfigureAwait(false);
             var uploaded = new BaseObject(position, _folder);
             await UploadAsync(uploaded.Name, manifest.Bytes.Length, buffer => manifest.Bytes.CopyTo(buffer.Payload), cancel).ConfigureAwait(false);
             return (uploaded, _bytes);
@@ -49,6 +50,23 @@ internal sealed class BaseUploader(BackupSource source, Timeline timeline)
         finally
         {
             files.ForEach(static pair => pair.Opened.Dispose());
+        }
+    }
+
+    /// <summary>Waits until the log has reached an index. Members continue the log after the newest base, so an earlier base would leave a gap.</summary>
+    private async Task WaitForLogAsync(ulong index, CancellationToken cancel)
+    {
+        const int MaxWaits = 120;
+        var tip = await TimelineTip.ReadAsync(timeline, await timeline.ListBasesAsync(cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+        for (var waits = 0; !(tip.Newest?.Index >= index); waits++)
+        {
+            if (waits == MaxWaits)
+            {
+                throw new IOException($"a new base waits for the changes before it, and no member uploads them to {timeline.Location}");
+            }
+
+            await source.DelayAsync(source.Settings.UploadInterval / 4, cancel).ConfigureAwait(false);
+            tip = await tip.RefreshAsync(timeline, cancel).ConfigureAwait(false);
         }
     }
 

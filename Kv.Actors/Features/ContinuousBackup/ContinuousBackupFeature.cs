@@ -36,7 +36,9 @@ internal sealed class ContinuousBackupFeature : NodeFeature
             Log = log,
             ReadLinearizableAsync = async cancel => await node.Reads.LinearizableAsync(cancel).ConfigureAwait(false) is { Ok: true } read ? read.Value : null,
             CheckpointAsync = CheckpointAsync,
-            DelayAsync = (time, cancel) => Task.Delay(time, setup.Shared.Clock, cancel),
+
+            // A cancelled delay would continue on the thread pool, which a simulation cannot repeat.
+            DelayAsync = (time, cancel) => Task.Delay(time, setup.Shared.Clock, CancellationToken.None).WaitAsync(cancel),
         };
         (_uploader, _startTime) = (new LogUploader(_source), _source.Time);
         PastStates = new PastStates(_source, ScratchDirectory.ForPastStates(setup.Settings.DataDir), () => _uploader.Tip?.Timeline, stopping);
