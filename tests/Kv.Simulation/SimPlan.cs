@@ -80,6 +80,12 @@ internal enum FaultKinds
     /// <summary>Not a fault: the cluster begins in data format 1, and migrates after a rolling update. Not in <see cref="All"/>.</summary>
     Update = 32768,
 
+    /// <summary>
+    /// The members back up continuously to a bucket that fails, and the run ends with a restore. Not in <see cref="All"/>, because it would change the history
+    /// of every seed.
+    /// </summary>
+    Backup = 65536,
+
     /// <summary>All faults that a member must tolerate without help.</summary>
     All = Crashes | Disks | Network | Time | Members | Stops,
 }
@@ -114,6 +120,9 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>Three members that migrate from data format 1 under all faults.</summary>
     public static SimPlan Update { get; } = Cluster with { Faults = FaultKinds.All | FaultKinds.Update };
+
+    /// <summary>Three members that back up continuously under all faults.</summary>
+    public static SimPlan Backup { get; } = Cluster with { Faults = FaultKinds.All | FaultKinds.Backup };
 
     /// <summary>Three members that detect diverged data by themselves.</summary>
     public static SimPlan Differing { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Memory };

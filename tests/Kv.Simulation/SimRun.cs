@@ -4,6 +4,7 @@ using Kv.Actors.Model;
 using Kv.Actors.State;
 using Kv.Simulation.Checkers;
 using Kv.Simulation.Clients;
+using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
@@ -32,6 +33,7 @@ internal sealed class SimRun
     private readonly List<Task> _watching = [];
     private readonly List<LostEnd> _lost = [];
     private readonly Absences? _absences;
+    private readonly BackupScenario? _continuous;
     private BackupClient? _backups;
     private bool _workEnds;
     private bool _watchEnds;
@@ -54,6 +56,7 @@ internal sealed class SimRun
         _faults = new FaultInjector(_world, plan.Faults, _random.Fork(), aimsAtWrites: true);
         _hardware = new Hardware(_world, _random.Fork());
         _absences = plan.Faults.HasFlag(FaultKinds.Absences) ? new Absences(_world, _faults, _random.Fork()) : null;
+        _continuous = plan.Faults.HasFlag(FaultKinds.Backup) ? new BackupScenario(_world, _checker, _random.Fork()) : null;
         _checker.LostEnd = (leader, index, kept, lost) =>
         {
             _lost.Add(new LostEnd(_history.Mark(), kept, lost));
@@ -106,6 +109,7 @@ internal sealed class SimRun
             Advance(() => !_faults.IsLasting, _longestFault);
             Recover();
             Check();
+            _continuous?.Finish();
         }
         catch (ViolationException e)
         {
@@ -177,6 +181,11 @@ internal sealed class SimRun
             var watcher = new WatchClient(new SimCaller(_world, ++number, _random.Fork()), _history, key, end, prevKv: _random.NextBool(0.5));
             _watchers.Add(watcher);
             _watching.Add(watcher.RunAsync(() => _watchEnds));
+        }
+
+        if (_continuous is not null)
+        {
+            _working.Add(_continuous.RunAsync(() => _workEnds));
         }
 
         if (_world.Permissions is { } permissions)

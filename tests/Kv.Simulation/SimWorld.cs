@@ -5,6 +5,7 @@ using Kv.Actors.Peers;
 using Kv.Actors.State;
 using Kv.Actors.Watch;
 using Kv.Simulation.Checkers;
+using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
@@ -97,6 +98,9 @@ internal sealed class SimWorld
 
     /// <summary>Sees each message before it is encoded, and returns the message to send. Planted faults change it.</summary>
     public Func<SimProcess, SimMachine, PeerMessage, IEnumerable<PeerMessage>> Rewrite { get; set; } = static (_, _, message) => [message];
+
+    /// <summary>The bucket that the members back up to; null for none.</summary>
+    public SimBucket? Bucket { get; set; }
 
     /// <summary>Checks what users are shown; null while auth is off.</summary>
     public PermissionChecker? Permissions { get; set; }

@@ -44,6 +44,9 @@ internal sealed class InvariantChecker
     /// <summary>Highest index seen committed anywhere.</summary>
     public ulong Committed => _raft.Committed;
 
+    /// <summary>Returns an entry up to <see cref="Committed"/>.</summary>
+    public Entry CommittedAt(ulong index) => _raft.CommittedAt(index);
+
     /// <summary>Index of the last committed entry that a member has on disk.</summary>
     public ulong HeldBy(RaftCore core) => LastCommittedIn(core.Log, core.Log.Stable);
 

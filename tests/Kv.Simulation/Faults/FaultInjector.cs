@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Faults;
@@ -20,6 +21,7 @@ internal sealed class FaultInjector
     private readonly MemoryFaults _memory;
     private readonly SizeFaults? _sizes;
     private readonly PowerCuts? _cuts;
+    private readonly BucketFaults? _bucket;
     private readonly int _longestGap;
     private bool _ended;
 
@@ -104,6 +106,12 @@ internal sealed class FaultInjector
             world.Rewrite = _update.Rewrite;
         }
 
+        if (kinds.HasFlag(FaultKinds.Backup))
+        {
+            var bucket = _bucket = new BucketFaults(world, random, Count);
+            _makers.AddRange([(16, bucket.Disturb), (1, bucket.OverflowBuffers), (1, _ => bucket.ChangeKey())]);
+        }
+
         if (kinds.HasFlag(FaultKinds.Accidents))
         {
             _makers.AddRange(
@@ -174,6 +182,7 @@ internal sealed class FaultInjector
         _ended = true;
         _world.Links.Heal();
         _cuts?.End();
+        _bucket?.End();
         _disks.End();
         _damage.End();
         _members.End();

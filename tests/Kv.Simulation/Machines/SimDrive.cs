@@ -26,6 +26,9 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
     /// <summary>Whether the disk hangs.</summary>
     public bool IsStuck { get; private set; }
 
+    /// <summary>Whether the disk neither hangs nor is slowed by a fault.</summary>
+    public bool IsHealthy => !IsStuck && Slowest <= _normal;
+
     /// <summary>Runs a step after the disk's latency.</summary>
     public void After(SimProcess process, string name, Action work)
     {

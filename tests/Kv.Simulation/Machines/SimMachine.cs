@@ -6,6 +6,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Raft;
 using Kv.Simulation.Checkers;
 using Kv.Simulation.Clients;
+using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Testing;
 
@@ -70,6 +71,8 @@ internal sealed class SimMachine
     public SimClock Clock { get; }
 
     public SimDrive Drive { get; }
+
+    public BucketRoute BucketRoute { get; } = new();
 
     /// <summary>The process on the machine, if any.</summary>
     public SimProcess? Process { get; private set; }
@@ -458,7 +461,8 @@ internal sealed class SimMachine
         {
             var node = await KvNode.StartAsync(World.Setup.HoconOf(process), new NodeMetrics(new MetricsRegistry()), new HostServices
             {
-                Disk = FileSystem ?? Disk,
+                Disk = FileSystem ?? World.Bucket?.FileSystemOf(this) ?? Disk,
+                OpenObjectStore = World.Bucket is { } bucket ? _ => new SimBucketClient(bucket, process) : null,
                 Clock = Clock,
                 Executor = new SimWorkers(process),
                 Inspect = core => process.Raft = core,

@@ -67,6 +67,7 @@ internal static class PlantedFaults
             Cluster(FaultKinds.Users, RemembersPermissions), 1),
         .. PlantedPipelineFaults.All,
         .. PlantedStorageFaults.All,
+        .. PlantedBackupFaults.All,
         .. PlantedRecoveryFaults.All,
     ];
 
