@@ -20,8 +20,8 @@ internal static class Program
 
         if (args is [BackupsCommand.Name, .. var arguments])
         {
-            var command = new BackupsCommand(PhysicalDisk.Instance, StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
-            return command.Run(arguments);
+            var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
+            return await new BackupsCommand(PhysicalDisk.Instance, text, errors, TimeProvider.System).RunAsync(arguments);
         }
 
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()

@@ -1,4 +1,5 @@
 using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.Backups;
@@ -45,18 +46,19 @@ public sealed record BackupListing(
         Item ItemOf(StoredBackup backup) => new(
             backup.FileName, backup.Revision, backup.Name.Taken, backup.Bytes, keys[backup.Path]!.Value, [.. backup.Members.All], chosen.Contains(backup.Path));
         return new BackupListing(
-            [.. histories.Select(history => new Group(Describe(history), [.. history.Backups.Select(ItemOf)]))],
+            [.. histories.Select(history => new Group(Describe(history.Newest.Name.Cluster, history.Lineage), [.. history.Backups.Select(ItemOf)]))],
             [.. catalog.Entries.Where(static entry => entry.Problem is not null).Select(static entry => (entry.FileName, entry.Problem!))],
             [.. refusals.Distinct()],
             [.. disk.List(directory).Where(static name => !BackupFile.TryParse(name, out _))]);
     }
 
-    private static BackupOwner OwnerOf(StoredBackup backup) =>
+    /// <summary>Describes a member of the cluster that wrote a backup.</summary>
+    internal static BackupOwner OwnerOf(StoredBackup backup) =>
         new(backup.Name.Cluster, [.. backup.Members.All.SelectMany(static member => member.PeerUrls)]) { Token = backup.Lineage.Token };
 
-    private static string Describe(BackupHistory history)
+    /// <summary>Names a cluster and a lineage, and says how the lineage began.</summary>
+    internal static string Describe(ClusterId cluster, Lineage lineage)
     {
-        var lineage = history.Lineage;
         var origin = lineage.Origin switch
         {
             LineageOrigin.Update => lineage.Id == 0 ? "written before the cluster had a lineage" : "continues the backups without a lineage",
@@ -65,7 +67,7 @@ public sealed record BackupListing(
             _ => "restored",
         };
         var ancestors = lineage.Ancestors.IsEmpty ? "" : $", replaces {string.Join(' ', lineage.Ancestors.Select(static id => $"{id:x16}"))}";
-        return $"cluster {history.Newest.Name.Cluster.Value:x16}, lineage {lineage} ({origin}{ancestors})";
+        return $"cluster {cluster.Value:x16}, lineage {lineage} ({origin}{ancestors})";
     }
 
     /// <summary>The backups of one lineage.</summary>

@@ -70,10 +70,13 @@ internal sealed class BackupKeys
 
     /// <summary>Finds a key; it is empty for <see cref="NoKey"/>.</summary>
     /// <exception cref="InvalidDataException">The file does not have it; the message continues a sentence about an object.</exception>
-    public byte[] Find(uint id) => _keys.Find(known => known.Id == id).Key ?? throw new InvalidDataException(
+    public byte[] Find(uint id) => _keys.Find(known => known.Id == id).Key ?? throw new InvalidDataException(WhyMissing(id));
+
+    /// <summary>Says why an object with a key that the file does not have cannot be read, in a sentence that begins with "it".</summary>
+    public string WhyMissing(uint id) =>
         id == NoKey ? $"it is not encrypted. To accept such objects, add the line \"none\" at the end of {_path}"
         : _path.Length == 0 ? Invariant($"it is encrypted with the key {id:x8}. Name the file with that key in --backup-key-file")
-        : Invariant($"it is encrypted with the key {id:x8}, which {_path} does not have"));
+        : Invariant($"it is encrypted with the key {id:x8}, which {_path} does not have");
 
     private static byte[]? Decode(string word)
     {

@@ -84,8 +84,13 @@ internal sealed class RebuiltState : IDisposable
 
     /// <summary>Writes the state in the format of <c>etcdctl snapshot save</c>.</summary>
     /// <param name="path">The file, which must not exist.</param>
-    public void Export(IDisk disk, string path) =>
-        CheckpointFile.WriteDatabase(disk, path, writer => EtcdSchema.Write(Root.Kv, EtcdMetadataMapper.From(Root), new BoltBucketSink(writer)));
+    public void Export(IDisk disk, string path, CancellationToken cancel = default) => CheckpointFile.WriteDatabase(
+        disk, path, writer => EtcdSchema.Write(Root.Kv, EtcdMetadataMapper.From(Root), new BoltBucketSink(writer)),
+        file =>
+        {
+            cancel.ThrowIfCancellationRequested();
+            file.Sync();
+        });
 
     /// <summary>Returns the state without its keys, as a database in memory. The caller disposes the reader.</summary>
     public BoltReader OpenMetadata()

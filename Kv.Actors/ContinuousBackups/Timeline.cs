@@ -58,6 +58,9 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
     public Task<LogContent> ReadAsync(LogObject stored, CancellationToken cancel) =>
         ReadAsync(stored.Name, payload => new LogContent(payload.Span, stored.First), cancel);
 
+    /// <summary>Reads a part of a segment, only to verify it.</summary>
+    public Task VerifyAsync(SegmentPart part, CancellationToken cancel) => ReadAsync(part.Name, static payload => payload.Length, cancel);
+
     /// <summary>Reads the verified payloads of objects in order, and downloads the next ones meanwhile.</summary>
     /// <param name="describe">Returns an object's name and its approximate size.</param>
     public async IAsyncEnumerable<(T Item, ReadOnlyMemory<byte> Payload)> ReadAllAsync<T>(

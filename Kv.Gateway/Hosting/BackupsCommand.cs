@@ -1,117 +1,180 @@
-using System.Globalization;
 using Kv.Actors.Backups;
+using Kv.Actors.ContinuousBackups;
+using Kv.Actors.Settings;
+using Kv.Gateway.S3;
 using Kv.Persistence.Io;
+using Kv.Persistence.Threading;
 
 namespace Kv.Gateway.Hosting;
 
-/// <summary>The command <c>backups DIR</c>: lists and verifies the backups in a directory. It changes nothing.</summary>
+/// <summary>The command <c>backups LOCATION</c>: lists, verifies and exports backups. It changes none of them.</summary>
 /// <param name="output">Receives the list.</param>
 /// <param name="error">Receives usage and read errors.</param>
-internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter error)
+/// <param name="clock">Supplies the time that an age counts from.</param>
+internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter error, TimeProvider clock)
 {
     /// <summary>The command's name, which is the first argument.</summary>
     public const string Name = "backups";
 
-    private const string Usage = """
-        Usage: kvactors backups DIR
-          Lists the backups in a directory by lineage and revision, verifies each file, and marks the one that a restore would take.
-        """;
+    private const int Good = 0, Failed = 1, WrongUsage = 2;
 
     /// <summary>Runs the command.</summary>
-    /// <param name="arguments">The command line after <see cref="Name"/>.</param>
-    /// <returns>The exit code: 1 if a backup is damaged or the directory cannot be read, 2 for a wrong command line.</returns>
-    public int Run(IReadOnlyList<string> arguments)
+    /// <param name="commandLine">The command line after <see cref="Name"/>.</param>
+    /// <returns>The exit code: 1 if a backup is damaged or cannot be read, 2 for a wrong command line.</returns>
+    public async Task<int> RunAsync(IReadOnlyList<string> commandLine)
     {
-        if (arguments is ["--help" or "-help" or "-h"])
+        if (commandLine.Any(static argument => argument is "--help" or "-help" or "-h"))
         {
-            output.WriteLine(Usage);
-            return 0;
+            output.WriteLine(BackupsArguments.Usage);
+            return Good;
         }
 
-        if (arguments is not [[not '-', ..] directory])
-        {
-            error.WriteLine(Usage);
-            return 2;
-        }
-
-        BackupListing listing;
+        BackupsArguments arguments;
         try
         {
-            listing = BackupListing.Read(disk, directory);
+            arguments = BackupsArguments.Parse(commandLine, clock.GetUtcNow().ToUnixTimeMilliseconds());
+        }
+        catch (FormatException wrong)
+        {
+            error.WriteLine($"{BackupsText.Printable(wrong.Message)}\n{BackupsArguments.Usage}");
+            return WrongUsage;
+        }
+
+        var (location, code) = (arguments.Location, Good);
+        try
+        {
+            if (!ContinuousRestore.IsAt(disk, location))
+            {
+                return (arguments.Export.Length == 0 && arguments.Point == RestorePoint.Latest) || !disk.DirectoryExists(location)
+                    ? Print(BackupListing.Read(disk, location), location)
+                    : Fail($"--export and --restore-to need a continuous backup (--backup-to), and {location} is not one");
+            }
+
+            if (arguments.Export.Length == 0 && disk.DirectoryExists(location))
+            {
+                code = PrintBesideTimelines(BackupListing.Read(disk, location), location);
+            }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            error.WriteLine(Printable($"cannot read {directory}: {failure.Message}"));
-            return 1;
+            return Fail($"cannot read {location}: {failure.Message}");
         }
 
-        foreach (var line in Lines(listing, directory))
-        {
-            output.WriteLine(Printable(line));
-        }
-
-        return listing.Problems.Count == 0 ? 0 : 1;
+        return Math.Max(code, await RunContinuousAsync(arguments).ConfigureAwait(false));
     }
 
-    private static IEnumerable<string> Lines(BackupListing listing, string directory)
+    private int Print(BackupListing listing, string directory)
     {
-        foreach (var group in listing.Lineages)
-        {
-            yield return group.Title;
-            foreach (var row in Table([["", "REVISION", "TIME (UTC)", "BYTES", "KEYS", "FILE", "MEMBERS"], .. group.Backups.Select(Cells)]))
-            {
-                yield return row;
-            }
-
-            yield return "";
-        }
-
-        foreach (var (name, reason) in listing.Problems)
-        {
-            yield return $"cannot be restored: {name}: {reason}";
-        }
-
-        foreach (var name in listing.Ignored)
-        {
-            yield return $"ignored, not a scheduled backup: {name}";
-        }
-
-        foreach (var refusal in listing.Refusals)
-        {
-            yield return $"--restore-from={directory} would be refused: {refusal}";
-        }
-
-        if (listing.Lineages.Any(static group => group.Backups.Any(static backup => backup.IsChosen)))
-        {
-            yield return $"* --restore-from={directory} takes this file";
-        }
-
-        var good = listing.Lineages.Sum(static group => group.Backups.Count);
-        yield return good + listing.Problems.Count == 0
-            ? $"{directory} has no backups"
-            : string.Create(CultureInfo.InvariantCulture, $"{good} verified, {listing.Problems.Count} damaged or unreadable");
+        Print(BackupsText.Lines(listing, directory));
+        return listing.Problems.Count == 0 ? Good : Failed;
     }
 
-    private static string[] Cells(BackupListing.Item backup) =>
-    [
-        backup.IsChosen ? "*" : " ",
-        backup.Revision.ToString(CultureInfo.InvariantCulture),
-        backup.Taken.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture),
-        backup.Bytes.ToString(CultureInfo.InvariantCulture),
-        backup.Keys.ToString(CultureInfo.InvariantCulture),
-        backup.Name,
-        string.Join(',', backup.Members.SelectMany(static member => member.PeerUrls.Select(url => $"{member.Name}={url}")).Order(StringComparer.Ordinal)),
-    ];
-
-    private static IEnumerable<string> Table(List<string[]> rows)
+    /// <summary>A restore from a directory with both kinds takes the continuous backup, so no file is marked.</summary>
+    private int PrintBesideTimelines(BackupListing listing, string directory)
     {
-        var widths = Enumerable.Range(0, rows[0].Length).Select(column => rows.Max(row => row[column].Length)).ToList();
-        return rows.Select(row => string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
+        if (listing is { Lineages: [], Problems: [] })
+        {
+            return Good;
+        }
+
+        var unmarked = listing.Lineages.Select(static group => group with { Backups = [.. group.Backups.Select(static one => one with { IsChosen = false })] });
+        var ignored = listing.Ignored.Where(static name => TimelineName.TryParse(name) is null);
+        var code = Print(listing with { Lineages = [.. unmarked], Refusals = [], Ignored = [.. ignored] }, directory);
+        Print(["The directory also has a continuous backup. To restore a scheduled backup, name its file in --restore-from.", ""]);
+        return code;
     }
 
-    /// <summary>Escapes control characters, so that a member's or file's name cannot add lines or control the terminal.</summary>
-    private static string Printable(string text) => string.Concat(text.Select(static c =>
-        char.GetUnicodeCategory(c) is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
-            ? $"\\u{(int)c:x4}"
-            : c.ToString()));
+    /// <summary>A signal ends the process only after the temporary files, which hold the data without encryption, are deleted.</summary>
+    private async Task<int> RunContinuousAsync(BackupsArguments arguments)
+    {
+        using var stop = new CancellationTokenSource();
+        using var signals = new StopSignals((_, _) => stop.Cancel());
+        signals.EndInOrder();
+        try
+        {
+            var keys = BackupKeys.Read(disk, arguments.KeyFile);
+            var work = arguments.Export.Length > 0 ? ExportAsync(arguments, keys, stop.Token) : ListAsync(arguments, keys, stop.Token);
+            return await work.ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or IOException && stop.IsCancellationRequested)
+        {
+            await signals.Received.ConfigureAwait(false);
+            signals.Leave(Good);
+            return Failed;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            return Fail(arguments.Export.Length > 0 ? $"nothing was exported: {failure.Message}" : failure.Message);
+        }
+    }
+
+    private async Task<int> ListAsync(BackupsArguments arguments, BackupKeys keys, CancellationToken cancel)
+    {
+        var (prefix, named) = TimelineChoice.Split(arguments.Location);
+        using var store = ObjectStores.Open(prefix);
+        var scratch = arguments.Verifies ? Directory.CreateTempSubdirectory("kvactors-verify-") : null;
+        try
+        {
+            var listing = await ContinuousListing.ReadAsync(
+                store, named, arguments.Point, keys,
+                timeline => scratch is null ? timeline.ListAsync(cancel) : timeline.VerifyAsync(disk, scratch.FullName, cancel),
+                BackgroundExecutor.Threads, cancel).ConfigureAwait(false);
+            Print(BackupsText.Lines(listing, arguments));
+            var hasVerifiedNothing = arguments.Verifies && listing.Timelines.All(static timeline => timeline.Replayed is null);
+            return hasVerifiedNothing || listing.Timelines.Any(static timeline => timeline.Problems.Count > 0) ? Failed : Good;
+        }
+        finally
+        {
+            scratch?.Delete(recursive: true);
+        }
+    }
+
+    /// <summary>Works in a directory beside the file, so that the file can get its name when it is complete.</summary>
+    private async Task<int> ExportAsync(BackupsArguments arguments, BackupKeys keys, CancellationToken cancel)
+    {
+        var file = Path.GetFullPath(arguments.Export);
+        if (Path.Exists(file) || Path.GetDirectoryName(file) is not { } parent)
+        {
+            throw new IOException($"{arguments.Export} already exists: choose another file name");
+        }
+
+        if (!disk.DirectoryExists(parent))
+        {
+            throw new IOException($"the directory {parent} does not exist");
+        }
+
+        var scratch = Path.Join(parent, $"kvactors-export-{Guid.NewGuid():N}.tmp");
+        disk.CreateDirectory(scratch);
+        try
+        {
+            using var restore = await ContinuousRestore
+                .FindAsync(arguments.Location, arguments.Point, owner: null, keys, ObjectStores.Open, BackgroundExecutor.Threads, cancel).ConfigureAwait(false);
+            var state = await restore.RebuildAsync(disk, scratch, cancel).ConfigureAwait(false);
+            var partial = Path.Join(scratch, "export.part");
+            state.Export(disk, partial, cancel);
+            File.Move(partial, file, overwrite: false);
+            disk.SyncDirectory(parent);
+            var count = BackupsText.Count(state.Root.Kv.Stats.Keys, "key");
+            Print([.. restore.Warnings, $"exported {restore.Position} of {restore.Backup.Path} to {arguments.Export}: {count}"]);
+            return Good;
+        }
+        finally
+        {
+            Directory.Delete(scratch, recursive: true);
+        }
+    }
+
+    private void Print(IEnumerable<string> lines)
+    {
+        foreach (var line in lines)
+        {
+            output.WriteLine(BackupsText.Printable(line));
+        }
+    }
+
+    private int Fail(string message)
+    {
+        error.WriteLine(BackupsText.Printable(message));
+        return Failed;
+    }
 }

@@ -30,6 +30,29 @@ public sealed class BackupsCommandTests
         Assert.Equal(2, (await BackupsAsync()).ExitCode);
     }
 
+    [Fact]
+    public async Task A_wrong_command_line_or_location_is_refused_with_the_cause()
+    {
+        var empty = Directory.CreateTempSubdirectory("kv-backups-");
+        (int Code, string Cause, string[] Arguments)[] cases =
+        [
+            (2, "unknown flag: --verfy", [empty.FullName, "--verfy"]),
+            (2, "--export needs a value", [empty.FullName, "--export", "--verify"]),
+            (2, "is not a revision", [empty.FullName, "--restore-to=yesterday"]),
+            (2, "in the future", [empty.FullName, "--restore-to=2999-01-01T00:00:00Z"]),
+            (1, "need a continuous backup", [empty.FullName, $"--export={empty.FullName}/x.db"]),
+            (1, "ftp:// is not supported", ["ftp://127.0.0.1/backups"]),
+        ];
+        foreach (var (code, cause, arguments) in cases)
+        {
+            var refused = await BackupsAsync(arguments);
+            Assert.Equal(code, refused.ExitCode);
+            Assert.Contains(cause, refused.Error, StringComparison.Ordinal);
+        }
+
+        empty.Delete();                                        // fails if a command has left a file
+    }
+
     private static Task<CommandResult> BackupsAsync(params string[] arguments) =>
         Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "backups", .. arguments]);
 }

@@ -1,0 +1,67 @@
+using Kv.Actors.Settings;
+
+namespace Kv.Gateway.Hosting;
+
+/// <summary>The command line of <see cref="BackupsCommand"/>.</summary>
+/// <param name="Location">A directory, a bucket's prefix, or one timeline in either.</param>
+/// <param name="Verifies">Whether the objects of a continuous backup are downloaded.</param>
+/// <param name="Export">The file to write; empty for a listing.</param>
+/// <param name="KeyFile">Empty for no encryption.</param>
+internal sealed record BackupsArguments(string Location, bool Verifies, string Export, RestorePoint Point, string KeyFile)
+{
+    /// <summary>The output of <c>--help</c>.</summary>
+    public const string Usage = """
+        Usage: kvactors backups LOCATION [--verify | --export=FILE] [--restore-to=TIME|REVISION] [--backup-key-file=FILE]
+          Lists the backups in a directory or in s3://BUCKET/PREFIX, and shows the one that a restore would take. It changes no backup.
+          Scheduled backups (--backup-dir) are listed by lineage and revision, and each file is verified.
+          A continuous backup (--backup-to) is listed by timeline, with the ranges that can be restored. LOCATION may be one timeline's folder.
+
+        Flags for a continuous backup:
+          --verify
+            Downloads and verifies every object that a restore may need, and replays the newest range. Needs room for one base in TMPDIR.
+          --export=FILE
+            Writes a state as a snapshot that etcdutl reads. The file must not exist, and is not encrypted. Needs twice its size beside it.
+          --restore-to=TIME|REVISION
+            The state to export or to look for: a revision, a time such as 2026-12-26T14:05:00Z, or an age such as 10m. Default: the latest.
+          --backup-key-file=FILE
+            The keys of an encrypted backup.
+
+        Exit code: 1 if a backup is damaged or cannot be read, or the export fails; 2 for a wrong command line.
+        """;
+
+    /// <summary>Reads the arguments after <c>backups</c>.</summary>
+    /// <param name="now">The time that an age counts from, in milliseconds since 1970.</param>
+    /// <exception cref="FormatException">They are wrong; the message says why.</exception>
+    public static BackupsArguments Parse(IReadOnlyList<string> arguments, long now)
+    {
+        var (locations, flags, verifies) = (new List<string>(), new Dictionary<string, string>(StringComparer.Ordinal), false);
+        for (var i = 0; i < arguments.Count; i++)
+        {
+            switch (arguments[i] is ['-', ..] ? arguments[i].TrimStart('-').Split('=', 2) : null)
+            {
+                case null:
+                    locations.Add(arguments[i]);
+                    break;
+                case ["verify", .. var given]:
+                    verifies = given is [] or ["true"] || (given is ["false"] ? false : throw new FormatException("--verify is true or false"));
+                    break;
+                case [("export" or "restore-to" or "backup-key-file") and var name, .. var given]:
+                    var value = given is [var text] ? text : ++i < arguments.Count && arguments[i] is not ['-', ..] ? arguments[i] : "";
+                    if (value.Length == 0 || !flags.TryAdd(name, value))
+                    {
+                        throw new FormatException(value.Length == 0 ? $"--{name} needs a value" : $"--{name} is given twice");
+                    }
+
+                    break;
+                case var unknown:
+                    throw new FormatException($"unknown flag: --{unknown[0]}");
+            }
+        }
+
+        var point = flags.TryGetValue("restore-to", out var to) ? RestorePoint.Parse(to, now) : RestorePoint.Latest;
+        return locations is not [[_, ..] location] ? throw new FormatException("name one location: a directory, or s3://BUCKET/PREFIX")
+            : point.Time > now ? throw new FormatException($"--restore-to is {point}, which is in the future. A time without a zone is in UTC")
+            : verifies && flags.ContainsKey("export") ? throw new FormatException("--export verifies the objects that it reads: leave --verify out")
+            : new BackupsArguments(location, verifies, flags.GetValueOrDefault("export", ""), point, flags.GetValueOrDefault("backup-key-file", ""));
+    }
+}
