@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Google.Protobuf;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackup;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
@@ -42,6 +43,9 @@ public sealed class MemberInsight
 
     /// <summary>The result of the last poll of the backup directory; null without a directory, and before the first poll.</summary>
     public BackupStatus? Backup => _node.Backup.Status;
+
+    /// <summary>The state of the continuous backup; null without one.</summary>
+    internal ContinuousBackupStatus? ContinuousBackup => _node.ContinuousBackup.Status;
 
     /// <summary>Records the revision and the time, in memory and on disk. A single caller calls it every <see cref="NoteInterval"/>.</summary>
     /// <returns>Completes when the record is written. While the disk hangs, further calls record nothing.</returns>

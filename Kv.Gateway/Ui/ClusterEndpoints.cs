@@ -126,6 +126,7 @@ internal sealed class ClusterEndpoints
         if (!user.IsAnonymous)
         {
             WriteBackup(json, members, user.IsAdmin);
+            WriteContinuousBackup(json, members, user.IsAdmin);
             WriteAkka(json, members);
         }
     }
@@ -149,9 +150,34 @@ internal sealed class ClusterEndpoints
         json.WriteString("member", (failed.Backup is null ? id : failed.Id).ToString());
         json.WriteString("file", isAdmin && newest.Name.Length > 0 ? newest.Name : null);
         json.WriteNumber("bytes", newest.HasBytes ? newest.Bytes : (long?)null);
-        json.WriteString("error", failed.Backup is null ? null : isAdmin ? failed.Backup.Error : "Log in as root to see the cause.");
+        json.WriteString("error", failed.Backup is null ? null : CauseFor(isAdmin, failed.Backup.Error));
         json.WriteEndObject();
     }
+
+    /// <summary>Writes the continuous backup as the member sees it that knows its newest write, and the error if any member cannot use it.</summary>
+    /// <remarks>The lag of a member that cannot list the backup grows although the others upload. Only administrators get the location and the cause.</remarks>
+    private static void WriteContinuousBackup(Utf8JsonWriter json, MemberReport[] members, bool isAdmin)
+    {
+        var known = members.Where(static member => member.Figures?.ContinuousBackup is not null)
+            .Select(static member => (member.Member.Id, Backup: member.Figures!.ContinuousBackup)).ToList();
+        if (known.Count == 0)
+        {
+            json.WriteNull("continuousBackup");
+            return;
+        }
+
+        var (id, newest) = known.MaxBy(static one => (one.Backup.Index, one.Backup.LagMs));
+        var failed = known.Find(static one => one.Backup.Error.Length > 0);
+        json.WriteStartObject("continuousBackup");
+        json.WriteNumber("at", newest.HasAtMs ? newest.AtMs : (long?)null);
+        json.WriteNumber("lagMs", newest.LagMs);
+        json.WriteString("member", (failed.Backup is null ? id : failed.Id).ToString());
+        json.WriteString("location", isAdmin ? newest.Location : null);
+        json.WriteString("error", failed.Backup is null ? null : CauseFor(isAdmin, failed.Backup.Error));
+        json.WriteEndObject();
+    }
+
+    private static string CauseFor(bool isAdmin, string error) => isAdmin ? error : "Log in as root to see the cause.";
 
     private static void WriteAkka(Utf8JsonWriter json, MemberReport[] members)
     {

@@ -71,6 +71,7 @@ internal sealed class MemberReports(UiSetup setup, MetricsHistory history)
             ResidentBytes = Environment.WorkingSet,
             UptimeMs = (long)setup.Clock.GetElapsedTime(_started).TotalMilliseconds,
             Backup = insight.Backup is { } backup ? MetricsMessages.Of(backup) : null,
+            ContinuousBackup = insight.ContinuousBackup is { } continuous ? MetricsMessages.Of(continuous) : null,
             Akka = insight.FindAkkaCluster() is { } akka ? MetricsMessages.Of(akka) : null,
             Hour = request.Hour ? history.Copy() : null,
             Usage = request.Usage ? await UsageAsync().ConfigureAwait(false) : null,

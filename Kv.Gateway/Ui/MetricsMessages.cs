@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Kv.Actors.ContinuousBackup;
 using Kv.Actors.Node;
 using Kv.Actors.Watch;
 using Kv.Gateway.Audit;
@@ -10,6 +11,17 @@ namespace Kv.Gateway.Ui;
 /// <summary>Converts a member's metrics to the messages that it sends to other members.</summary>
 internal static class MetricsMessages
 {
+    public static ContinuousBackupFigures Of(ContinuousBackupStatus backup)
+    {
+        var figures = new ContinuousBackupFigures { LagMs = (long)backup.Lag.TotalMilliseconds, Location = backup.Location, Error = backup.Error ?? "" };
+        if (backup.Newest is { } newest)
+        {
+            (figures.AtMs, figures.Index) = (newest.Time, newest.Index);
+        }
+
+        return figures;
+    }
+
     public static BackupFigures Of(BackupStatus backup)
     {
         var figures = new BackupFigures { Name = backup.Name ?? "", Error = backup.Error ?? "" };

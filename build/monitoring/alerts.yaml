@@ -116,6 +116,33 @@ groups:
         annotations:
           summary: "The backup directory of {{ $labels.instance }} has backups of another history of this cluster"
           description: The cluster may have started empty while the directory was not mounted. Compare them with "kvactors backups DIR".
+      - alert: KvContinuousBackupBehind
+        expr: kvactors_continuous_backup_lag_seconds > 180
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has not seen its writes of the last {{ $value | humanizeDuration }} in the continuous backup"
+          description: If all members report this, a disaster would lose these writes. The web UI and the members' logs say why.
+      - alert: KvContinuousBackupFailing
+        expr: kvactors_continuous_backup_failing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the continuous backup"
+          description: The web UI says why. The service keeps running, and another member uploads if it can.
+      - alert: KvContinuousBackupGap
+        expr: increase(kvactors_continuous_backup_gaps_total[30m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has left a gap in the continuous backup"
+          description: Some changes were not uploaded in time, so their states cannot be restored. "kvactors backups LOCATION" lists the gap.
+      - alert: KvContinuousBackupOfOtherHistory
+        expr: kvactors_continuous_backup_unrelated_timelines > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The continuous backup of {{ $labels.instance }} has a timeline of another history of this cluster"
+          description: The cluster may have started empty or lost writes. Compare the timelines with "kvactors backups LOCATION".
       - alert: KvAuditLost
         expr: increase(kvactors_audit_lost_lines_total[5m]) > 0
         labels: { severity: warning }

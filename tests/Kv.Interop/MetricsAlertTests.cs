@@ -201,6 +201,52 @@ public sealed partial class MetricsAlertTests : IDisposable
         await prometheus.FindsAsync("kvactors_backup_age_seconds < 60");
     }
 
+    /// <summary>The directory is away for more writes than the buffer holds, and returns with another timeline.</summary>
+    [InteropFact("prometheus")]
+    public async Task Alerts_fire_when_the_continuous_backup_fails_has_a_gap_or_has_another_history()
+    {
+        var (backup, hocon) = (Directory.CreateDirectory(Path.Combine(_folder, "backup")).FullName, Path.Combine(_folder, "backup.conf"));
+        await File.WriteAllTextAsync(hocon, "kv.backup.continuous { upload-interval = 100ms, base-interval = 2s, buffer-bytes = 1MiB }");
+        await using var server = await KvServer.StartAsync($"--backup-to={backup}", "--hocon", hocon);
+        await server.LogHasAsync("uploaded a base");
+        var cluster = Path.GetFileName(Directory.GetDirectories(backup).Single()).Split('-')[0];
+        Directory.Move(backup, $"{backup}.away");
+        await using var prometheus = await StartPrometheusAsync([server.Endpoint]);
+        for (var i = 0; i < 4; i++)
+        {
+            await PutAsync(server.Url, bytes: 900_000);
+        }
+
+        await prometheus.FiredAsync("KvContinuousBackupFailing");
+        await prometheus.FindsAsync("kvactors_continuous_backup_lag_seconds > 1");
+        Directory.CreateDirectory($"{backup}.away/{cluster}-{1:x16}/bases");
+        Directory.Move($"{backup}.away", backup);
+        await PutAsync(server.Url);
+        await prometheus.FiredAsync("KvContinuousBackupGap", "KvContinuousBackupOfOtherHistory");
+    }
+
+    /// <summary>A real member would need minutes to reach this lag, so the series are given.</summary>
+    [InteropFact("promtool")]
+    public async Task An_alert_fires_when_writes_stay_out_of_the_continuous_backup_and_not_for_a_short_outage()
+    {
+        var test = Path.Combine(_folder, "test.yaml");
+        File.Copy(In("alerts.yaml"), Path.Combine(_folder, "alerts.yaml"));
+        await File.WriteAllTextAsync(test, """
+            rule_files: [alerts.yaml]
+            tests:
+              - interval: 1m
+                input_series:
+                  - { series: 'kvactors_continuous_backup_lag_seconds{instance="long"}', values: 2+60x5 }
+                  - { series: 'kvactors_continuous_backup_lag_seconds{instance="short"}', values: 2 2 2 62 122 182 }
+                  - { series: 'kvactors_continuous_backup_failing{instance="short"}', values: 0 0 0 1 1 1 }
+                promql_expr_test:
+                  - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+                    eval_time: 5m
+                    exp_samples: [{ labels: '{alertname="KvContinuousBackupBehind", instance="long"}', value: 1 }]
+            """);
+        (await Command.RunAsync("promtool", ["test", "rules", test])).Succeeded();
+    }
+
     /// <summary>Each alert in the file is covered by a test above.</summary>
     [Fact]
     public void Every_alert_is_made_to_fire()

@@ -69,10 +69,14 @@ function banner() {
 }
 
 /** The small line below the status, as [name, text, address]. */
-function factsOf({ revision, term, quota, backup }) {
+function factsOf({ revision, term, quota, backup, continuousBackup }) {
   const store = `${text(bytes(quota.used))}${quota.bytes ? ` of ${text(bytes(quota.bytes))}` : ''} used`;
-  const saved = backup === undefined ? []                  // not sent before a login
-    : backup === null ? [['none', 'no backups are set up', '#/admin/data']] : [['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`]];
+  const saved = [];                                        // neither kind is sent before a login
+  if (backup) saved.push(['backup', backup.at === null ? 'no backup yet' : `backup ${ago(backup.at, state.now)}`]);
+  if (continuousBackup) {
+    saved.push(['continuous', continuousBackup.at === null ? 'no continuous backup yet' : `newest uploaded write ${ago(continuousBackup.at, state.now)}`, '#/admin/data']);
+  }
+  if (backup === null && !continuousBackup) saved.push(['none', 'no backups are set up', '#/admin/data']);
   const heard = state.silentSince === null ? [] : [['heard', `last heard at ${clock(state.at)}`]];
   return [['revision', `revision ${count(revision)}`], ['term', `term ${count(term)}`], ['store', store], ...saved, ...heard];
 }

@@ -4,7 +4,7 @@ import { ask, call, decimal, Failure, stream } from './api.js';
 import { fromBase64 } from './bytes.js';
 import { changeButton, commandLine, h, list, put, save } from './dom.js';
 import { refreshState, state, watchState } from './state.js';
-import { ago, bytes, count, text } from './units.js';
+import { ago, bytes, count, span, text } from './units.js';
 
 const MINUTE = 60_000;
 const PART = 16 * 2 ** 20;                                 // bytes after which buffered data becomes a Blob, which the browser may keep on disk
@@ -98,15 +98,26 @@ function backupText(backup) {
   return backup.error ? `${newest} The last attempt failed: ${backup.error}` : newest;
 }
 
+function continuousText({ continuousBackup: { at, lagMs, location, member, error }, members }) {
+  const newest = at === null ? 'Nothing can be restored from it yet.' : `The newest uploaded write was made ${ago(at, state.now)}.`;
+  const lag = lagMs > 0 ? ` The writes of the last ${text(span(lagMs))} are not in it yet.` : at === null ? '' : ' It has all writes.';
+  const failure = error ? ` It fails on ${members.find(({ id }) => id === member)?.name ?? member}: ${error}` : '';
+  return `There is a continuous backup${location ? ` in ${location}` : ''}. ${newest}${lag}${failure}`;
+}
+
 export function dataPart() {
   const alarms = h('ul.alarms');
   const none = h('p.quiet', 'There are no alarms.');
   const backup = h('p');
+  const continuous = h('p');
   const flags = commandLine('--backup-dir=/var/backups/kvactors --backup-interval=24h');
   watchState(() => {
     const all = state.overview?.alarms ?? [];
     none.hidden = all.length > 0;
-    flags.hidden = state.overview?.backup !== null;
+    continuous.hidden = !state.overview?.continuousBackup;
+    backup.hidden = !continuous.hidden && state.overview.backup === null;
+    flags.hidden = backup.hidden || state.overview?.backup !== null;
+    if (!continuous.hidden) put(continuous, continuousText(state.overview));
     if (state.overview) put(backup, backupText(state.overview.backup));
     list(alarms, all, ({ member, name }) => `${member} ${name}`, (alarm) => ({
       element: h('li', h('strong', alarm.name), ` on ${state.overview.members.find(({ id }) => id === alarm.member)?.name ?? alarm.member}. ${alarm.advice ?? ''} `,
@@ -115,7 +126,7 @@ export function dataPart() {
   });
   const element = [
     h('section', h('h2', 'Alarms'), none, alarms),
-    h('section', h('h2', 'Backups'), backup, flags),
+    h('section', h('h2', 'Backups'), continuous, backup, flags),
     h('section', h('h2', 'Snapshot'), h('p', 'A copy of all data, to keep or to start another cluster from.'), h('p', h('button', { type: 'button', onclick: snapshot }, 'Download a snapshot …'))),
     h('section', h('h2', 'History'), h('p', 'The store keeps old versions of keys, for watchers and for reading past revisions. Compacting frees that space.'), h('p', changeButton('Compact …', compact))),
   ];

@@ -5,6 +5,7 @@ const SLOW_SYNC = 500;                                     // ms, as in the aler
 const LONG_STALL = 1000;
 const LOW_DISK = 2 * 2 ** 30;
 const NEARLY_FULL = 0.8;                                   // of the quota, as in the alert KvNearlyFull
+const BACKUP_LAG_MS = 180_000;                             // as in the alert KvContinuousBackupBehind
 const FAR_BEHIND = 5000;                                   // entries
 const OFTEN_LATE = 6;                                      // seconds of a minute
 const FAR_ABOVE = 5;                                       // times as often as most members
@@ -69,11 +70,16 @@ function findings(overview) {
   if (behind.length > 0) {
     look(`${names(behind)} ${it(behind, 'is', 'are')} behind by ${count(Math.max(...behind.map((member) => member.lag)))} entries.`, 'This is normal shortly after a start. If it grows, the member\'s disk, CPU or network is too slow.');
   }
-  const { quota, backup } = overview;
+  const { quota, backup, continuousBackup } = overview;
   if (quota.bytes > 0 && quota.used / quota.bytes > NEARLY_FULL && !alarms.some((alarm) => alarm.name === 'NOSPACE')) {
     look(`The store uses ${Math.floor((100 * quota.used) / quota.bytes)} % of its quota.`, 'At 100 % writes are refused. Compact the history (Admin, Data), delete keys, or raise --quota-backend-bytes.');
   }
   if (backup?.error) look('The last backup failed.', backup.error);
+  if (continuousBackup?.lagMs > BACKUP_LAG_MS) {
+    look(`The continuous backup lacks the writes of the last ${text(span(continuousBackup.lagMs))}.`, continuousBackup.error ?? 'Check that the bucket answers, and that it is fast enough for the writes.');
+  } else if (continuousBackup?.error) {
+    look(`The continuous backup fails on ${overview.members.find(({ id }) => id === continuousBackup.member)?.name ?? continuousBackup.member}.`, continuousBackup.error);
+  }
   return found;
 }
 

@@ -22,7 +22,7 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
 
         public Member() => Node = new AuthHost(
             "kv.auth.bcrypt-cost = 4", $"--audit-log-path={_folder}/audit.log", $"--backup-dir={_folder}", "--max-txn-ops=20000", "--enable-consul",
-            $"--listen-consul-urls=http://{_consul.BaseAddress!.Authority}", "--listen-consul-dns=");
+            $"--listen-consul-urls=http://{_consul.BaseAddress!.Authority}", "--listen-consul-dns=", $"--backup-to={_folder}");
 
         public AuthHost Node { get; }
 
@@ -216,8 +216,12 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
         await UntilAsync(() => root.GetAsync("api/overview"), static overview => overview["backup"]?["file"] is not null);
         var backup = (await user.GetAsync("api/overview"))["backup"]!;
         Assert.True(backup["at"] is not null && backup["file"] is null);
+        await UntilAsync(() => root.GetAsync("api/overview"), static overview => overview["continuousBackup"] is { } one && one["at"] is not null);
+        Assert.Contains("kv-ui-", (string?)(await root.GetAsync("api/overview"))["continuousBackup"]!["location"], StringComparison.Ordinal);
+        var continuous = (await user.GetAsync("api/overview"))["continuousBackup"]!;
+        Assert.True(continuous["at"] is not null && continuous["lagMs"] is not null && continuous["location"] is null);
         var overview = (await stranger.GetAsync("api/overview")).AsObject();
-        Assert.False(overview.ContainsKey("backup") || overview.ContainsKey("akka"));
+        Assert.False(overview.ContainsKey("backup") || overview.ContainsKey("continuousBackup") || overview.ContainsKey("akka"));
         Assert.DoesNotContain("127.0.0.1", overview.ToJsonString(), StringComparison.Ordinal);
         foreach (var list in (string[])["services", "instances?service=a", "leases", "locks"])
         {

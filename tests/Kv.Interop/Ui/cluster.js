@@ -47,6 +47,20 @@ module.exports = {
     await visitor.page.goBack();
   },
 
+  async 'a continuous backup is shown with its newest write, its lag and its error'(visitor) {
+    const { page } = visitor;
+    const isOverview = ({ pathname }) => pathname.endsWith('/api/overview');
+    const overview = await (await page.waitForResponse((response) => isOverview(new URL(response.url())))).json();
+    const continuousBackup = { at: overview.now - 7_200_000, lagMs: 30_000, member: overview.members[0].id, location: 's3://b/<i>', error: 'the bucket is full' };
+    await page.route(isOverview, (route) => route.fulfill({ json: { ...overview, continuousBackup } }));
+    await visitor.link(/^newest uploaded write 2 h ago$/).click();
+    await visitor.see(/^There is a continuous backup in s3:\/\/b\/<i>\. .* last 30 s are not in it yet\. It fails on \w+: the bucket is full$/);
+    assert.strictEqual(await page.getByText(/no backups are set up/i).locator('visible=true').count(), 0);
+    await page.unroute(isOverview);
+    await page.goBack();
+    await visitor.link('no backups are set up').waitFor();
+  },
+
   async 'charts are read with the arrow keys'(visitor) {
     const chart = visitor.page.getByRole('img', { name: /^Writes since / });
     const [hours, minutes, seconds] = (await chart.getAttribute('aria-label')).match(/\d\d/g).map(Number);

@@ -79,6 +79,8 @@ none: {}`);
         overview({ leader: 'b', members: [member('a', { lateSeconds: 1 }), member('b', { state: 'leader', lateSeconds: 12, roundTripMs: 58.4 }), member('c')] }),
         overview({ members: [member('a', { state: 'leader', lateSeconds: 9 }), member('b', { lateSeconds: 20 }), member('c', { lateSeconds: 7 })] }),
         overview({ quota: { bytes: 100, used: 81 }, backup: { error: 'no space left on device' } }),
+        overview({ continuousBackup: { lagMs: 2000, member: 'b', error: 'the bucket is full' } }),
+        overview({ continuousBackup: { lagMs: 300_000, member: 'a', error: null } }),
         overview({ alarms: [{ member: 'b', name: 'CORRUPT', advice: 'Remove it.', command: 'etcdctl' }], members: [member('a', { state: 'leader', diskFreeBytes: 10 }), member('b'), member('c')] }),
       ].map((one) => verdict(one)).map(({ level, headline, others }) => [level, headline, ...others.map(({ what }) => what)]);
     });
@@ -90,6 +92,8 @@ none: {}`);
       ['look', 'b answers slowly at times: up to 58.4 ms.'],
       ['good', 'All is well. a leads 3 members.'],
       ['look', 'The store uses 81 % of its quota.', 'The last backup failed.'],
+      ['look', 'The continuous backup fails on b.'],
+      ['look', 'The continuous backup lacks the writes of the last 5 min.'],
       ['bad', 'The data of b differs from the others\', so writes are refused.', 'The disk of a has 10 B left.'],
     ]);
   },
