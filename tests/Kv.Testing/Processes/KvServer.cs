@@ -112,6 +112,9 @@ public sealed class KvServer : IAsyncDisposable
     /// <summary>Creates a server without starting it, for instance to join a cluster: its URLs are known before it runs.</summary>
     public static KvServer Prepare(string name, params string[] flags) => new([], flags) { Name = name };
 
+    /// <summary>Like <see cref="Prepare"/>, for a server that starts through a launcher.</summary>
+    public static KvServer PrepareUnder(string[] launcher, string name) => new(launcher, []) { Name = name };
+
     /// <summary>Sets the flags for later starts, in addition to the name, the data directory and the URLs.</summary>
     public void UseFlags(params string[] flags) => _flags = flags;
 

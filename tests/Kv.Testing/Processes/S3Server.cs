@@ -30,12 +30,7 @@ public sealed class S3Server : IAsyncDisposable
     private S3Server()
     {
         _proxy = new OutageProxy(PortOf("s3"));
-        File.WriteAllText(Path.Combine(_folder, "s3.json"), $$"""
-            { "identities": [{
-                "name": "test",
-                "credentials": [{ "accessKey": "{{AccessKey}}", "secretKey": "{{SecretKey}}" }],
-                "actions": ["Read", "Write", "List"] }] }
-            """);
+        WriteIdentity(SecretKey);
 
         // One volume for a bucket instead of seven, and no maintenance scripts.
         File.WriteAllText(Path.Combine(_folder, "master.toml"), "[master.volume_growth]\ncopy_1 = 1\n[master.maintenance]\nscripts = \"\"\n");
@@ -94,6 +89,14 @@ public sealed class S3Server : IAsyncDisposable
         }
     }
 
+    /// <summary>Restarts SeaweedFS with a secret for the access key. Any other than <see cref="SecretKey"/> makes it refuse its clients.</summary>
+    public async Task RestartWithSecretAsync(string secret)
+    {
+        await StopAsync();
+        WriteIdentity(secret);
+        await LaunchAsync();
+    }
+
     /// <summary>Starts SeaweedFS again, on the same data and ports.</summary>
     public async Task LaunchAsync()
     {
@@ -126,6 +129,13 @@ public sealed class S3Server : IAsyncDisposable
         _http.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
+
+    private void WriteIdentity(string secret) => File.WriteAllText(Path.Combine(_folder, "s3.json"), $$"""
+        { "identities": [{
+            "name": "test",
+            "credentials": [{ "accessKey": "{{AccessKey}}", "secretKey": "{{secret}}" }],
+            "actions": ["Read", "Write", "List"] }] }
+        """);
 
     private int PortOf(string service) => _firstPort + (2 * Array.IndexOf(s_services, service));
 
