@@ -21,7 +21,7 @@ public sealed partial class KubernetesTests : IDisposable
 
     public void Dispose() => _certificates.Dispose();
 
-    [InteropFact("kube-apiserver", "kube-controller-manager")]
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl")]
     public async Task A_control_plane_works_and_survives_the_death_of_its_store_and_its_own_restart()
     {
         await using var store = await KvServer.StartAsync(
@@ -50,15 +50,22 @@ public sealed partial class KubernetesTests : IDisposable
         await UntilAsync(200, () => kube.SendAsync(HttpMethod.Patch, $"{Deployments}/web", JsonNode.Parse("""{ "spec": { "replicas": 5 } }"""), MergePatch));
         Assert.Empty(made.Intersect(await pods.AddedAsync(2)));         // the watch continues without duplicates
 
-        await kube.RestartAsync("--etcd-compaction-interval=1s");
-        Assert.Equal(ManyMaps, (await ListAsync(kube, Many)).Count);
-        Assert.Equal("Expired", (string?)(await UntilAsync(410, () => kube.SendAsync(HttpMethod.Get, next)))["reason"]);
-
+        var deployment = (await kube.SendAsync(HttpMethod.Get, $"{Deployments}/web")).Answer;
+        var beforeDeletion = (string)(await kube.SendAsync(HttpMethod.Get, Many)).Answer["metadata"]!["resourceVersion"]!;
         Assert.Equal(200, (await kube.SendAsync(HttpMethod.Delete, Many)).Status);
         Assert.Empty(await ListAsync(kube, Many));
         Assert.Equal(200, (await kube.SendAsync(HttpMethod.Delete, Work)).Status);
         await UntilAsync(404, () => kube.SendAsync(HttpMethod.Get, Work));
         Assert.Empty(await ListAsync(kube, $"{Work}/pods"));
+        await AssertHealthyAsync(kube);
+
+        var seen = await UndoNamespaceAsync(store, kube, beforeDeletion);
+        Assert.Contains($"phase=Active uid={deployment["metadata"]!["uid"]} maps={ManyMaps}", seen, StringComparison.Ordinal);
+        await CreateAsync(kube, Maps, "after-undo");
+
+        await kube.RestartAsync("--etcd-compaction-interval=1s");
+        Assert.Equal(ManyMaps, (await ListAsync(kube, Many)).Count);
+        Assert.Equal("Expired", (string?)(await UntilAsync(410, () => kube.SendAsync(HttpMethod.Get, next)))["reason"]);
         await AssertHealthyAsync(kube);
     }
 
@@ -227,6 +234,22 @@ public sealed partial class KubernetesTests : IDisposable
 
             Assert.False(patience.IsCancellationRequested, $"still {status}: {answer}");
         }
+    }
+
+    /// <summary>Runs the manual's script for a deleted namespace, and returns its output followed by what kubectl sees.</summary>
+    private async Task<string> UndoNamespaceAsync(KvServer store, KubeApiServer kube, string revision)
+    {
+        var (cert, key) = _certificates.Make("operator");
+        return await Manual.RunAsync(
+            $$"""
+            export KUBECONFIG={{kube.KubeConfig}} KUBECACHEDIR=$PWD/cache NAMESPACE=work TO={{revision}} ETCDCTL_ENDPOINTS={{store.Url}}
+            export ETCDCTL_CACERT={{_certificates.AuthorityFile}} ETCDCTL_CERT={{cert}} ETCDCTL_KEY={{key}}
+            kvactors() { {{KvServer.Host}} {{KvServer.Assembly()}} "$@" --yes || [ $? = 3 ]; }
+            {{Manual.Commands("operating/undo.md", "A deleted Kubernetes namespace").Single()}}
+            echo phase=$(kubectl get namespace work -o 'jsonpath={.status.phase}') uid=$(kubectl -n work get deployment web -o 'jsonpath={.metadata.uid}') \
+              maps=$(kubectl -n work get configmaps -l many -o name | wc -l)
+            """,
+            store.Scratch);
     }
 
     private string[] StoreFlags()

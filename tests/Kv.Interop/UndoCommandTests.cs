@@ -35,16 +35,9 @@ public sealed class UndoCommandTests
             ["ETCDCTL_USER"] = "alice",
             ["ETCDCTL_PASSWORD"] = "secret",
         };
-        using (var undo = Command.Start(KvServer.Host, [KvServer.Assembly(), "undo", "--prefix", "app/", "--to", "5"], variables))
-        {
-            Assert.StartsWith("Undo from revision 7 to revision 5", await undo.StandardOutput.ReadLineAsync(), StringComparison.Ordinal);
-            await EtcdctlAsync(member, "--user=root:root put app/b late");
-            await undo.StandardInput.WriteLineAsync("yes");
-            var (output, error) = (await undo.StandardOutput.ReadToEndAsync(), await undo.StandardError.ReadToEndAsync());
-            await undo.WaitForExitAsync();
-            AssertEnds(3, "2 keys recreated\n  1 key skipped (changed after the preview)\n      app/b\n", new CommandResult(undo.ExitCode, output, error));
-            Assert.Contains("trying the next endpoint", error, StringComparison.Ordinal);
-        }
+        var skipped = await ConfirmLaterAsync(["--prefix", "app/", "--to", "5"], variables, () => EtcdctlAsync(member, "--user=root:root put app/b late"));
+        AssertEnds(3, "2 keys recreated\n  1 key skipped (changed after the preview)\n      app/b\n", skipped);
+        AssertEnds(3, "trying the next endpoint", skipped);
 
         Assert.Equal("old\nold\nlate\nwrong\n", await EtcdctlAsync(member, "--user=root:root get --from-key a --print-value-only"));
         AssertEnds(0, "1 key changed back", await UndoAsync(member, [.. alice, "app/b", "--yes"]));
@@ -65,6 +58,28 @@ public sealed class UndoCommandTests
             lines.Where(static line => (string?)line["path"] == "/v3/undo/apply").Select(static line => $"{line["user"]} {line["changes"]!.AsArray().Count}"));
     }
 
+    [InteropFact("etcdctl")]
+    public async Task The_member_enforces_permissions_on_keys_and_leases_and_its_quota()
+    {
+        await using var member = await KvServer.StartAsync("--bcrypt-cost=4", "--max-txn-ops=1");
+        var lease = (await EtcdctlAsync(member, "lease grant 600")).Split(' ')[1];
+        await EtcdctlAsync(
+            member, $"put other old --lease={lease}", $"put app/a old --lease={lease}", "put app/b old", "put app/c old", "del --prefix app/",
+            "user add root:root", "user add alice:secret", "role add app",
+            "role grant-permission app readwrite --prefix app/", "user grant-role alice app", "auth enable");
+        string[] alice = [$"--endpoints={member.Url}", "--user=alice:secret", "--prefix=app/", "--to=5"];
+
+        AssertEnds(1, "may not write all keys", await ConfirmLaterAsync(alice, null, () => EtcdctlAsync(
+            member, "--user=root:root role grant-permission app read --prefix app/", "--user=root:root role grant-permission app write app/a app/c")));
+        Assert.Equal("", await EtcdctlAsync(member, "--user=root:root role grant-permission app write app/c", "--user=root:root get --prefix app/"));
+        AssertEnds(3, "2 keys recreated\n  1 key skipped (the old lease has other keys", await UndoAsync(member, [.. alice, "--yes"]));
+
+        await member.TerminateAsync();
+        member.UseFlags("--quota-backend-bytes=1");
+        await member.LaunchAsync();
+        AssertEnds(1, "NOSPACE", await UndoAsync(member, ["--user=root:root", "app/a", "--to=5", "--yes"]));
+    }
+
     [Theory]
     [InlineData("--prefix= --to=1", "is empty")]
     [InlineData("app/ --prefix --to=1", "--prefix needs a value")]
@@ -79,6 +94,18 @@ public sealed class UndoCommandTests
 
     private static Task<CommandResult> UndoAsync(KvServer member, string[] arguments) =>
         Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "undo", $"--endpoints={member.Url}", .. arguments]);
+
+    /// <summary>Runs the command, and lets something happen between its preview and the confirmation.</summary>
+    private static async Task<CommandResult> ConfirmLaterAsync(string[] arguments, Dictionary<string, string>? variables, Func<Task> meanwhile)
+    {
+        using var undo = Command.Start(KvServer.Host, [KvServer.Assembly(), "undo", .. arguments], variables);
+        Assert.StartsWith("Undo from revision", await undo.StandardOutput.ReadLineAsync(), StringComparison.Ordinal);
+        await meanwhile();
+        await undo.StandardInput.WriteLineAsync("yes");
+        var (output, error) = (await undo.StandardOutput.ReadToEndAsync(), await undo.StandardError.ReadToEndAsync());
+        await undo.WaitForExitAsync();
+        return new CommandResult(undo.ExitCode, output, error);
+    }
 
     /// <summary>Runs commands in order, and returns the output of the last.</summary>
     private static async Task<string> EtcdctlAsync(KvServer member, params string[] commands)

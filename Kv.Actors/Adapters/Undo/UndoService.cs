@@ -187,7 +187,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             { Revision: { } revision } => new UndoTarget(revision),
             { Time: { } time } when time <= now => await UndoTimes.FindAsync(time, backup(), samples(), cancel).ConfigureAwait(false),
             { Time: { } time } => new UndoError(
-                UndoErrorKind.Invalid, $"that time is {(time - now + 999) / 1000} s in the future by the member's clock; a time without a zone is UTC"),
+                UndoErrorKind.Invalid, $"{RestorePoint.FormatTime(time)} is in the future: the member's time is {RestorePoint.FormatTime(now)}"),
             _ => new UndoError(UndoErrorKind.Invalid, "give the time or the revision to return to"),
         };
     }
