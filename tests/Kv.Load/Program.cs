@@ -203,6 +203,16 @@ footprint.SetAction((parsed, _) => new EventFootprint(parsed.GetValue(count))
 
 var keys = new Option<int>("--keys") { Description = "Number of keys.", DefaultValueFactory = static _ => 1_000_000 };
 var valueBytes = new Option<int>("--value-bytes") { Description = "Size of each value.", DefaultValueFactory = static _ => 1024 };
+
+var toDirectory = new Option<bool>("--to-directory") { Description = "Back up to a directory instead of SeaweedFS." };
+var backup = new Command("backup-writes", "Measures puts with and without a continuous backup.") { rounds, seconds, gateway, dataRoot, members, toDirectory };
+backup.SetAction((parsed, _) => BackupCost(parsed).CompareWritesAsync(
+    parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(members), parsed.GetValue(toDirectory)));
+var restore = new Command("backup-restore", "Compares a restore from a continuous backup with one by etcdutl.") { gateway, dataRoot, keys };
+restore.SetAction((parsed, _) => BackupCost(parsed).CompareRestoreAsync(parsed.GetValue(keys)));
+ContinuousBackupCost BackupCost(ParseResult parsed) =>
+    new(ServerKind.Of("kvactors", parsed.GetValue(gateway)!, ServerSecurity.None), Path.GetFullPath(parsed.GetValue(dataRoot)!));
+
 var fill =
     new Command("fill", "Puts keys into a server that runs already, to look at it by hand afterwards.") { endpoint, processId, folder, keys, valueBytes };
 fill.SetAction(async (parsed, _) =>
@@ -227,6 +237,8 @@ return await new RootCommand($"Load generator for anything that speaks the etcd 
     LatencyCommand.Create(rounds, gateway, baseline, flags, dataRoot),
     run,
     beside,
+    backup,
+    restore,
     clients,
     consul,
     catalog,
