@@ -1,7 +1,7 @@
 using Kv.Actors.Apply;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
-using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Actors.Snapshots;
@@ -15,8 +15,10 @@ internal sealed class InitialCheckpoint
 {
     private const long MaxBytesInMemory = 128 << 20;
     private readonly RaftEvent.Checkpoint _raft;
+    private readonly RebuiltState? _rebuilt;
 
-    private InitialCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ulong basis) => (Root, _raft, Basis) = (root, raft, basis);
+    private InitialCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ulong basis, RebuiltState? rebuilt) =>
+        (Root, _raft, Basis, _rebuilt) = (root, raft, basis, rebuilt);
 
     /// <summary>The state.</summary>
     public StoreRoot Root { get; }
@@ -32,21 +34,25 @@ internal sealed class InitialCheckpoint
     /// <param name="term">Term of that entry.</param>
     /// <param name="lastTerm">The highest term that the member has seen.</param>
     /// <param name="values">The database's file, from <see cref="LeaveLargeValuesIn"/>; null copies all values into memory.</param>
-    /// <param name="keys">The keys if they are loaded already, so that the source has only the other buckets.</param>
+    /// <param name="rebuilt">The state of a continuous backup, which has the keys; the source then has only the other buckets.</param>
     /// <exception cref="InvalidDataException">A record is malformed; the message names it.</exception>
     public static InitialCheckpoint Create(
         IBucketSource source, MemberIdentity identity, bool isRestored, ulong index, ulong term, ulong lastTerm, ValuesInFile? values = null,
-        MvccStore? keys = null)
+        RebuiltState? rebuilt = null)
     {
         var members = identity.InitialMembers;
-        var machine = new StateMachine(identity.Member, quotaBytes: 0).CreateEmpty(keys);
+        var machine = new StateMachine(identity.Member, quotaBytes: 0).CreateEmpty(rebuilt?.Keys);
         machine.Restore(
             isRestored ? new WithoutMembers(source) : source,
             new SnapshotMeta(index, term, isRestored ? ConfState.Empty : new ConfState(members.Select(static member => member.Id.Value))),
             file: values,
-            keysAreLoaded: keys is not null);
+            keysAreLoaded: rebuilt is not null);
         // The number of the first term includes the database's hash, which distinguishes clusters restored from different databases.
-        var firstTerm = TermHistory.NumberOf(identity.Cluster.Value, DatabaseHash.Compute(machine.Root), term);
+        // A position in a log identifies its state too, and takes no pass over the values.
+        var content = rebuilt?.Position is { } position
+            ? TermHistory.NumberOf(machine.Root.Lineage.Id, position.Election, position.Index)
+            : DatabaseHash.Compute(machine.Root);
+        var firstTerm = TermHistory.NumberOf(identity.Cluster.Value, content, term);
         machine.BeginTerm(new Entry(term, 1, EntryType.TermStart, TermHistory.ToData(firstTerm)));
         if (isRestored)
         {
@@ -63,15 +69,19 @@ internal sealed class InitialCheckpoint
         }
 
         var basis = Math.Max(members.Aggregate(firstTerm, (sum, member) => TermHistory.NumberOf(sum, member.Id.Value, index)), LineageTag.EmptyBasis + 1);
-        return new InitialCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default), basis);
+        return new InitialCheckpoint(root, new RaftEvent.Checkpoint(root.Meta, new HardState(Math.Max(term, lastTerm), 0, index), default), basis, rebuilt);
     }
 
     /// <summary>Lets the values of a large database stay in its file until <see cref="Save"/> copies them, so that they need not fit into memory.</summary>
     public static ValuesInFile? LeaveLargeValuesIn(IDisk disk, string path, long bytes) => new ValuePlacement(disk, MaxBytesInMemory).Open(path, bytes);
 
     /// <summary>Writes the checkpoint; it is durable when this returns.</summary>
-    public void Save(IDisk disk, string directory, TimeProvider clock) =>
-        ICheckpointStore.For(disk, directory, RaftActor.Id).WriteInitial(Root, _raft, clock);
+    public void Save(IDisk disk, string directory, TimeProvider clock)
+    {
+        var checkpoints = ICheckpointStore.For(disk, directory, RaftActor.Id);
+        _rebuilt?.MoveSegmentsTo(checkpoints.Segments);
+        checkpoints.WriteInitial(Root, _raft, clock);
+    }
 
     /// <summary>A view of a database without the members and alarms of the cluster that it was saved from.</summary>
     private sealed class WithoutMembers(IBucketSource source) : IBucketSource

@@ -62,7 +62,7 @@ internal sealed class RestoredBackup
             var source = new BoltBucketSource(reader);
             var index = Math.Max(1, EtcdSchema.ReadMetadata(source).ConsistentIndex);
             var values = rebuilt is null ? InitialCheckpoint.LeaveLargeValuesIn(disk, path, reader.Bytes) : null;
-            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, values, rebuilt?.Keys);
+            checkpoint = InitialCheckpoint.Create(source, initial, isRestored: true, index, term: 1, lastTerm: 1, values, rebuilt);
         }
         catch (DamagedFileException unreadable)
         {

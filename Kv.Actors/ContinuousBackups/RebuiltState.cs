@@ -92,6 +92,26 @@ internal sealed class RebuiltState : IDisposable
             file.Sync();
         });
 
+    /// <summary>Moves the segments into a member's checkpoint store, so that its first checkpoint writes only the records that they lack.</summary>
+    /// <param name="target">Has no checkpoint yet, and is on the disk of the scratch directory.</param>
+    public void MoveSegmentsTo(SegmentStore target)
+    {
+        if (_files.Segments.Find(Keys.Root) is not { } saved)
+        {
+            return;
+        }
+
+        var disk = target.Files.Disk;
+        foreach (var segment in saved.Segments)
+        {
+            disk.Rename(_files.Segments.Files.PathOf(segment), target.Files.PathOf(segment));
+            using var file = disk.Open(target.Files.PathOf(segment), DiskOpen.Write);
+            file.Sync();
+        }
+
+        target.Adopt(Keys.Root, saved);
+    }
+
     /// <summary>Returns the state without its keys, as a database in memory. The caller disposes the reader.</summary>
     public BoltReader OpenMetadata()
     {

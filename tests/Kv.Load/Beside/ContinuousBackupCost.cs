@@ -108,7 +108,11 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
 
     private static ServerKind With(ServerKind kind, S3Server? bucket, string flag) => bucket is null
         ? kind with { Arguments = [.. kind.Arguments, flag] }
-        : kind with { Program = bucket.Launcher[0], Arguments = [.. bucket.Launcher[1..], kind.Program, .. kind.Arguments, flag] };
+        : kind with
+        {
+            Program = bucket.Launcher[0],
+            Arguments = [.. bucket.Launcher[1..], $"AWS_ENDPOINT_URL_S3={bucket.DirectUrl}", kind.Program, .. kind.Arguments, flag],
+        };
 
     private static async Task<Run> PutAsync(Target server, int keys, int valueBytes, TimeSpan time, long limit = long.MaxValue)
     {

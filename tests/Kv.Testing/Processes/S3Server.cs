@@ -49,6 +49,9 @@ public sealed class S3Server : IAsyncDisposable
     /// <summary>The bytes that clients have sent, including headers.</summary>
     public long BytesReceived => _proxy.BytesReceived;
 
+    /// <summary>The endpoint without the proxy that simulates outages, for measurements.</summary>
+    public string DirectUrl => $"http://127.0.0.1:{PortOf("s3")}";
+
     /// <summary>Starts a server and waits until it accepts objects. Skips or fails the calling test if SeaweedFS is not installed.</summary>
     public static async Task<S3Server> StartAsync()
     {
