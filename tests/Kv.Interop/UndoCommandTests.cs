@@ -44,12 +44,7 @@ public sealed class UndoCommandTests
         AssertEnds(0, "nothing to write", await UndoAsync(member, [.. alice, "--prefix=app/"]));
 
         // The member records the time of its revision without the web UI too, for the first time a second after its start.
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (await UndoAsync(member, [.. alice, "--prefix=app/", "--to=0s", "--dry-run"]) is var timed
-            && !timed.Output.Contains("before the requested time", StringComparison.Ordinal))
-        {
-            Assert.False(patience.IsCancellationRequested, timed.ToString());
-        }
+        await PreviewUntilAsync(member, [.. alice, "--to=0s"], static output => output.Contains("before the requested time", StringComparison.Ordinal));
 
         await member.TerminateAsync();
         var lines = (await File.ReadAllLinesAsync(audit)).Select(static line => JsonNode.Parse(line)!);
@@ -80,6 +75,22 @@ public sealed class UndoCommandTests
         AssertEnds(1, "NOSPACE", await UndoAsync(member, ["--user=root:root", "app/a", "--to=5", "--yes"]));
     }
 
+    [InteropFact("etcdctl")]
+    public async Task A_compacted_state_is_read_from_the_backup_by_its_time()
+    {
+        await using var member = KvServer.Prepare("a");
+        member.UseFlags($"--backup-to={Directory.CreateDirectory(Path.Combine(member.Scratch, "backup"))}");
+        await member.LaunchAsync();
+        await PreviewUntilAsync(member, ["--to=0s"], static output => !output.Contains("Note:", StringComparison.Ordinal));       // the backup has begun
+        await EtcdctlAsync(member, "put app/a old", "put app/b old");
+        var time = $"--to={DateTime.UtcNow:O}";
+        await EtcdctlAsync(member, "del --prefix app/", "put app/c wrong", "compact 5");
+
+        await PreviewUntilAsync(member, [time], static output => output.Contains("to revision 3, read from the backup", StringComparison.Ordinal));
+        AssertEnds(0, "2 keys recreated\n  1 key deleted", await UndoAsync(member, ["--prefix=app/", time, "--yes"]));
+        Assert.Equal("app/a\nold\napp/b\nold\n", await EtcdctlAsync(member, "get --prefix app/"));
+    }
+
     [Theory]
     [InlineData("--prefix= --to=1", "is empty")]
     [InlineData("app/ --prefix --to=1", "--prefix needs a value")]
@@ -94,6 +105,16 @@ public sealed class UndoCommandTests
 
     private static Task<CommandResult> UndoAsync(KvServer member, string[] arguments) =>
         Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "undo", $"--endpoints={member.Url}", .. arguments]);
+
+    /// <summary>Repeats a preview of <c>app/</c> until it succeeds with the expected output.</summary>
+    private static async Task PreviewUntilAsync(KvServer member, string[] arguments, Func<string, bool> isExpected)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (await UndoAsync(member, [.. arguments, "--prefix=app/", "--dry-run"]) is var preview && !(preview.ExitCode == 0 && isExpected(preview.Output)))
+        {
+            Assert.False(patience.IsCancellationRequested, preview.ToString());
+        }
+    }
 
     /// <summary>Runs the command, and lets something happen between its preview and the confirmation.</summary>
     private static async Task<CommandResult> ConfirmLaterAsync(string[] arguments, Dictionary<string, string>? variables, Func<Task> meanwhile)
