@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Remoting;
@@ -29,6 +28,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
     private PeerAnswers _answers = PeerAnswers.None;
     private (IncarnationFile File, IncarnationRecord Record)? _run;
     private FirstStartFacts? _firstStart;
+    private EarlyDownload? _download;
 
     private FirstStartFacts FirstStart => _firstStart ?? throw new InvalidOperationException($"{nameof(StartStep.BeginWithoutData)} has not run");
 
@@ -53,7 +53,11 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
     /// <exception cref="StorageException">The start is refused because data is missing or damaged.</exception>
     public async Task<StartedMember> CarryOutAsync(StartPlan plan)
     {
-        using var download = _facts.Backup?.Plan?.Continuous;
+        if (plan is not StartPlan.Restore)
+        {
+            await EndDownloadAsync().ConfigureAwait(false);
+        }
+
         var outcome = plan switch
         {
             StartPlan.Resume resume => Resume(resume),
@@ -68,8 +72,14 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         return await StoreAsync(outcome).ConfigureAwait(false);
     }
 
-    /// <summary>Releases the incarnation file after a start that has failed.</summary>
-    public void Abandon() => _run?.File.Dispose();
+    /// <summary>Releases the incarnation file and a download after a start that has failed.</summary>
+    public Task AbandonAsync()
+    {
+        _run?.File.Dispose();
+        return EndDownloadAsync();
+    }
+
+    private Task EndDownloadAsync() => Interlocked.Exchange(ref _download, null)?.EndAsync() ?? Task.CompletedTask;
 
     private async Task GatherAsync(StartStep step, MemberIdentity? member)
     {
@@ -91,6 +101,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
                 break;
             case StartStep.ReadBackup:
                 _facts = _facts with { Backup = await FirstStart.ReadBackupAsync().ConfigureAwait(false) };
+                _download = _facts.Backup.Plan is { Continuous: not null } found ? new EarlyDownload(found, host, _settings.DataDir) : null;
                 break;
             case StartStep.WaitForOtherMembers:
                 var reply = await FirstStart.WaitForOtherMembersAsync(member!, _facts.Stored!.HasServed).ConfigureAwait(false);
@@ -161,7 +172,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         if (plan.Continuous is { } continuous)
         {
             _log.Info("downloading a continuous backup: {0} point {1}", plan.Backup.Path, continuous.Position);
-            await continuous.RebuildAsync(host.Disk, ScratchDirectory.ForRestore(_settings.DataDir), host.Stopping).ConfigureAwait(false);
+            await _download!.Done.ConfigureAwait(false);
             foreach (var warning in continuous.Warnings)
             {
                 _log.Warning("{0}", warning);
@@ -171,6 +182,7 @@ internal sealed class MemberStart(LockedDirectory locked, IDisk disk, ActorSyste
         var restored = RestoredBackup.Read(disk, plan, LineageOrigin.RestoreAtStart, [], _settings.RestoreBumpsRevision ? 0 : null, host.Clock);
         RestoredBackup.Begin(disk, _directory);
         restored.Save(disk, _directory.SnapPath, host.Clock);
+        await EndDownloadAsync().ConfigureAwait(false);
         if (plan.Damaged.Count > 0)
         {
             _log.Warning("newer backups are damaged and were skipped: {0}", string.Join(", ", plan.Damaged));

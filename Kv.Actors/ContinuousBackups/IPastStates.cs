@@ -17,7 +17,7 @@ internal interface IPastStates
     /// Rebuilds the whole store as of a revision, in a temporary directory. That costs as much as a restore, so a member holds one such state at a time: a
     /// call for another revision waits until the state is disposed, and further calls for the same revision in the next minutes reuse it.
     /// </summary>
-    /// <param name="revision">May belong to an earlier lineage of this cluster.</param>
+    /// <param name="revision">May belong to an earlier lineage of this cluster, if the restore has raised the revision.</param>
     Task<IPastState> OpenAsync(long revision, CancellationToken cancel);
 }
 

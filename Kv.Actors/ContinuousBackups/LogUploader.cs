@@ -20,7 +20,7 @@ internal sealed class LogUploader(BackupSource source)
     public bool HasPending => source.Root.AppliedIndex > (_tip?.Newest?.Index ?? 0);
 
     /// <summary>Lists the new objects, and uploads the entries that are pending now.</summary>
-    /// <param name="surveyed">A tip that was listed anew, and so knows newer bases and deleted objects; null for none.</param>
+    /// <param name="surveyed">A tip that was listed again, and so knows newer bases and deleted objects; null for none.</param>
     /// <param name="isLast">Whether the member is stopping. It then uploads out of turn, because the others may be stopping too.</param>
     /// <returns>Whether it has left a gap.</returns>
     /// <exception cref="IOException">The store has failed.</exception>

@@ -141,7 +141,8 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
     private async Task<RestoreTarget> FindAsync(RestorePoint point, CancellationToken cancel)
     {
         var own = current() ?? throw new IOException($"this member has not reached the backup in {source.Store.Location} yet");
-        var (timeline, ancestors) = (await source.OpenAsync(own, cancel).ConfigureAwait(false), source.Root.Lineage.Ancestors);
+        var (timeline, lineage) = (await source.OpenAsync(own, cancel).ConfigureAwait(false), source.Root.Lineage);
+        var ancestors = lineage.FirstRevision > 0 ? lineage.Ancestors : [];    // otherwise this lineage has used their revisions again
         var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
         if (bases is not [var first, ..] || !TimelineSearch.IsAtOrBefore(first.Position, point))
         {

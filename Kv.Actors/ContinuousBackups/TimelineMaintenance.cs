@@ -6,7 +6,7 @@ using Kv.Actors.State;
 namespace Kv.Actors.ContinuousBackups;
 
 /// <summary>The result of one run of <see cref="TimelineMaintenance"/>.</summary>
-/// <param name="Tip">The end of the timeline, listed anew.</param>
+/// <param name="Tip">The end of the timeline, listed again.</param>
 /// <param name="Unrelated">Locations of the timelines that have this cluster's id, but are not earlier parts of its history.</param>
 internal sealed record MaintenanceResult(TimelineTip Tip, IReadOnlyList<string> Unrelated)
 {
@@ -32,7 +32,7 @@ internal sealed class TimelineMaintenance(BackupSource source)
     /// <summary>Whether a run would probably upload a base. It makes no request.</summary>
     public bool IsBaseDue(TimelineTip tip) => WhyDue(tip, source.Root) is not null;
 
-    /// <summary>Lists the timeline anew, and does the work that is due.</summary>
+    /// <summary>Lists the timeline again, and does the work that is due.</summary>
     /// <exception cref="IOException">The store or the member's disk has failed.</exception>
     /// <exception cref="InvalidDataException">The key file cannot be used.</exception>
     public async Task<MaintenanceResult> RunAsync(TimelineName name, CancellationToken cancel)

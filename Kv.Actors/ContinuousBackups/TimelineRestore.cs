@@ -41,10 +41,11 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
     private async Task<RebuiltState?> TryLoadAsync(BaseObject stored, CancellationToken cancel)
     {
         ScratchDirectory? scratch = null;
+        var syncing = Task.CompletedTask;
         try
         {
             var content = await _timeline.ReadAsync(stored, cancel).ConfigureAwait(false);
-            var parts = content.Segments.SelectMany(segment => stored.Segments.PartsOf(segment).Select(part => (Segment: segment.Name, Part: part))).ToList();
+            var parts = content.Segments.SelectMany(stored.Segments.PartsOf, static (segment, part) => (Segment: segment, Part: part)).ToList();
             if (parts.Exists(needed => _unusable.Exists(known => known.Name == needed.Part.Name)))
             {
                 return null;
@@ -52,11 +53,18 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
 
             var files = scratch = await _timeline.Executor.Run("restore", () => Prepare(content), cancel).ConfigureAwait(false);
             var downloads = _timeline.ReadAllAsync(parts, static needed => (needed.Part.Name, needed.Part.Bytes), cancel);
-            await foreach (var ((name, part), payload) in downloads.ConfigureAwait(false))
+            await foreach (var ((segment, part), payload) in downloads.ConfigureAwait(false))
             {
-                await _timeline.Executor.Run("restore", () => Write($"{directory}/{name}", part.Offset, payload.Span)).ConfigureAwait(false);
+                var path = $"{directory}/{segment.Name}";
+                await _timeline.Executor.Run("restore", () => Write(path, part.Offset, payload.Span)).ConfigureAwait(false);
+                if (part.Offset + part.Bytes == segment.Bytes)
+                {
+                    await syncing.ConfigureAwait(false);
+                    syncing = _timeline.Executor.Run("restore", () => Sync(path));
+                }
             }
 
+            await syncing.ConfigureAwait(false);
             var state = await _timeline.Executor.Run("restore", () => new RebuiltState(files, content, stored.Position), cancel).ConfigureAwait(false);
             scratch = null;
             return state;
@@ -74,8 +82,16 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
         }
         finally
         {
+            await syncing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             scratch?.Dispose();
         }
+    }
+
+    /// <summary>Syncs a segment during the next download. A restore then need not wait for it, and a running member's log has no large backlog.</summary>
+    private void Sync(string path)
+    {
+        using var file = disk.Open(path, DiskOpen.Write);
+        file.Sync();
     }
 
     private ScratchDirectory Prepare(BaseContent content)

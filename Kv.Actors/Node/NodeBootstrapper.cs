@@ -213,7 +213,7 @@ internal sealed class NodeBootstrapper
             await _transport.DisposeAsync().ConfigureAwait(false);
         }
 
-        _start?.Abandon();
+        await (_start?.AbandonAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         _backupStore?.Dispose();
         _directory?.Dispose();
     }

@@ -12,7 +12,7 @@ internal sealed record ContinuousBackupSettings
     /// <summary>The file with the encryption keys; empty for no encryption. Restores use it too.</summary>
     public string KeyFile { get; init; } = "";
 
-    /// <summary>How far back a restore can go; zero keeps everything.</summary>
+    /// <summary>The age of the oldest state that can be restored; zero keeps everything.</summary>
     public TimeSpan Retention { get; init; }
 
     /// <summary>Time between two uploads of changes.</summary>

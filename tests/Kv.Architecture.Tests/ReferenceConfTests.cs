@@ -128,8 +128,8 @@ public partial class ReferenceConfTests
     }
 
     private static HashSet<string> ReadBySettings() =>
-        [.. KeyLiteral.Matches(SourceTree.Read("Kv.Actors/Settings/KvSettings.cs") + SourceTree.Read("Kv.Actors/Settings/AkkaSettings.cs"))
-            .Select(static found => found.Groups["key"].Value)];
+        [.. SourceTree.Of("Kv.Actors").Where(static file => file.Name is "KvSettings.cs" or "AkkaSettings.cs" or "ContinuousBackupSettings.cs")
+            .SelectMany(static file => KeyLiteral.Matches(file.Text)).Select(static found => found.Groups["key"].Value)];
 
     /// <summary>Maps HOCON keys to flags, using the flag table.</summary>
     private static Dictionary<string, string> FlagKeys() =>

@@ -129,11 +129,38 @@ public class PointInTimeRestoreTests
     }
 
     [Fact]
+    public async Task A_member_that_finds_its_cluster_running_abandons_the_download()
+    {
+        string[] names = ["a", "b", "c"];
+        await using var cluster = await StartAsync("kv.cluster.manage = on", names);
+        await cluster.PutAsync("a", "k", "v");
+        await cluster.UploadedAsync();
+        await cluster.StopAsync("c");
+        cluster.LoseData("c");
+        var (reads, abandoned) = (0, new TaskCompletionSource());
+        cluster.StoreOf("c").Before = (verb, _, cancel) =>
+        {
+            if (verb != "get" || Interlocked.Increment(ref reads) != 3)        // two reads find the point, and the third begins the download
+            {
+                return Task.CompletedTask;
+            }
+
+            cancel.Register(abandoned.SetResult);
+            return new TaskCompletionSource().Task.WaitAsync(cancel);
+        };
+
+        await cluster.StartAsync("c", names, more: Restore);
+        Assert.True(abandoned.Task.IsCompleted);
+        Assert.Equal("v", await cluster.GetAsync("c", "k"));
+    }
+
+    [Fact]
     public async Task Recover_restores_a_point_on_a_member_that_has_data()
     {
         await using var cluster = await StartAsync("", "a");
         var good = await cluster.ApplyAsync("a", Put("k", "good"));
         await cluster.PutAsync("a", "k", "bad");
+        var time = await PassMillisecondAsync();
         await cluster.StopAllAsync();
 
         var recovery = cluster.Recovery("a", ["a"], more: $"{Restore}kv.cluster {{ restore-to = {good.Kv.CurrentRevision}, restore-bump-revision = off }}");
@@ -146,6 +173,7 @@ public class PointInTimeRestoreTests
         var other = await cluster.ApplyAsync("a", Put("k", "other"));
         await cluster.UploadedAsync();
         Assert.Equal(Describe(other), await cluster.RebuildAsync(At(other.Kv.CurrentRevision)));      // both timelines have this revision
+        await Assert.ThrowsAsync<InvalidDataException>(() => cluster["a"].PastStates!.FindRevisionAsync(time, CancellationToken.None));
     }
 
     [Fact]
