@@ -19,6 +19,9 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
     /// <summary>Whether the newest base is unreadable or incomplete, or has another key than this member uses.</summary>
     public bool IsUnusable { get; init; }
 
+    /// <summary>Whether the timeline needs a base, and no segment has arrived for a while. Any member that is up to date then uploads it.</summary>
+    public bool IsAbandoned { get; init; }
+
     /// <summary>The members in the newest base, which a restore would create.</summary>
     public MemberSet? BaseMembers { get; init; }
 
@@ -34,7 +37,7 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
         var uploadsLog = (Tip.Tail?.Member ?? Tip.Base?.Segments.Member) == Self;
         if (Tip.Base is not { } last || Tip.NeedsBase || IsUnusable)
         {
-            return !uploadsLog ? null
+            return !(uploadsLog || (IsAbandoned && Tip.NeedsBase && applied >= Tip.Newest?.Index)) ? null
                 : Tip.Base is null ? "the timeline has none"
                 : Tip.NeedsBase ? "the log has a gap"
                 : "the last one is incomplete or has another key";

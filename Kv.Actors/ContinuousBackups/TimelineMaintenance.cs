@@ -22,12 +22,17 @@ internal sealed record MaintenanceResult(TimelineTip Tip, IReadOnlyList<string> 
 internal sealed class TimelineMaintenance(BackupSource source)
 {
     private const int SweepsPerBaseInterval = 6;
+
+    /// <summary>Upload intervals without a new segment after which the first member takes over a missing base, and the delay of each further member.</summary>
+    private const int AbandonedIntervals = 15, IntervalsPerMember = 8;
+
     private readonly TimelineRetention _retention = new(source.Settings, source.Self);
     private (string Base, MemberSet Members, SegmentPart[] Parts)? _newest;
     private Dictionary<string, long> _ownParts = [];
     private SegmentFolder _ownFolder;
     private bool _isUnusable;
     private MonotonicTime? _swept;
+    private (int Parts, MonotonicTime Since)? _withoutBase;
 
     /// <summary>Whether a run would probably upload a base. It makes no request.</summary>
     public bool IsBaseDue(TimelineTip tip) => WhyDue(tip, source.Root) is not null;
@@ -63,9 +68,11 @@ internal sealed class TimelineMaintenance(BackupSource source)
     {
         var segments = source.Member.Checkpoints.Segments.Newest;
         var unsaved = Math.Max(0, root.Kv.Stats.RecordBytes - segments.Sum(static segment => segment.LiveWeight));
+        var patience = AbandonedIntervals + (IntervalsPerMember * root.Members.All.Count(member => member.Id.Value < source.Self.Value));
         var schedule = new BaseSchedule(source.Self, source.Settings.BaseInterval, tip)
         {
             IsUnusable = _isUnusable,
+            IsAbandoned = _withoutBase is { } waiting && source.Now.Since(waiting.Since) >= source.Settings.UploadInterval * patience,
             BaseMembers = _newest?.Members,
             MissingBytes = tip.LogBytes < BaseSchedule.MinLogBytes
                 ? 0
@@ -82,6 +89,8 @@ internal sealed class TimelineMaintenance(BackupSource source)
         _ownParts = await timeline.ListPartsAsync(_ownFolder, cancel).ConfigureAwait(false);
         _isUnusable = tip.Base is { } newest
             && (newest.Segments.Key != timeline.Keys.Current || !await IsCompleteAsync(timeline, newest, cancel).ConfigureAwait(false));
+        int? parts = tip.NeedsBase ? (await timeline.ListAsync(BackupNames.Segments, "", cancel).ConfigureAwait(false)).Count : null;
+        _withoutBase = parts is null ? null : parts == _withoutBase?.Parts ? _withoutBase : (parts.Value, source.Now);
         return tip;
     }
 
