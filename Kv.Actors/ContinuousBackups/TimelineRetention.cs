@@ -38,7 +38,6 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
     /// <exception cref="IOException">The store has failed.</exception>
     public async Task SweepAsync(Timeline timeline, bool uploadsLog, MemberSet members, long time, CancellationToken cancel)
     {
-        // Segments are listed first: those of a removed member that is still uploading then cannot be newer than the list of bases.
         var parts = await timeline.ListAsync(BackupNames.Segments, "", cancel).ConfigureAwait(false);
         var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
         if (uploadsLog && bases.Count > 0)
@@ -58,7 +57,9 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
 
         foreach (var folder in parts.GroupBy(static part => SegmentFolder.Of(part.Name), static part => part.Name))
         {
-            if (folder.Key is { } owned && (owned.Member == self || (uploadsLog && members.WasRemoved(owned.Member)))
+            if (folder.Key is { } owned
+                && (owned.Member == self
+                    || (uploadsLog && members.WasRemoved(owned.Member) && await IsLongGoneAsync(timeline, owned.Member, bases, cancel).ConfigureAwait(false)))
                 && await FindUsedAsync(timeline, bases.Where(stored => stored.Segments == owned), cancel).ConfigureAwait(false) is { } used)
             {
                 await timeline.DeleteAsync(folder.Where(name => !used.Contains(name)), cancel).ConfigureAwait(false);
@@ -70,6 +71,10 @@ internal sealed class TimelineRetention(ContinuousBackupSettings settings, NodeI
             _segmentsOfBase.Remove(deleted);
         }
     }
+
+    /// <summary>Whether a member was removed before the oldest base. One that was removed recently may not know it, and still be uploading a base.</summary>
+    private static async Task<bool> IsLongGoneAsync(Timeline timeline, NodeId member, List<BaseObject> bases, CancellationToken cancel) =>
+        bases is [var oldest, ..] && (await timeline.ReadAsync(oldest, cancel).ConfigureAwait(false)).Members.WasRemoved(member);
 
     private async Task DeleteLogBeforeAsync(Timeline timeline, BaseObject oldest, CancellationToken cancel)
     {
