@@ -79,6 +79,16 @@ public class BackupRulesTests
     }
 
     [Theory]
+    [InlineData(false, 22, null)]
+    [InlineData(true, 22, "the log has a gap")]
+    [InlineData(true, 21, null)]                               // its base would not end the gap
+    public void Another_member_uploads_the_base_after_a_gap_if_the_uploader_does_not(bool isAbandoned, ulong applied, string? reason)
+    {
+        var tip = new TimelineTip(default, Base(10)).With(Log(22, 22, member: 2));
+        Assert.Equal(reason, new BaseSchedule(new NodeId(3), TimeSpan.FromHours(6), tip) { IsAbandoned = isAbandoned }.WhyDue(applied, _members, 0));
+    }
+
+    [Theory]
     [InlineData(0, "0 6 12 18 24", 24)]
     [InlineData(1, "0 6 12 18 24 30", 31)]                     // the base of hour 6 restores hour 7
     [InlineData(0, "0 25 26 27 28 29 30", 31)]

@@ -1,6 +1,7 @@
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
+using Kv.Persistence.Threading;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 using static Kv.Actors.Tests.ContinuousBackups.BackedUpCluster;
@@ -27,6 +28,19 @@ public class UploadFaultTests
         await cluster.UploadedAsync();
         Assert.Single(cluster.Objects("/bases/"));
         Assert.All(cluster.Nodes.Values, static node => Assert.Equal(0, node.Metrics.ContinuousBackup.Lag.Value));
+    }
+
+    [Fact]
+    public async Task Another_member_uploads_a_missing_base_although_nothing_is_written()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.base-interval = 1s", "a", "b", "c");
+        await TestCluster.UntilAsync(() => cluster.Objects($"/bases/{cluster["a"].PublishedState.Current.AppliedIndex:x16}").Count > 0);
+        await cluster.UploadedAsync();
+        cluster.CutOff(true, cluster.Nodes.Single(node => node.Value.Status.Self == Tail(cluster).Member).Key);
+        cluster.Objects("/bases/").ForEach(name => cluster.Bucket.TryRemove(name, out _));
+
+        await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count > 0);
+        Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
     }
 
     [Fact]
@@ -156,6 +170,28 @@ public class UploadFaultTests
         Assert.StartsWith($"{oldest}: 6B=", await cluster.RebuildAsync(At(oldest)), StringComparison.Ordinal);
         Assert.Equal(last, await cluster.RebuildAsync(RestorePoint.Latest));
         Assert.Contains($"begins at revision {oldest}", await cluster.RefusalAsync(At(first.Kv.CurrentRevision)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_segments_of_a_removed_member_stay_while_it_may_still_upload_their_base()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.base-interval = 1s", "a");
+        var (node, name) = (cluster["a"], TimelineName.TryParse(cluster.Objects("/")[0].Split('/')[0])!.Value);
+        var (_, learner) = await node.Membership.AddAsync([cluster.Url("b")], isLearner: true);
+        Assert.True((await node.Membership.RemoveAsync(learner)).Ok);
+        await TestCluster.UntilAsync(() => cluster.Objects($"/bases/{node.PublishedState.Current.AppliedIndex:x16}").Count > 0);
+        var part = $"{name}/{new SegmentFolder(learner, BackupKeys.NoKey).Path}first.kvseg.0";
+        cluster.Bucket[part] = [];
+
+        await SweepAsync();
+        Assert.True(cluster.Bucket.ContainsKey(part));
+        cluster.Objects("/bases/")[..^1].ForEach(expired => cluster.Bucket.TryRemove(expired, out _));
+        await SweepAsync();
+        Assert.False(cluster.Bucket.ContainsKey(part));
+
+        Task SweepAsync() => new TimelineRetention(new ContinuousBackupSettings(), self: default).SweepAsync(
+            new Timeline(cluster.StoreOf("sweeper"), name, BackupKeys.None, BackgroundExecutor.Threads), uploadsLog: true,
+            node.PublishedState.Current.Members, time: 0, CancellationToken.None);
     }
 
     private static LogObject Tail(TestCluster cluster) => LogObject.TryParse(cluster.Objects("/log/")[^1].Split('/', 2)[1], 0)!;
