@@ -24,7 +24,10 @@ internal sealed record EventFootprint(int Events)
     /// <summary>Stores the events, waits while the server is idle, and prints the table.</summary>
     public async Task RunAsync(ServerKind kind, string dataRoot)
     {
-        using var server = await StartedServer.StartAsync(kind, dataRoot, members: 1);
+        var settings = Path.Combine(dataRoot, $"kv-load-{Guid.NewGuid():N}.conf");
+        await File.WriteAllTextAsync(settings, "kv.events.quota-bytes = 100GiB");
+        using var server = await StartedServer.StartAsync(kind with { Arguments = [.. kind.Arguments, $"--hocon={settings}"] }, dataRoot, members: 1);
+        File.Delete(settings);
         using var kv = new KvClient($"http://{server.Client}");
         await Task.Delay(TimeSpan.FromSeconds(5));
         var empty = server.ResidentBytes();
