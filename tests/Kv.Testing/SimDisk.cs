@@ -378,13 +378,16 @@ public sealed partial class SimDisk(int seed, int sectorBytes = 512) : IDisk
             var file = Find(from);
             var (fromDirectory, fromName) = Split(from);
             var (toDirectory, toName) = Split(to);
-            if (fromDirectory != toDirectory)
+            Count(from, "rename");
+            if (fromDirectory == toDirectory)
             {
-                throw new NotSupportedException("renames stay within a directory here");
+                _directories[fromDirectory].Move(fromName, toName, file);
+                return;
             }
 
-            Count(from, "rename");
-            _directories[fromDirectory].Move(fromName, toName, file);
+            // Each directory is synced by itself, so a crash may leave both names or neither.
+            _directories[toDirectory].Put(toName, file);
+            _directories[fromDirectory].Remove(fromName);
         }
     }
 
