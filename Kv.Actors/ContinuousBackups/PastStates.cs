@@ -6,9 +6,9 @@ namespace Kv.Actors.ContinuousBackups;
 
 /// <summary>Rebuilds earlier states of a running member from its continuous backup, one at a time.</summary>
 /// <param name="directory">The scratch directory.</param>
-/// <param name="current">Returns the timeline that the member uploads to; null if it is not known yet.</param>
+/// <param name="current">Returns the end of the timeline that the member uploads to; null if it is not known yet.</param>
 /// <param name="stopping">Cancelled when the member stops.</param>
-internal sealed class PastStates(BackupSource source, string directory, Func<TimelineName?> current, CancellationToken stopping) : IPastStates
+internal sealed class PastStates(BackupSource source, string directory, Func<TimelineTip?> current, CancellationToken stopping) : IPastStates
 {
     /// <summary>An unused state is kept this long, which is enough to read a preview and confirm it.</summary>
     private static readonly TimeSpan _keepTime = TimeSpan.FromMinutes(5);
@@ -19,23 +19,18 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
     /// <inheritdoc/>
     public async Task<long> FindRevisionAsync(long time, CancellationToken cancel)
     {
-        // Entries that the member replayed at its start have the time of that start, so only those after the last upload are used.
-        var pending = source.Log.Range;
-        var target = await FindAsync(new RestorePoint(null, time), cancel).ConfigureAwait(false);
-        if (target.Timeline.Name != current() || target.Position != target.Newest || source.Root.AppliedIndex <= target.Newest.Index)
-        {
-            return target.Position.Revision;
-        }
-
-        var next = target.Newest.Index + 1;
-        if (source.Log.FindLast(next, entry => entry.Time <= time) is { } recent)
+        // Entries that wait for their upload need no request, so they are found even while the store is down.
+        if (current()?.Newest is { } uploaded && source.Log.FindLast(uploaded.Index + 1, entry => entry.Time <= time) is { } recent)
         {
             return recent.Revision;
         }
 
-        return source.Log.Range?.First <= next ? target.Position.Revision
-            : pending?.First <= next ? await FindRevisionAsync(time, cancel).ConfigureAwait(false)     // it has just been uploaded
-            : throw new InvalidDataException($"{RestorePoint.FormatTime(time)} is not in the backup, which ends at {target.Newest}");
+        var target = await FindAsync(new RestorePoint(null, time), cancel).ConfigureAwait(false);
+        var isIncomplete = target.Position == target.Newest && current() is { Newest: { } newest } tip && tip.Timeline == target.Timeline.Name
+            && source.Log.Range?.First > newest.Index + 1;
+        return isIncomplete
+            ? throw new InvalidDataException($"{RestorePoint.FormatTime(time)} is not in the backup, which ends at {target.Newest}")
+            : target.Position.Revision;
     }
 
     /// <inheritdoc/>
@@ -65,12 +60,13 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
     /// <summary>Becomes a user of the state of a revision, or returns the state of another revision that has to be closed first.</summary>
     private (Held Held, bool IsEntered) Enter(long revision)
     {
+        var executor = source.Shared.Executor;
         Held held;
         bool isNew;
         lock (_gate)
         {
             isNew = _held is null;
-            held = _held ??= new Held(revision, source.Shared.Executor.Promise<RebuiltState>(), source.Shared.Executor.Promise());
+            held = _held ??= new Held(revision, executor.Promise<RebuiltState>(), executor.Promise(), executor.Promise());
             if (held.Revision == revision && !held.IsClosing)
             {
                 held.Users++;
@@ -98,7 +94,15 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
         lock (_gate)
         {
             (held.Users, held.LastUsed) = (held.Users - 1, source.Now);
+            if (held.Users > 0 || held.State.Task.IsCompleted)
+            {
+                return;
+            }
+
+            held.IsClosing = true;
         }
+
+        held.Abandoned.TrySetResult();                         // all callers have gone before the state was rebuilt
     }
 
     /// <summary>Rebuilds a state, and deletes it once it is unused and either has expired or is in the way of another one.</summary>
@@ -106,8 +110,14 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
     {
         try
         {
-            var target = await FindAsync(new RestorePoint(held.Revision, null), stopping).ConfigureAwait(false);
-            using var state = await new TimelineRestore(source.Disk, directory, target).RunAsync(stopping).ConfigureAwait(false);
+            using var abandon = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            var rebuilding = RebuildAsync(held.Revision, abandon.Token);
+            if (await Task.WhenAny(rebuilding, held.Abandoned.Task).ConfigureAwait(false) != rebuilding)
+            {
+                await abandon.CancelAsync().ConfigureAwait(false);
+            }
+
+            using var state = await rebuilding.ConfigureAwait(false);
             held.LastUsed = source.Now;
             held.State.SetResult(state);
             while (!TryClose(held))
@@ -130,19 +140,27 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
         held.Closed.SetResult();
     }
 
+    private async Task<RebuiltState> RebuildAsync(long revision, CancellationToken cancel)
+    {
+        var target = await FindAsync(new RestorePoint(revision, null), cancel).ConfigureAwait(false);
+        return await new TimelineRestore(source.Disk, directory, target).RunAsync(cancel).ConfigureAwait(false);
+    }
+
     private bool TryClose(Held held)
     {
         lock (_gate)
         {
-            return held.IsClosing = held.Users == 0 && (held.IsWanted || source.Now.Since(held.LastUsed) >= _keepTime);
+            return held.IsClosing = held.Users == 0 && (held.IsClosing || held.IsWanted || source.Now.Since(held.LastUsed) >= _keepTime);
         }
     }
 
     private async Task<RestoreTarget> FindAsync(RestorePoint point, CancellationToken cancel)
     {
-        var own = current() ?? throw new IOException($"this member has not reached the backup in {source.Store.Location} yet");
+        var own = current()?.Timeline ?? throw new IOException($"this member has not reached the backup in {source.Store.Location} yet");
         var (timeline, lineage) = (await source.OpenAsync(own, cancel).ConfigureAwait(false), source.Root.Lineage);
-        var ancestors = lineage.FirstRevision > 0 ? lineage.Ancestors : [];    // otherwise this lineage has used their revisions again
+
+        // After a restore that kept the revision, this lineage has used the revisions of its ancestors again.
+        var ancestors = lineage.FirstRevision > 0 && !(point.Time >= lineage.CreatedAt) ? lineage.Ancestors : [];
         var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
         if (bases is not [var first, ..] || !TimelineSearch.IsAtOrBefore(first.Position, point))
         {
@@ -157,7 +175,7 @@ internal sealed class PastStates(BackupSource source, string directory, Func<Tim
         return await TimelineSearch.FindAsync(timeline, bases, point, cancel).ConfigureAwait(false);
     }
 
-    private sealed record Held(long Revision, TaskCompletionSource<RebuiltState> State, TaskCompletionSource Closed)
+    private sealed record Held(long Revision, TaskCompletionSource<RebuiltState> State, TaskCompletionSource Abandoned, TaskCompletionSource Closed)
     {
         public int Users { get; set; }
 

@@ -34,7 +34,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
                 return target.Error;
             }
 
-            var opened = await OpenAsync(view.Root, target.Value.Revision, tally, caller.Aborted).ConfigureAwait(false);
+            var opened = await OpenAsync(view, scope, target.Value.Revision, tally, caller.Aborted).ConfigureAwait(false);
             if (!opened.Ok)
             {
                 return opened.Error;
@@ -68,7 +68,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
                 return new UndoError(UndoErrorKind.Unreachable, "the preview was not made in this cluster; start the undo again");
             }
 
-            var opened = await OpenAsync(view.Root, plan.To, tally, caller.Aborted).ConfigureAwait(false);
+            var opened = await OpenAsync(view, scope, plan.To, tally, caller.Aborted).ConfigureAwait(false);
             if (!opened.Ok)
             {
                 return opened.Error;
@@ -78,7 +78,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             var isCompacted = plan.Revision < view.Kv.CompactRevision;
             var revision = isCompacted ? view.Kv.CurrentRevision : plan.Revision;
             var steps = Planner(scope, old, view.Root, revision).Steps(caller.Aborted);
-            if (isCompacted || !scope.Ranges.All(range => view.Access.CanWrite(range.Key, range.End)))
+            if (isCompacted || !IsWritable(view, scope))
             {
                 var planned = new UndoTally(0);
                 if (!await ScanAsync(() => Count(steps, planned, view.Access)).ConfigureAwait(false))
@@ -117,6 +117,8 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         return isPermitted;
     }
 
+    private static bool IsWritable(StoreView view, UndoScope scope) => scope.Ranges.All(range => view.Access.CanWrite(range.Key, range.End));
+
     private static Result<StoreView> IfReadable(StoreView view, UndoScope scope) =>
         scope.Ranges.All(range => view.Access.CanRead(range.Key, range.End))
             ? view
@@ -126,6 +128,11 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
     private async Task<Result<T>> RunAsync<T>(IStoreCaller caller, UndoScope scope, Func<StoreView, Task<Result<T>>> work)
         where T : notnull
     {
+        if (store.Node.Status.Raft.IsLearner)
+        {
+            return KvError.NotSupportedForLearner;
+        }
+
         var view = await store.ReadAsync(caller).ConfigureAwait(false);
         view = view.Ok ? IfReadable(view.Value, scope) : view;
         if (!view.Ok)
@@ -133,11 +140,13 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
             return Explained(view.Error);
         }
 
+        var isAdmin = view.Value.Root.Auth.CheckAdmin(new AuthCaller(view.Value.User, view.Value.Root.Auth.Revision)) == KvError.None;
+        var limit = isAdmin ? MaxRunning : MaxRunning - 1;     // other users cannot keep root from an undo
         try
         {
-            if (Interlocked.Increment(ref _running) > MaxRunning)
+            if (Interlocked.Increment(ref _running) > limit)
             {
-                return new UndoError(UndoErrorKind.Busy, $"this member already runs {MaxRunning} undos: try again later");
+                return new UndoError(UndoErrorKind.Busy, $"this member already runs {limit} undos: try again later");
             }
 
             var result = await work(view.Value).ConfigureAwait(false);
@@ -145,7 +154,8 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         }
         catch (Exception failure) when (failure is InvalidDataException or IOException)
         {
-            return new UndoError(UndoErrorKind.Unreachable, $"the old state cannot be read: {failure.Message}");
+            var reason = failure.Message.Replace("use --restore-to=", "use --to=", StringComparison.Ordinal);
+            return new UndoError(UndoErrorKind.Unreachable, $"the old state cannot be read: {reason}");
         }
         finally
         {
@@ -185,15 +195,16 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         return point switch
         {
             { Revision: { } revision } => new UndoTarget(revision),
-            { Time: { } time } when time <= now => await UndoTimes.FindAsync(time, backup(), samples(), cancel).ConfigureAwait(false),
+            { Time: { } time } when time <= now => await UndoTimes.FindAsync(time, backup(), samples(), store.Clock, cancel).ConfigureAwait(false),
             { Time: { } time } => new UndoError(
                 UndoErrorKind.Invalid, $"{RestorePoint.FormatTime(time)} is in the future: the member's time is {RestorePoint.FormatTime(now)}"),
             _ => new UndoError(UndoErrorKind.Invalid, "give the time or the revision to return to"),
         };
     }
 
-    private async Task<Result<OldState>> OpenAsync(StoreRoot root, long revision, UndoTally tally, CancellationToken cancel)
+    private async Task<Result<OldState>> OpenAsync(StoreView view, UndoScope scope, long revision, UndoTally tally, CancellationToken cancel)
     {
+        var root = view.Root;
         if (revision < 1 || revision > root.Kv.CurrentRevision)
         {
             return new UndoError(UndoErrorKind.Invalid, $"revision {revision} does not exist yet: the current revision is {root.Kv.CurrentRevision}");
@@ -210,6 +221,11 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
                 UndoErrorKind.Unreachable,
                 $"revision {revision} has been compacted, and this member has no continuous backup (--backup-to); "
                 + $"the history begins at revision {root.Kv.CompactRevision}");
+        }
+
+        if (!IsWritable(view, scope))                          // a rebuild costs as much as a restore
+        {
+            return new UndoError(UndoErrorKind.Denied, "permission denied: an undo from the backup needs permission to write all selected keys");
         }
 
         tally.IsReadingBackup = true;

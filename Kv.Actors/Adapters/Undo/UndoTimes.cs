@@ -16,26 +16,38 @@ internal static class UndoTimes
     /// <summary>The oldest sample that stands for a time. After a longer gap the member was not running, and an undo would take back unknown writes.</summary>
     private static readonly long _maxGapMs = (long)(3 * MemberInsight.NoteInterval).TotalMilliseconds;
 
+    /// <summary>How long the backup may take to answer if a sample could answer instead.</summary>
+    private static readonly TimeSpan _backupTimeout = TimeSpan.FromSeconds(10);
+
     /// <param name="time">In milliseconds since 1970.</param>
     /// <param name="backup">Null if the member has no continuous backup.</param>
     /// <param name="samples">The member's samples.</param>
+    /// <param name="clock">Limits the wait for the backup.</param>
     /// <param name="cancel">Cancelled when the caller has gone.</param>
-    public static async Task<Result<UndoTarget>> FindAsync(long time, IPastStates? backup, RevisionTimes samples, CancellationToken cancel)
+    public static async Task<Result<UndoTarget>> FindAsync(long time, IPastStates? backup, RevisionTimes samples, TimeProvider clock, CancellationToken cancel)
     {
         var why = "It has no continuous backup (--backup-to).";
+        var recent = samples.At(time) is { } found && time - found.At <= _maxGapMs ? found : (RevisionNote?)null;
         if (backup is not null)
         {
             try
             {
-                return new UndoTarget(await backup.FindRevisionAsync(time, cancel).ConfigureAwait(false));
+                var timeout = recent is null ? Timeout.InfiniteTimeSpan : _backupTimeout;
+                var revision = await backup.FindRevisionAsync(time, cancel).WaitAsync(timeout, clock, cancel).ConfigureAwait(false);
+                if (!(samples.At(time)?.Revision > revision))
+                {
+                    return new UndoTarget(revision);
+                }
+
+                why = "Its backup has later times for those writes, because they were uploaded late.";
             }
-            catch (Exception failure) when (failure is InvalidDataException or IOException)
+            catch (Exception failure) when (failure is InvalidDataException or IOException or TimeoutException)
             {
                 why = $"Its backup could not tell: {failure.Message}";
             }
         }
 
-        return samples.At(time) is { } sample && time - sample.At <= _maxGapMs
+        return recent is { } sample
             ? new UndoTarget(
                 sample.Revision,
                 $"Revision {sample.Revision} was current up to {(time - sample.At + 999) / 1000} s before the requested time, so the writes of those seconds "

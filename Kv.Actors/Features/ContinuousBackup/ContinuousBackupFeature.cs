@@ -41,7 +41,7 @@ internal sealed class ContinuousBackupFeature : NodeFeature
             DelayAsync = (time, cancel) => Task.Delay(time, setup.Shared.Clock, CancellationToken.None).WaitAsync(cancel),
         };
         (_uploader, _startTime) = (new LogUploader(_source), _source.Time);
-        PastStates = new PastStates(_source, ScratchDirectory.ForPastStates(setup.Settings.DataDir), () => _uploader.Tip?.Timeline, stopping);
+        PastStates = new PastStates(_source, ScratchDirectory.ForPastStates(setup.Settings.DataDir), () => _uploader.Tip, stopping);
     }
 
     /// <summary>The earlier states in the backup; null without one.</summary>
@@ -71,9 +71,8 @@ internal sealed class ContinuousBackupFeature : NodeFeature
     /// <inheritdoc/>
     public override void Start()
     {
-        var (disk, dataDir) = (_node.Setup.Host.Disk, _node.Setup.Settings.DataDir);
-        ScratchDirectory.Clear(disk, ScratchDirectory.ForRestore(dataDir));    // a crash may have left a download
-        ScratchDirectory.Clear(disk, ScratchDirectory.ForPastStates(dataDir));
+        DeleteDownload(ScratchDirectory.ForRestore(_node.Setup.Settings.DataDir));
+        DeleteDownload(ScratchDirectory.ForPastStates(_node.Setup.Settings.DataDir));
         if (_source is not { } source)
         {
             return;
@@ -106,6 +105,19 @@ internal sealed class ContinuousBackupFeature : NodeFeature
         catch (TimeoutException)
         {
             _node.Logger(nameof(ContinuousBackupFeature)).Warning("stopping although the last changes may not have been uploaded: {0}", Status!.Location);
+        }
+    }
+
+    /// <summary>Deletes the files that a crash may have left. They may belong to another user, who ran <c>recover</c>.</summary>
+    private void DeleteDownload(string directory)
+    {
+        try
+        {
+            ScratchDirectory.Clear(_node.Setup.Host.Disk, directory);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            _node.Logger(nameof(ContinuousBackupFeature)).Warning("temporary files cannot be deleted: {0} reason {1}", directory, failure.Message);
         }
     }
 

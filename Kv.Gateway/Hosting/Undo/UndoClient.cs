@@ -46,7 +46,9 @@ internal sealed class UndoClient(IReadOnlyList<Uri> endpoints, EtcdClientOptions
         new(new Status(StatusCode.Unavailable, $"{endpoint.GetLeftPart(UriPartial.Authority)}: {why}"));
 
     private static RpcException Refusal(Uri endpoint, UndoFailure failure) =>
-        failure.Code == (int)StatusCode.Unavailable ? Unavailable(endpoint, failure.Message) : new(new Status((StatusCode)failure.Code, failure.Message));
+        failure.Code == (int)StatusCode.Unavailable || failure.Message == ErrorMap.Text(KvError.NotSupportedForLearner)
+            ? Unavailable(endpoint, failure.Message)
+            : new(new Status((StatusCode)failure.Code, failure.Message));
 
     private static async Task<HttpResponseMessage> PostAsync(HttpClient http, string path, byte[] body, CancellationToken cancel)
     {
@@ -119,7 +121,10 @@ internal sealed class UndoClient(IReadOnlyList<Uri> endpoints, EtcdClientOptions
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException or JsonException)
         {
-            throw Unavailable(endpoint, failure.GetBaseException().Message);
+            var mayNeedCertificate = endpoint.Scheme == Uri.UriSchemeHttps && options.CertFile.Length == 0
+                && failure.GetBaseException() is HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded };
+            var advice = mayNeedCertificate ? " If the member requires a client certificate, give --cert and --key" : "";
+            throw Unavailable(endpoint, failure.GetBaseException().Message + advice);
         }
     }
 

@@ -125,6 +125,11 @@ public sealed class UndoServiceTests(UndoServiceTests.SmallLimits node) : IClass
         Assert.Equal(sampled, preview.Plan.To);
         Assert.Contains("up to 6 s before the requested time", Assert.Single(preview.Notes), StringComparison.Ordinal);
 
+        _samples.Add(new RevisionNote(await PutAsync("3", "a"), time + 1000));     // the backup has a later time for this write
+        preview = (await PreviewAsync(RestorePoint.FormatTime(time + 2000))).Value!;
+        Assert.Equal(exact + 1, preview.Plan.To);
+        Assert.Contains("uploaded late", Assert.Single(preview.Notes), StringComparison.Ordinal);
+
         _backup = null;
         Assert.Contains("no record of the revision", await RefusalAsync(RestorePoint.FormatTime(time + 600_000)), StringComparison.Ordinal);
     }

@@ -7,6 +7,7 @@ using Kv.Actors.Bootstrap;
 using Kv.Actors.Metrics;
 using Kv.Actors.Node;
 using Kv.Gateway.Config;
+using Kv.Gateway.S3;
 using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Logging;
@@ -181,7 +182,7 @@ public class NodeHost : IAsyncLifetime
         var options = Assert.IsType<ConfigResult.Run>(resolved).Options;
         _node = await KvNode.StartAsync(
             [options.HoconOverlay, options.HoconText, "akka { loglevel = OFF, stdout-loglevel = OFF }"], new NodeMetrics(new MetricsRegistry()),
-            HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls) });
+            HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls), OpenObjectStore = ObjectStores.Open });
         _app = GatewayHost.Build(options, () => Node, _node.Metrics, Logs);
         Assert.Equal(Actors.Model.KvError.None, await _node.PublishAsync());
         await _app.StartAsync();
