@@ -63,8 +63,9 @@ internal sealed record RestorePlan
             + $"To restore that one, name it in --restore-from. To restore {Backup.FileName} on purpose, run on every member: "
             + $"kvactors recover --restore-from={Backup.Path}{(Continuous is null ? "" : $" --restore-to={Backup.Revision}")}")
         : Continuous?.Successor is { } successor
-            ? $"--restore-to names a point in {Backup.Path}, but a cluster that was restored from that timeline has continued in {successor}. "
-                + $"Nothing was restored. To restore the latest state, remove --restore-to. To go back on purpose, set --restore-from={Backup.Path}"
+            ? $"the flags name a state of {Backup.Path}, but a cluster that was restored from that timeline has continued in {successor}. "
+                + "Nothing was restored. To restore the latest state, remove --restore-to, and name no timeline in --restore-from. "
+                + $"To go back on purpose, run \"kvactors recover\" with these flags on every member, or move {successor} to another prefix"
         : null;
 
     /// <summary>Names a backup that has later data than a lineage, and says how the two relate.</summary>

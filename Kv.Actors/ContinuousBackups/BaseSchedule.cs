@@ -16,6 +16,9 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
     /// <summary>Less log than this replays in about a second, and is not worth a base.</summary>
     public const long MinLogBytes = 128 << 20;
 
+    /// <summary>The reason for a base after missing entries.</summary>
+    public const string Gap = "the log has a gap";
+
     /// <summary>Whether the newest base is unreadable or incomplete, or has another key than this member uses.</summary>
     public bool IsUnusable { get; init; }
 
@@ -39,7 +42,7 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
         {
             return !(uploadsLog || (IsAbandoned && Tip.NeedsBase && applied >= Tip.Newest?.Index)) ? null
                 : Tip.Base is null ? "the timeline has none"
-                : Tip.NeedsBase ? "the log has a gap"
+                : Tip.NeedsBase ? Gap
                 : "the last one is incomplete or has another key";
         }
 

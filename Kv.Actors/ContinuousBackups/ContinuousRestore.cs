@@ -23,7 +23,7 @@ internal sealed class ContinuousRestore : IDisposable
     /// <summary>The ends of the chosen timeline and of those that descend from it. The operator gives up their later states.</summary>
     public IReadOnlyList<StoredBackup> GivenUp { get; private init; } = [];
 
-    /// <summary>The timeline of a cluster that has already been restored from the chosen one, unless the operator has named that one; null for none.</summary>
+    /// <summary>The timeline of a cluster that has already been restored from the chosen one; null for none.</summary>
     public string? Successor { get; private init; }
 
     /// <summary>Sentences that the operator should read.</summary>
@@ -33,10 +33,27 @@ internal sealed class ContinuousRestore : IDisposable
     public RebuiltState? State { get; private set; }
 
     /// <summary>Whether a location holds a continuous backup, and not a file or a directory of scheduled backups.</summary>
-    public static bool IsAt(IDisk disk, string location) =>
-        location.Contains("://", StringComparison.Ordinal)
-        || (disk.DirectoryExists(location)
-            && (TimelineChoice.Split(location).Timeline is not null || disk.List(location).Any(static name => TimelineName.TryParse(name) is not null)));
+    /// <exception cref="IOException">It cannot be read, or is a timeline whose folder was renamed.</exception>
+    public static bool IsAt(IDisk disk, string location)
+    {
+        if (!disk.DirectoryExists(location))
+        {
+            return location.Contains("://", StringComparison.Ordinal);
+        }
+
+        var names = disk.List(location);
+        if (TimelineChoice.Split(location).Timeline is not null || names.Any(static name => TimelineName.TryParse(name) is not null))
+        {
+            return true;
+        }
+
+        if (names.Count(static name => $"{name}/" is BackupNames.Bases or BackupNames.Log) == 2)
+        {
+            throw new IOException($"{location} is a timeline of a continuous backup, and needs its original name, CLUSTER-LINEAGE");
+        }
+
+        return false;
+    }
 
     /// <summary>Finds a point.</summary>
     /// <param name="location">A bucket's prefix or a directory, or one timeline in it.</param>
@@ -57,13 +74,16 @@ internal sealed class ContinuousRestore : IDisposable
             var target = await TimelineSearch.FindAsync(chosen.Timeline, chosen.Bases, point, cancel).ConfigureAwait(false);
             var successors = choice.Readable.Select(static summary => summary.End).Where(end => end.Lineage.Replaces(chosen.End.Lineage))
                 .Where(end => owner is null || owner.Owns(end)).ToList();
+
+            // A restore that keeps the revision begins its timeline at the revision that it has restored.
+            var isRepeated = chosen.End.Lineage is { FirstRevision: 0, Ancestors.Length: > 0 }
+                && point.Revision == chosen.Bases[0].Position.Revision && point.Revision < chosen.End.Revision;
             var restore = new ContinuousRestore(target, await DescribeAsync(target, chosen, cancel).ConfigureAwait(false))
             {
                 GivenUp = [chosen.End, .. successors],
-                Successor = named is null ? successors.FirstOrDefault()?.Path : null,
+                Successor = successors.FirstOrDefault()?.Path ?? (isRepeated ? chosen.End.Path : null),
             };
             restore._warnings.AddRange(successors.Select(static end => $"A cluster that was restored from this timeline has continued in {end.Path}."));
-            restore._warnings.AddRange(choice.WithoutBase.Select(static other => $"{other} has no base, and was not considered."));
             return restore;
         }
         catch

@@ -155,6 +155,7 @@ internal sealed class RebuiltState : IDisposable
             return;
         }
 
+        _scratch.RequireRoom(2 * _unsavedBytes);               // the new records, and as many in rewritten segments
         var segments = (IManifestSource)_files.Capture(Root, new RaftEvent.Checkpoint(Root.Meta, default, default));
         segments.WriteSegments(sync: static _ => { }, log: static _ => { });
         segments.Stored();

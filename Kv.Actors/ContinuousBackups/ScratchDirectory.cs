@@ -1,3 +1,4 @@
+using Kv.Actors.Snapshots;
 using Kv.Persistence.Io;
 
 namespace Kv.Actors.ContinuousBackups;
@@ -32,6 +33,18 @@ internal sealed class ScratchDirectory : IDisk, IDisposable
         foreach (var name in disk.DirectoryExists(path) ? disk.List(path) : [])
         {
             disk.Delete($"{path}/{name}");
+        }
+    }
+
+    /// <summary>Throws unless the disk can take more bytes beside the space that a member's log needs.</summary>
+    /// <exception cref="IOException">It cannot.</exception>
+    public void RequireRoom(long bytes)
+    {
+        var space = _disk.Space(Path);
+        if (Math.Max(0, space.FreeBytes - LogReserve.BytesOn(space)) is var room && room < bytes)
+        {
+            throw new IOException(
+                FormattableString.Invariant($"no space left to rebuild the backup: it needs {bytes} more bytes, and the disk of {Path} has room for {room}"));
         }
     }
 

@@ -14,6 +14,8 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
     /// <summary>Limits of the objects that are downloaded ahead of their reader.</summary>
     private const int MaxReads = 16, MaxReadBytes = 48 << 20;
 
+    private const int MaxAttempts = 4;
+
     /// <summary>The URL or path of the timeline's folder.</summary>
     public string Location => $"{Store.Location}/{Name}";
 
@@ -114,9 +116,25 @@ internal sealed record Timeline(IObjectStore Store, TimelineName Name, BackupKey
 
     private string FullName(string name) => $"{Name}/{name}";
 
+    /// <summary>Repeats a failed download, because a restore makes thousands and would otherwise have to start again.</summary>
+    private async Task<byte[]?> GetAsync(string name, CancellationToken cancel)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await Store.GetAsync(FullName(name), cancel).ConfigureAwait(false);
+            }
+            catch (IOException) when (attempt < MaxAttempts)
+            {
+                cancel.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
     private async Task<T> ReadAsync<T>(string name, Func<ReadOnlyMemory<byte>, T> parse, CancellationToken cancel)
     {
-        var whole = await Store.GetAsync(FullName(name), cancel).ConfigureAwait(false) ?? throw Unusable(name, "it is missing");
+        var whole = await GetAsync(name, cancel).ConfigureAwait(false) ?? throw Unusable(name, "it is missing");
         try
         {
             return await Executor.Run("backup object", () => parse(ObjectEnvelope.Open(FullName(name), whole, Keys)), cancel).ConfigureAwait(false);

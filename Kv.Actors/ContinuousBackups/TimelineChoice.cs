@@ -19,16 +19,12 @@ internal sealed class TimelineChoice
 {
     private readonly string _location;
     private readonly List<TimelineSummary> _readable = [];
-    private readonly List<(TimelineName Name, string Reason)> _unreadable = [];
-    private readonly List<string> _withoutBase = [];
+    private readonly List<Unreadable> _unreadable = [];
 
     private TimelineChoice(string location) => _location = location;
 
     /// <summary>The timelines with a readable base.</summary>
     public IReadOnlyList<TimelineSummary> Readable => _readable;
-
-    /// <summary>Locations of the timelines whose first base has not arrived.</summary>
-    public IReadOnlyList<string> WithoutBase => _withoutBase;
 
     /// <summary>Splits a location into that of the store and the timeline that its last part names, if it does.</summary>
     public static (string Store, TimelineName? Timeline) Split(string location)
@@ -58,46 +54,65 @@ internal sealed class TimelineChoice
     public TimelineSummary Choose(TimelineName? named, BackupOwner? owner, RestorePoint point)
     {
         var own = _readable.FindAll(summary => named is null ? owner?.Owns(summary.End) == true : summary.Timeline.Name == named);
+        var candidates = named is not null ? own
+            : own.Count == 0 ? _readable
+            : _readable.FindAll(summary => own.Exists(later => later == summary || later.End.Lineage.Replaces(summary.End.Lineage)));
+        var begun = candidates.FindAll(summary => HasBegun(summary, point));
         var clusters = own.Select(static summary => summary.Timeline.Name.Cluster).ToHashSet();
 
-        // A timeline that cannot be read may be the newest one, unless it is of another cluster.
+        // A timeline that cannot be read may have the point, unless it is of another cluster or had ended before.
         if (_unreadable.Find(other => named is not null ? other.Name == named
-            : own.Count == 0 || clusters.Contains(other.Name.Cluster) || other.Name.Cluster == owner?.Cluster).Reason is { } reason)
+            : (own.Count == 0 || clusters.Contains(other.Name.Cluster) || other.Name.Cluster == owner?.Cluster) && !begun.Exists(other.Precedes)) is { } bad)
         {
-            throw new InvalidDataException($"{point} cannot be restored: {reason}. No point of that timeline can be restored.");
+            var advice = named is null && candidates.Count > 0 ? $" To restore another one, name its folder: {string.Join(" or ", candidates)}" : "";
+            throw new InvalidDataException($"{point} cannot be restored: {bad.Reason}. No point of that timeline can be restored.{advice}");
         }
 
-        var candidates = own.Count > 0 || named is not null ? own : _readable;
         if (candidates.Count == 0)
         {
             throw new InvalidDataException(
                 $"there is no backup to restore: {_location}{(named is null ? "" : $"/{named}")} has no base of a continuous backup");
         }
 
-        var begun = candidates.FindAll(summary => TimelineSearch.IsAtOrBefore(summary.Bases[0].Position, point));
+        if (own.Count == 0 && Unreplaced(candidates) is var ends && ends.DistinctBy(static summary => summary.Timeline.Name.Cluster).Count() > 1)
+        {
+            throw Ambiguous(ends);
+        }
+
         var reaching = begun.FindAll(summary => !(summary.End.Revision < point.Revision));
-        begun = reaching.Count > 0 ? reaching : begun;
-        var latest = begun.FindAll(summary => !begun.Exists(other => summary.End.IsReplacedBy(other.End.Lineage)));
-        return latest switch
+        return Unreplaced(reaching.Count > 0 ? reaching : begun) switch
         {
             [] => candidates.MinBy(static summary => summary.Bases[0].Position.Time)!,     // the search in it says where the backup begins
             [var only] => only,
-            _ => throw new InvalidDataException(
-                $"{_location} has backups of several clusters or unrelated histories: {string.Join(" and ", latest)}. "
-                + $"Run \"kvactors backups {_location}\" to compare them, and name one of these folders instead"),
+            var several => throw Ambiguous(several),
         };
     }
+
+    /// <summary>A lineage has the cluster's data from its creation on, even if its first base is later or has expired.</summary>
+    private static bool HasBegun(TimelineSummary summary, RestorePoint point) =>
+        TimelineSearch.IsAtOrBefore(summary.Bases[0].Position, point) || (summary.Timeline.Name.Number == 0 && point.Time >= summary.End.Lineage.CreatedAt);
+
+    private static List<TimelineSummary> Unreplaced(List<TimelineSummary> all) =>
+        all.FindAll(summary => !all.Exists(other => summary.End.IsReplacedBy(other.End.Lineage)));
+
+    private InvalidDataException Ambiguous(List<TimelineSummary> timelines) => new(
+        $"{_location} has backups of several clusters or unrelated histories: {string.Join(" and ", timelines)}. "
+        + $"Run \"kvactors backups {_location}\" to compare them, and name one of these folders instead");
 
     private async Task AddAsync(Timeline timeline, CancellationToken cancel)
     {
         var bases = await timeline.ListBasesAsync(cancel).ConfigureAwait(false);
+        if ((await TimelineTip.ReadAsync(timeline, bases, cancel).ConfigureAwait(false)).Newest is not { } newest)
+        {
+            return;                                            // some servers still list a folder whose objects were deleted
+        }
+
         string? reason = null;
         foreach (var stored in Enumerable.Reverse(bases))
         {
             try
             {
                 var content = await timeline.ReadAsync(stored, cancel).ConfigureAwait(false);
-                var newest = (await TimelineTip.ReadAsync(timeline, bases, cancel).ConfigureAwait(false)).Newest!.Value;
                 _readable.Add(new TimelineSummary(timeline, bases, Describe(timeline, content, newest)));
                 return;
             }
@@ -107,15 +122,11 @@ internal sealed class TimelineChoice
             }
         }
 
-        if (reason is null)
-        {
-            _withoutBase.Add(timeline.Location);
-        }
-        else
-        {
-            _unreadable.Add((timeline.Name, reason));
-        }
+        _unreadable.Add(new Unreadable(timeline.Name, reason ?? WhyNoBase(timeline), bases.Count == 0 ? newest.Time : null));
     }
+
+    /// <summary>Returns the sentence about a timeline that has only a log.</summary>
+    public static string WhyNoBase(Timeline timeline) => $"{timeline.Location} has no base, because it was deleted or has not been uploaded yet";
 
     /// <summary>Describes a state of a timeline as a backup, with the lineage and members of a base.</summary>
     public static StoredBackup Describe(Timeline timeline, BaseContent content, BackupPosition position) =>
@@ -124,4 +135,11 @@ internal sealed class TimelineChoice
             Name = new BackupFile(timeline.Name.Cluster, default, position.Revision),
             Index = position.Index,
         };
+
+    /// <param name="LogEnd">The time of its last entry if it has no base; null otherwise.</param>
+    private sealed record Unreadable(TimelineName Name, string Reason, long? LogEnd)
+    {
+        /// <summary>Whether another timeline has replaced it. One without a base is no ancestor of any, so there the times decide.</summary>
+        public bool Precedes(TimelineSummary other) => other.End.Lineage.Ancestors.Contains(Name.Lineage) || LogEnd < other.End.Lineage.CreatedAt;
+    }
 }

@@ -166,6 +166,7 @@ internal sealed class TimelineInspection(Timeline timeline)
 
         var keys = _bases.Select(static stored => stored.Segments.Key).Distinct().ToList();
         var problems = keys.Where(key => !timeline.Keys.Has(key)).Select(DescribeMissingKey).Concat(_unusable.Values.Order(StringComparer.Ordinal));
+        problems = _bases.Count == 0 && _log.Count > 0 ? problems.Append(TimelineChoice.WhyNoBase(timeline)) : problems;
         return new TimelineReport(timeline.Name, timeline.Location, ranges, [.. problems])
         {
             NewestBase = _newestBase,

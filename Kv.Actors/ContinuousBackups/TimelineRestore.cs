@@ -1,6 +1,4 @@
-using Kv.Actors.Snapshots;
 using Kv.Persistence.Io;
-using static System.FormattableString;
 
 namespace Kv.Actors.ContinuousBackups;
 
@@ -97,9 +95,8 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
     private ScratchDirectory Prepare(BaseContent content)
     {
         var scratch = new ScratchDirectory(disk, directory);
-        var (needed, room) = (content.Segments.Sum(static segment => segment.Bytes), LogReserve.Available(disk, directory));
-        return needed <= room ? scratch : throw new IOException(
-            Invariant($"no space left to download the backup: it has {needed} bytes, and the disk of {directory} has room for {room}"));
+        scratch.RequireRoom(content.Segments.Sum(static segment => segment.Bytes));
+        return scratch;
     }
 
     /// <param name="log">The objects to replay; null to list them.</param>

@@ -29,5 +29,5 @@ internal sealed class ContinuousBackupMetrics(MetricsRegistry registry)
 
     /// <summary>Gaps.</summary>
     public Counter Gaps { get; } = registry.Counter(
-        "kvactors_continuous_backup_gaps_total", "Times that this member has left a gap in the continuous backup, because changes were not uploaded in time.");
+        "kvactors_continuous_backup_gaps_total", "Gaps that this member has left or found in the continuous backup, after an outage or a deleted object.");
 }

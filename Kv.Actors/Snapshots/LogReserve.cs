@@ -9,11 +9,14 @@ internal static class LogReserve
     /// <summary>The number of bytes reserved for the log. On a small disk, a tenth of the disk is reserved.</summary>
     private const long Bytes = 256 << 20;
 
+    /// <summary>Returns the bytes that are reserved on a disk.</summary>
+    public static long BytesOn(DiskSpace space) => Math.Min(Bytes, space.TotalBytes / 10);
+
     /// <summary>Returns the bytes that a checkpoint may use. The member needs it to continue, so half of the free space is enough for the log.</summary>
     public static long Available(IDisk disk, string directory)
     {
         var space = disk.Space(directory);
-        return space.FreeBytes - Math.Min(Math.Min(Bytes, space.TotalBytes / 10), space.FreeBytes / 2);
+        return space.FreeBytes - Math.Min(BytesOn(space), space.FreeBytes / 2);
     }
 
     /// <summary>Throws unless the disk has room for another copy.</summary>
@@ -26,7 +29,7 @@ internal static class LogReserve
     {
         var space = disk.Space(directory);
         var free = space.FreeBytes - missingBytes;
-        var reserved = Math.Min(Bytes, space.TotalBytes / 10);
+        var reserved = BytesOn(space);
         reserved = isForMember ? Math.Min(reserved, free / 2) : reserved;
         if (free - copyBytes < reserved)
         {

@@ -18,7 +18,7 @@ internal sealed record BackupsArguments(string Location, bool Verifies, string E
 
         Flags for a continuous backup:
           --verify
-            Downloads and verifies every object that a restore may need, and replays the newest range. Needs room for one base in TMPDIR.
+            Downloads and verifies every object that a restore may need, and replays the newest range. Needs room for the store in TMPDIR.
           --export=FILE
             Writes a state as a snapshot that etcdutl reads. The file must not exist, and is not encrypted. Needs twice its size beside it.
           --restore-to=TIME|REVISION

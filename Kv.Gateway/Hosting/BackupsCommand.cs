@@ -45,9 +45,13 @@ internal sealed class BackupsCommand(IDisk disk, TextWriter output, TextWriter e
         {
             if (!ContinuousRestore.IsAt(disk, location))
             {
-                return (arguments.Export.Length == 0 && arguments.Point == RestorePoint.Latest) || !disk.DirectoryExists(location)
-                    ? Print(BackupListing.Read(disk, location), location)
-                    : Fail($"--export and --restore-to need a continuous backup (--backup-to), and {location} is not one");
+                if ((arguments.Export.Length > 0 || arguments.Point != RestorePoint.Latest) && disk.DirectoryExists(location))
+                {
+                    return Fail($"--export and --restore-to need a continuous backup (--backup-to), and {location} is not one");
+                }
+
+                var listing = BackupListing.Read(disk, location);
+                return Math.Max(Print(listing, location), arguments.Verifies && listing.Lineages.Count == 0 ? Failed : Good);
             }
 
             if (arguments.Export.Length == 0 && disk.DirectoryExists(location))

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Actors.Bootstrap;
+using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Node;
 using Kv.Actors.State;
 using Kv.Gateway.Config;
@@ -26,6 +27,8 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
     private const string Bumped = "The revision is raised and the history is compacted, so that watchers reload (--restore-bump-revision=false keeps both).",
         NotBumped = "Clients cannot detect that the revision goes back: restart all that watch or cache revisions, such as those of Kubernetes.";
 
+    private bool _hasDownloaded;
+
     /// <summary>Runs the command.</summary>
     /// <returns>The exit code: 1 if nothing was changed.</returns>
     public async Task<int> RunAsync()
@@ -47,6 +50,10 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         finally
         {
             recovery?.DeleteDownload();
+            if (_hasDownloaded && new DirectoryInfo(ScratchDirectory.ForRestore(options.DataDir)) is { Exists: true } scratch)
+            {
+                scratch.Delete(recursive: true);
+            }
         }
     }
 
@@ -101,7 +108,11 @@ internal sealed class RecoverCommand(KvServerOptions options, RecoverRequest req
         }
 
         var host = HostServices.Real with { OpenObjectStore = ObjectStores.Open };
-        var backup = await recovery.ReadBackupAsync(host, source => output.WriteLine($"Downloading {source}")).ConfigureAwait(false);
+        var backup = await recovery.ReadBackupAsync(host, source =>
+        {
+            _hasDownloaded = true;
+            output.WriteLine($"Downloading {source}");
+        }).ConfigureAwait(false);
         var existingData = content is null ? "no data" : $"{content}: it is set aside (*.set-aside), and kvactors recover --put-back brings it back";
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"""
             {backup.Path} holds revision {backup.Revision}, {backup.Keys} keys.{Lines("", backup.Warnings)}

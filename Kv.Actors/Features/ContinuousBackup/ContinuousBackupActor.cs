@@ -31,6 +31,7 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
     private IReadOnlyList<string> _unrelated = [];
     private string? _notDeleted, _error;
     private int _surveyFailures;
+    private bool _hasLeftGap;
 
     /// <summary>Creates the actor, which starts by itself.</summary>
     /// <param name="reportError">Receives the reason why the backup fails, or null once it works.</param>
@@ -121,6 +122,7 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
 
         if (result.HasGap)
         {
+            _hasLeftGap = true;
             _source.Shared.Metrics.ContinuousBackup.Gaps.Add();
             _log.Warning("the continuous backup has a gap, because no member still has the changes that follow it. A new base will be uploaded");
         }
@@ -146,6 +148,13 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
         if (result is { Uploaded: var (reason, bytes), Tip.Base: { } uploaded })
         {
             _log.Info("uploaded a base to the continuous backup: revision {0} bytes {1} reason {2}", uploaded.Position.Revision, bytes, reason);
+            if (reason == BaseSchedule.Gap && !_hasLeftGap)
+            {
+                _source.Shared.Metrics.ContinuousBackup.Gaps.Add();
+                _log.Warning("the continuous backup had a gap before this base. If there was no outage, check what deletes its objects");
+            }
+
+            _hasLeftGap = false;
         }
 
         if (result.NotDeleted is { } notDeleted && notDeleted != _notDeleted)

@@ -121,8 +121,9 @@ public class PointInTimeRestoreTests
 
         await LoseAllAsync(cluster);
         Assert.Subset(cluster.Objects("/").ToHashSet(), first.ToHashSet());
-        var plan = await RestorePlan.CreateAsync(HostOf(cluster), KvSettings.Read(NodeBootstrapper.Merge(cluster.HoconOf("a", names, more: back))), null);
-        Assert.Contains("remove --restore-to", plan.WhyOutdated, StringComparison.Ordinal);
+        Assert.Contains("has continued", await WhyOutdatedAsync(cluster, names, back), StringComparison.Ordinal);
+        var timeline = $"kv.cluster.restore-from = \"{MemoryObjectStore.Url}/{first[0].Split('/')[0]}\"";
+        Assert.Contains("has continued", await WhyOutdatedAsync(cluster, names, timeline), StringComparison.Ordinal);
 
         await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names, more: Restore)));
         Assert.Equal(("good", "1"), (await cluster.GetAsync("c", "k"), await cluster.GetAsync("c", "later")));
@@ -155,6 +156,27 @@ public class PointInTimeRestoreTests
     }
 
     [Fact]
+    public async Task Large_values_are_restored_from_the_log()
+    {
+        var puts = TestLength.Of(brief: 10, all: 300, full: 300);          // beyond 256 MiB, the replay moves values into files
+        await using var cluster = await StartAsync("", "a");
+        for (var i = 1; i <= puts; i++)
+        {
+            var revision = await cluster.PutAsync("a", $"k{i % (puts * 4 / 5)}", new string((char)('a' + (i % 23)), 1 << 20));
+            if (i == puts * 9 / 10)
+            {
+                await cluster.ApplyAsync("a", Compact(revision));
+            }
+        }
+
+        var keys = DescribeKeys(cluster["a"].PublishedState.Current.Kv);
+        await LoseAllAsync(cluster);
+        cluster.Objects("/bases/").Skip(1).ToList().ForEach(name => cluster.Bucket.TryRemove(name, out _));
+        await cluster.StartAsync("a", ["a"], more: Restore);
+        Assert.Equal(keys, DescribeKeys(cluster["a"].PublishedState.Current.Kv));
+    }
+
+    [Fact]
     public async Task Recover_restores_a_point_on_a_member_that_has_data()
     {
         await using var cluster = await StartAsync("", "a");
@@ -170,8 +192,11 @@ public class PointInTimeRestoreTests
         await cluster.StartAsync("a", ["a"]);
         Assert.Equal(Describe(good), Describe(cluster["a"].PublishedState.Current));
 
+        await cluster.UploadedAsync();
         var other = await cluster.ApplyAsync("a", Put("k", "other"));
         await cluster.UploadedAsync();
+        var again = $"{Restore}kv.cluster.restore-to = {good.Kv.CurrentRevision}";
+        Assert.Contains("has continued", await WhyOutdatedAsync(cluster, ["a"], again), StringComparison.Ordinal);
         Assert.Equal(Describe(other), await cluster.RebuildAsync(At(other.Kv.CurrentRevision)));      // both timelines have this revision
         await Assert.ThrowsAsync<InvalidDataException>(() => cluster["a"].PastStates!.FindRevisionAsync(time, CancellationToken.None));
     }
@@ -191,7 +216,52 @@ public class PointInTimeRestoreTests
         await TestCluster.UntilAsync(() => two["a"].Metrics.ContinuousBackup.UnrelatedTimelines.Value == 1);
     }
 
+    [Fact]
+    public async Task A_point_that_only_one_of_two_clusters_has_does_not_choose_that_cluster()
+    {
+        await using var one = await StartAsync("", "a");
+        await using var two = new TestCluster(hocon: $"{Hocon}kv.cluster.initial-token = other") { Bucket = one.Bucket };
+        await two.StartAsync("a", ["a"]);
+        await two.UploadedAsync();
+        var revision = await two.PutAsync("a", "k", "two");
+        await two.UploadedAsync();
+        Assert.Contains("several clusters", await one.RefusalAsync(At(revision)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_replaced_timeline_neither_stands_in_for_its_successor_nor_blocks_it()
+    {
+        await using var cluster = await StartAsync("", "a");
+        await cluster.PutAsync("a", "k", "old");
+        await LoseAllAsync(cluster);
+        var oldBases = cluster.Objects("/bases/");
+        cluster.StoreOf("a").Before = static (verb, _, _) => verb == "put" ? Task.FromException(new IOException("the bucket is full")) : Task.CompletedTask;
+        await cluster.StartAsync("a", ["a"], more: Restore);
+        var state = Describe(await cluster.ApplyAsync("a", Put("k", "new")));
+        var beforeBase = await PassMillisecondAsync();
+        cluster.CutOff(false, "a");
+        await cluster.UploadedAsync();
+        await Assert.ThrowsAsync<InvalidDataException>(() => cluster["a"].PastStates!.FindRevisionAsync(beforeBase, CancellationToken.None));
+        await cluster.StopAsync("a");
+        Assert.Contains("begins at", await cluster.RefusalAsync(new RestorePoint(null, beforeBase)), StringComparison.Ordinal);
+
+        var intact = cluster.Bucket[oldBases[0]];
+        cluster.Bucket[oldBases[0]] = [];
+        var reads = 0;
+        cluster.StoreOf("reader").Before = (verb, _, _) =>
+            verb == "get" && Interlocked.Increment(ref reads) % 3 == 0 ? Task.FromException(new IOException("reset")) : Task.CompletedTask;
+        Assert.Equal(state, await cluster.RebuildAsync(RestorePoint.Latest));
+
+        cluster.Bucket[oldBases[0]] = intact;
+        Assert.True(cluster.Bucket.TryRemove(cluster.Objects("/bases/").Except(oldBases).Single(), out _));
+        Assert.Contains("has no base", await cluster.RefusalAsync(RestorePoint.Latest), StringComparison.Ordinal);
+    }
+
     private static HostServices HostOf(TestCluster cluster) => HostServices.Real with { OpenObjectStore = _ => new MemoryObjectStore(cluster.Bucket) };
+
+    /// <summary>Returns why a member without data would refuse the restore that its settings ask for.</summary>
+    private static async Task<string?> WhyOutdatedAsync(TestCluster cluster, string[] names, string hocon) =>
+        (await RestorePlan.CreateAsync(HostOf(cluster), KvSettings.Read(NodeBootstrapper.Merge(cluster.HoconOf("a", names, more: hocon))), null)).WhyOutdated;
 
     private static async Task LoseAllAsync(TestCluster cluster)
     {

@@ -151,6 +151,24 @@ public class UploadFaultTests
     }
 
     [Fact]
+    public async Task A_deleted_log_object_counts_as_a_gap_and_is_followed_by_a_base()
+    {
+        await using var cluster = await StartAsync("kv.backup.continuous.base-interval = 4s", "a");
+        var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.StoreOf("a").Before = (_, name, _) => name.Length == 0 ? deleted.Task : Task.CompletedTask;      // holds the next survey back
+        foreach (var value in new[] { "1", "2" })
+        {
+            var revision = await cluster.PutAsync("a", "k", value);
+            await TestCluster.UntilAsync(() => Tail(cluster).Last.Revision == revision);
+        }
+
+        Assert.True(cluster.Bucket.TryRemove(cluster.Objects("/log/")[^2], out _));
+        deleted.SetResult();
+        await TestCluster.UntilAsync(() => cluster["a"].Metrics.ContinuousBackup.Gaps.Value == 1);
+        Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
+    }
+
+    [Fact]
     public async Task Retention_leaves_a_complete_chain_and_no_unused_object()
     {
         await using var cluster = await StartAsync("kv.backup.continuous.retention = 1s", "a");
