@@ -77,6 +77,7 @@ internal sealed class LogUploader(BackupSource source)
     {
         var (tip, root) = (_tip!, source.Root);
         var uploaded = tip.Newest?.Index ?? 0;
+        source.Log.FreeSpare();
         source.Log.Trim(uploaded);
         if (uploaded >= _appliedBefore)
         {

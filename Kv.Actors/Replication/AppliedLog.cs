@@ -68,8 +68,16 @@ internal sealed class AppliedLog(long maxBytes)
     {
         lock (_gate)
         {
-            _spare.Clear();                                    // these were not needed since the last call
             Drop(_chunks.SkipLast(1).Count(chunk => chunk.Last <= upTo));
+        }
+    }
+
+    /// <summary>Frees the arrays of released entries that have not been reused. Call it once for each round of uploads.</summary>
+    public void FreeSpare()
+    {
+        lock (_gate)
+        {
+            _spare.Clear();
         }
     }
 
