@@ -16,7 +16,7 @@ internal static class UndoTimes
     /// <summary>The oldest sample that stands for a time. After a longer gap the member was not running, and an undo would take back unknown writes.</summary>
     private static readonly long _maxGapMs = (long)(3 * MemberInsight.NoteInterval).TotalMilliseconds;
 
-    /// <summary>How long the backup may take to answer if a sample could answer instead.</summary>
+    /// <summary>The timeout for the backup, if a sample can answer instead.</summary>
     private static readonly TimeSpan _backupTimeout = TimeSpan.FromSeconds(10);
 
     /// <param name="time">In milliseconds since 1970.</param>

@@ -1,6 +1,6 @@
 namespace Kv.Simulation.ContinuousBackups;
 
-/// <summary>What happens to the requests of a machine.</summary>
+/// <summary>The fault that affects the requests of a machine.</summary>
 internal enum BucketFault
 {
     /// <summary>They take up to 60 ms.</summary>
