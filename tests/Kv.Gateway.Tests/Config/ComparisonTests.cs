@@ -12,7 +12,7 @@ public sealed partial class ComparisonTests
     private static readonly string[] _own =
     [
         "grpc-server", "akka-cluster", "cluster-size", "enable-ui", "enable-consul", "listen-consul-dns", "listen-consul-urls", "restore-from",
-        "restore-members", "restore-bump-revision", "manage-members", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag,
+        "restore-to", "restore-members", "restore-bump-revision", "manage-members", EtcdFlags.HoconFlag, EtcdFlags.TryClusterFlag,
         EtcdFlags.TryClusterPortFlag, EtcdFlags.SaveSnapshotFlag, "config-file", "version", "help", "h",
     ];
 
