@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
@@ -19,7 +20,7 @@ public sealed partial class GuideTests : IDisposable
     [GeneratedRegex(@"^Write its file `(?<name>[^`]+)`")]
     private static partial Regex NewFile { get; }
 
-    [Fact]
+    [SlowFact]
     public async Task The_guide_produces_an_extension_in_the_service_and_a_test_in_the_simulation()
     {
         Prerequisites.Require("etcdctl");

@@ -15,7 +15,7 @@ public sealed partial class ShopExampleTests
     [GeneratedRegex(@"<tr><td>2<td>(?<process>\d+|ended)<td>(?<carts>\d+)<td>")]
     private static partial Regex SecondMember { get; }
 
-    [Fact]
+    [SlowFact]
     public async Task Carts_of_a_paused_or_killed_member_move_to_the_others_with_their_items()
     {
         var port = FreePorts.Next(inARow: 24);

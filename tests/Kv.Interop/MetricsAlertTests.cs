@@ -73,7 +73,7 @@ public sealed partial class MetricsAlertTests : IDisposable
         }
     }
 
-    [InteropFact("prometheus")]
+    [InteropFact("prometheus", IsSlow = true)]
     public async Task Alerts_fire_when_a_member_runs_out_of_resources()
     {
         var disk = await FreezableDisk.ObstacleAsync() is null ? await FreezableDisk.MountAsync(Path.Combine(_folder, "disk"), megabytes: 200) : null;

@@ -16,7 +16,8 @@ public sealed class RecipeTests(ITestOutputHelper output)
     private static readonly int _seconds = TestLength.Of(12, 40);
 
     /// <summary>The recipes also run against etcd without faults, in Kv.Client.Tests.</summary>
-    public static TheoryData<string> Servers => TestLength.IncludesSlow ? ["kv", "etcd"] : ["kv"];
+    public static TheoryData<string> Servers =>
+        [new TheoryDataRow<string>("kv") { Explicit = !TestLength.IncludesSlow }, new TheoryDataRow<string>("etcd") { Explicit = !TestLength.IncludesSlow }];
 
     [Theory]
     [MemberData(nameof(Servers))]

@@ -7,6 +7,7 @@ using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Kv.Client.Akka;
 using Kv.Load.Servers;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using static Kv.Actors.Tests.Events.PersistenceSpec;
@@ -36,7 +37,7 @@ public sealed class ImportTests(SharedServers servers)
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [SlowFact]
     public async Task An_interrupted_import_from_PostgreSQL_is_completed_by_the_next_and_keeps_everything()
     {
         Prerequisites.Require("postgres");

@@ -1,12 +1,12 @@
 using Aspire.Hosting.Testing;
-using Xunit;
+using Kv.Testing;
 
 namespace Kv.Client.Tests.Aspire;
 
 public sealed class AspireExampleTests
 {
     /// <summary>Starts the example with Aspire's orchestrator: the server, and the processes that share it.</summary>
-    [Fact]
+    [SlowFact]
     public async Task One_process_leads_and_another_deploys_under_a_lock()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -18,7 +19,7 @@ public sealed class CheckpointStallTests(ITestOutputHelper output)
     private const int Keys = 4000, ValueBytes = 32 << 10, Checkpoints = 5;
     private const double MaxShare = 0.1;                       // measured 0.02 to 0.03; 0.15 to 0.25 if the whole file is flushed at once
 
-    [Fact]
+    [SlowFact]
     public async Task No_put_waits_for_a_checkpoint()
     {
         await using var server = KvServer.Prepare("default");

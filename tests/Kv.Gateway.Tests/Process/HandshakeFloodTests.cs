@@ -19,7 +19,7 @@ namespace Kv.Gateway.Tests.Process;
 [Collection(Alone.Name)]
 public sealed class HandshakeFloodTests
 {
-    [Fact]
+    [SlowFact]
     public async Task Ten_thousand_unfinished_handshakes_block_no_client_and_do_not_flood_the_log()
     {
         using var known = new Certificates();

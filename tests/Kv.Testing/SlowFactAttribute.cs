@@ -1,0 +1,13 @@
+using System.Runtime.CompilerServices;
+using Xunit;
+
+namespace Kv.Testing;
+
+/// <summary>Marks a test that runs only with <see cref="TestLength.IncludesSlow"/>.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class SlowFactAttribute : FactAttribute
+{
+    /// <summary>Creates the attribute; the compiler supplies the arguments.</summary>
+    public SlowFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+        : base(sourceFilePath, sourceLineNumber) => Explicit = !TestLength.IncludesSlow;
+}
