@@ -16,8 +16,7 @@ public sealed class HeapShapeTests
     [Fact]
     public void Adjacent_leaves_leave_fewer_holes_in_memory()
     {
-        // Objects of earlier tests that timers or pools release during a measurement only add holes.
-        var (together, alone) = (Math.Min(HolesAfterPuts(1024), HolesAfterPuts(1024)), HolesAfterPuts(1));
+        var (together, alone) = (HolesAfterPuts(1024), HolesAfterPuts(1));
         Assert.True(together * 3 < alone * 2, $"{together >> 10} KiB of holes, and {alone >> 10} KiB when each leaf is allocated with its put");
     }
 
