@@ -1,28 +1,44 @@
 using System.Buffers.Binary;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Actors.Tests.Mvcc;
 
-/// <summary>Tests how the garbage collector lays out the tree. Runs alone, as all tests of the process share one heap.</summary>
+/// <summary>Tests how the garbage collector lays out the tree.</summary>
+/// <remarks>
+/// The collector reports only on the whole heap, and adapts its budgets to all earlier allocations. The test therefore runs itself again in a new process.
+/// Its collection takes no slot, so that process never waits for one.
+/// </remarks>
 [CollectionDefinition(nameof(HeapShapeTests), DisableParallelization = true)]
 [Collection(nameof(HeapShapeTests))]
 public sealed class HeapShapeTests
 {
     private const int Keys = 300_000, RequestBytes = 4000;
+    private const string ChildVariable = "KV_HEAP_SHAPE_CHILD";
 
     /// <summary>Each put into a large tree replaces a leaf in the old generation. The collector never moves the objects around such holes.</summary>
     [Fact]
-    public void Adjacent_leaves_leave_fewer_holes_in_memory()
+    public async Task Adjacent_leaves_leave_fewer_holes_in_memory()
     {
+        if (Environment.GetEnvironmentVariable(ChildVariable) is null)
+        {
+            var test = $"{typeof(HeapShapeTests).FullName}.{nameof(Adjacent_leaves_leave_fewer_holes_in_memory)}";
+            var child = await Command.RunAsync(
+                "dotnet", [typeof(HeapShapeTests).Assembly.Location, "-noColor", "-method", test],
+                variables: new Dictionary<string, string> { [ChildVariable] = "1" }, limit: TimeSpan.FromMinutes(3));
+            Assert.Contains("Total: 1, Errors: 0, Failed: 0, Skipped: 0, Not Run: 0", child.Succeeded(), StringComparison.Ordinal);
+            return;
+        }
+
         var (together, alone) = (HolesAfterPuts(1024), HolesAfterPuts(1));
         Assert.True(together * 3 < alone * 2, $"{together >> 10} KiB of holes, and {alone >> 10} KiB when each leaf is allocated with its put");
     }
 
     private static long HolesAfterPuts(int leavesAtOnce)
     {
-        GC.Collect(2, GCCollectionMode.Forced, blocking: true, compacting: true);      // removes the holes that earlier tests have left
+        GC.Collect(2, GCCollectionMode.Forced, blocking: true, compacting: true);      // removes the holes of the previous measurement
         var tree = new KeyTree(leavesAtOnce);
         for (var i = 1; i <= Keys; i++)
         {
