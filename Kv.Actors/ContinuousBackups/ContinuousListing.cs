@@ -56,8 +56,8 @@ internal sealed record ContinuousListing(
             }
             else
             {
-                refusals.Add($"{target.Position} of {target.Timeline.Location} needs an object that cannot be used. "
-                    + (before is null ? "No earlier point can be restored." : TimelineSearch.LastPoint(before.End)));
+                var reason = $"{target.Position} of {target.Timeline.Location} needs an object that cannot be used";
+                refusals.Add(before is null ? $"{reason}. No earlier point can be restored." : new RestoreRefusal(reason, before.End).Message);
             }
         }
 

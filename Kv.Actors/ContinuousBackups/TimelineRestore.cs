@@ -121,7 +121,7 @@ internal sealed class TimelineRestore(IDisk disk, string directory, RestoreTarge
         catch (UnusableObjectException unusable)
         {
             state.Dispose();
-            throw new InvalidDataException($"{target.Position} cannot be restored: {unusable.Message}. {TimelineSearch.LastPoint(reached)}", unusable);
+            throw new RestoreRefusal($"{target.Position} cannot be restored: {unusable.Message}", reached).ToException(unusable);
         }
         catch
         {

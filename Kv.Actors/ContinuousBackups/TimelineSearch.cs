@@ -1,5 +1,4 @@
 using Kv.Actors.Settings;
-using static System.FormattableString;
 
 namespace Kv.Actors.ContinuousBackups;
 
@@ -41,17 +40,13 @@ internal static class TimelineSearch
         if (isBeyondEnd && (point.Revision is not null || newest != range.End))
         {
             var reason = newest == range.End ? $"{timeline.Location} ends before it" : await ExplainGapAsync(timeline, later, cancel).ConfigureAwait(false);
-            var next = ranges.Find(found => found.Start.Index > range.End.Index) is { } following ? $" The next one is {following.Start}." : "";
-            throw new InvalidDataException($"{point} cannot be restored: {reason}. {LastPoint(range.End)}{next}");
+            var next = ranges.Find(found => found.Start.Index > range.End.Index)?.Start;
+            throw new RestoreRefusal($"{point} cannot be restored: {reason}", range.End, next).ToException();
         }
 
         var position = isBeyondEnd ? range.End : await FindEntryAsync(timeline, range, point, cancel).ConfigureAwait(false);
         return new RestoreTarget(timeline, range, position, newest);
     }
-
-    /// <summary>Returns the sentence that names the last point before a gap or a damaged object.</summary>
-    public static string LastPoint(BackupPosition position) =>
-        Invariant($"The last point before that which can be restored is {position}: use --restore-to={position.Revision}.");
 
     /// <summary>Says why a timeline has no entries before a log object.</summary>
     /// <param name="later">The first object after a gap; null if the next object is a base.</param>
@@ -101,8 +96,10 @@ internal static class TimelineSearch
                 return same.Position;
             }
 
-            var advice = timeline.Keys.Has(range.Bases[0].Segments.Key) ? $" {LastPoint(found)}" : "";
-            throw new InvalidDataException($"{point} cannot be restored: {unusable.Message}.{advice}", unusable);
+            var reason = $"{point} cannot be restored: {unusable.Message}";
+            throw timeline.Keys.Has(range.Bases[0].Segments.Key)
+                ? new RestoreRefusal(reason, found).ToException(unusable)
+                : new InvalidDataException($"{reason}.", unusable);
         }
 
         return point.Revision is null || found.Revision == point.Revision

@@ -154,8 +154,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
         }
         catch (Exception failure) when (failure is InvalidDataException or IOException)
         {
-            var reason = failure.Message.Replace("use --restore-to=", "use --to=", StringComparison.Ordinal);
-            return new UndoError(UndoErrorKind.Unreachable, $"the old state cannot be read: {reason}");
+            return new UndoError(UndoErrorKind.Unreachable, $"the old state cannot be read: {RestoreRefusal.MessageOf(failure, "--to")}");
         }
         finally
         {

@@ -43,7 +43,7 @@ internal static class UndoTimes
             }
             catch (Exception failure) when (failure is InvalidDataException or IOException or TimeoutException)
             {
-                why = $"Its backup could not tell: {failure.Message}";
+                why = $"Its backup could not tell: {RestoreRefusal.MessageOf(failure, "--to")}";
             }
         }
 

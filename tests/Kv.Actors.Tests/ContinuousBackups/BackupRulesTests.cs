@@ -103,6 +103,16 @@ public class BackupRulesTests
         Assert.Equal(0, TimelineRetention.CountExpired(bases, settings with { Retention = TimeSpan.Zero }, now * Hour));
     }
 
+    [Fact]
+    public void A_refusal_recommends_its_last_point_with_the_flag_of_the_command()
+    {
+        var (last, next) = (new BackupPosition(10, 1, 7, 0), new BackupPosition(20, 1, 12, Hour));
+        var refusal = new RestoreRefusal("there is a gap", last, next).ToException();
+        Assert.EndsWith($"{last}: use --restore-to=7. The next one is {next}.", refusal.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"{last}: use --to=7. The next one is {next}.", RestoreRefusal.MessageOf(refusal, "--to"), StringComparison.Ordinal);
+        Assert.Equal("no route", RestoreRefusal.MessageOf(new IOException("no route"), "--to"));
+    }
+
     private static int IntervalsUntilUpload(UploadTurn turn, LogObject tail, bool canContinue) =>
         Enumerable.Range(0, 100).First(second => turn.IsMine(tail, _members, canContinue, new MonotonicTime(second * 1_000_000_000L)));
 
