@@ -16,9 +16,6 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
     /// <summary>Less log than this replays in about a second, and is not worth a base.</summary>
     public const long MinLogBytes = 128 << 20;
 
-    /// <summary>The reason for a base after missing entries.</summary>
-    public const string Gap = "the log has a gap";
-
     /// <summary>Whether the newest base is unreadable or incomplete, or has another key than this member uses.</summary>
     public bool IsUnusable { get; init; }
 
@@ -35,15 +32,15 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
     /// <param name="applied">This member's applied index.</param>
     /// <param name="members">The current members.</param>
     /// <param name="time">In milliseconds since 1970.</param>
-    public string? WhyDue(ulong applied, MemberSet members, long time)
+    public BaseReason? WhyDue(ulong applied, MemberSet members, long time)
     {
         var uploadsLog = (Tip.Tail?.Member ?? Tip.Base?.Segments.Member) == Self;
         if (Tip.Base is not { } last || Tip.NeedsBase || IsUnusable)
         {
             return !(uploadsLog || (IsAbandoned && Tip.NeedsBase && applied >= Tip.Newest?.Index)) ? null
-                : Tip.Base is null ? "the timeline has none"
-                : Tip.NeedsBase ? Gap
-                : "the last one is incomplete or has another key";
+                : Tip.Base is null ? BaseReason.NoBase
+                : Tip.NeedsBase ? BaseReason.Gap
+                : BaseReason.Unusable;
         }
 
         var isFirstChoice = members.Find(last.Segments.Member) is null ? uploadsLog : last.Segments.Member == Self;
@@ -53,9 +50,9 @@ internal sealed record BaseSchedule(NodeId Self, TimeSpan Interval, TimelineTip 
         }
 
         // A base that is at most half as large as the log that it replaces keeps all uploads below twice the size of the writes.
-        return Math.Abs(time - last.Position.Time) >= Interval.TotalMilliseconds * (isFirstChoice ? 1 : 2) ? "the interval has passed"
-            : Tip.LogBytes >= Math.Max(MinLogBytes, 2 * MissingBytes) ? "the log has grown"
-            : isFirstChoice && BaseMembers is { } before && !Voters(before).SequenceEqual(Voters(members)) ? "the members have changed"
+        return Math.Abs(time - last.Position.Time) >= Interval.TotalMilliseconds * (isFirstChoice ? 1 : 2) ? BaseReason.Interval
+            : Tip.LogBytes >= Math.Max(MinLogBytes, 2 * MissingBytes) ? BaseReason.LogSize
+            : isFirstChoice && BaseMembers is { } before && !Voters(before).SequenceEqual(Voters(members)) ? BaseReason.Members
             : null;
     }
 

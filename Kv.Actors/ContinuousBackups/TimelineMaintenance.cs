@@ -11,7 +11,7 @@ namespace Kv.Actors.ContinuousBackups;
 internal sealed record MaintenanceResult(TimelineTip Tip, IReadOnlyList<string> Unrelated)
 {
     /// <summary>Why a base was uploaded, and its bytes; null if none was.</summary>
-    public (string Reason, long Bytes)? Uploaded { get; init; }
+    public (BaseReason Reason, long Bytes)? Uploaded { get; init; }
 
     /// <summary>Why expired objects could not be deleted; null if they could, or if none were due.</summary>
     public string? NotDeleted { get; init; }
@@ -64,7 +64,7 @@ internal sealed class TimelineMaintenance(BackupSource source)
     /// <summary>While members disagree about the data, a checkpoint may have the wrong version, and older bases may be the only right one.</summary>
     private static bool IsSuspect(StoreRoot root) => root.Alarms.All.Any(static alarm => alarm.Alarm == AlarmType.Corrupt);
 
-    private string? WhyDue(TimelineTip tip, StoreRoot root)
+    private BaseReason? WhyDue(TimelineTip tip, StoreRoot root)
     {
         var segments = source.Member.Checkpoints.Segments.Newest;
         var unsaved = Math.Max(0, root.Kv.Stats.RecordBytes - segments.Sum(static segment => segment.LiveWeight));

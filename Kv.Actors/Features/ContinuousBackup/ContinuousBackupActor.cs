@@ -135,6 +135,17 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
         }
     }
 
+    private static string TextOf(BaseReason reason) => reason switch
+    {
+        BaseReason.NoBase => "the timeline has none",
+        BaseReason.Gap => "the log has a gap",
+        BaseReason.Unusable => "the last one is incomplete or has another key",
+        BaseReason.Interval => "the interval has passed",
+        BaseReason.LogSize => "the log has grown",
+        BaseReason.Members => "the members have changed",
+        _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, null),
+    };
+
     private void EndSurvey(Surveyed survey)
     {
         _survey = new Job(IsRunning: false, _source.Now, Describe(survey.Failure));
@@ -147,8 +158,8 @@ internal sealed class ContinuousBackupActor : HandlerActor, IWithTimers
 
         if (result is { Uploaded: var (reason, bytes), Tip.Base: { } uploaded })
         {
-            _log.Info("uploaded a base to the continuous backup: revision {0} bytes {1} reason {2}", uploaded.Position.Revision, bytes, reason);
-            if (reason == BaseSchedule.Gap && !_hasLeftGap)
+            _log.Info("uploaded a base to the continuous backup: revision {0} bytes {1} reason {2}", uploaded.Position.Revision, bytes, TextOf(reason));
+            if (reason == BaseReason.Gap && !_hasLeftGap)
             {
                 _source.Shared.Metrics.ContinuousBackup.Gaps.Add();
                 _log.Warning("the continuous backup had a gap before this base. If there was no outage, check what deletes its objects");

@@ -56,13 +56,13 @@ public class BackupRulesTests
 
     [Theory]
     [InlineData(1, 5, 0, null)]
-    [InlineData(1, 6, 0, "the interval has passed")]
+    [InlineData(1, 6, 0, BaseReason.Interval)]
     [InlineData(2, 11, 0, null)]                               // it uploads the log, but member 1 has most segments in the bucket
-    [InlineData(2, 12, 0, "the interval has passed")]
+    [InlineData(2, 12, 0, BaseReason.Interval)]
     [InlineData(3, 99, 900, null)]
     [InlineData(1, 0, 399, null)]
-    [InlineData(1, 0, 400, "the log has grown")]
-    public void A_base_is_due_by_age_or_when_it_is_half_as_large_as_the_log(ulong self, int hours, long logMiB, string? reason)
+    [InlineData(1, 0, 400, BaseReason.LogSize)]
+    internal void A_base_is_due_by_age_or_when_it_is_half_as_large_as_the_log(ulong self, int hours, long logMiB, BaseReason? reason)
     {
         var tip = new TimelineTip(default, Base(10)).With(Log(11, 20, member: 2) with { Bytes = logMiB << 20 });
         var schedule = new BaseSchedule(new NodeId(self), TimeSpan.FromHours(6), tip) { MissingBytes = 200 << 20, BaseMembers = _members };
@@ -74,15 +74,15 @@ public class BackupRulesTests
     public void A_base_is_due_after_a_gap_and_after_a_change_of_members()
     {
         var schedule = new BaseSchedule(new NodeId(2), TimeSpan.FromHours(6), new TimelineTip(default, Base(10)).With(Log(11, 20, member: 2)));
-        Assert.Equal("the log has a gap", (schedule with { Tip = schedule.Tip.With(Log(22, 22, member: 2)) }).WhyDue(22, _members, 0));
-        Assert.Equal("the members have changed", (schedule with { BaseMembers = _members }).WhyDue(20, Members(2, 3), 0));
+        Assert.Equal(BaseReason.Gap, (schedule with { Tip = schedule.Tip.With(Log(22, 22, member: 2)) }).WhyDue(22, _members, 0));
+        Assert.Equal(BaseReason.Members, (schedule with { BaseMembers = _members }).WhyDue(20, Members(2, 3), 0));
     }
 
     [Theory]
     [InlineData(false, 22, null)]
-    [InlineData(true, 22, "the log has a gap")]
+    [InlineData(true, 22, BaseReason.Gap)]
     [InlineData(true, 21, null)]                               // its base would not end the gap
-    public void Another_member_uploads_the_base_after_a_gap_if_the_uploader_does_not(bool isAbandoned, ulong applied, string? reason)
+    internal void Another_member_uploads_the_base_after_a_gap_if_the_uploader_does_not(bool isAbandoned, ulong applied, BaseReason? reason)
     {
         var tip = new TimelineTip(default, Base(10)).With(Log(22, 22, member: 2));
         Assert.Equal(reason, new BaseSchedule(new NodeId(3), TimeSpan.FromHours(6), tip) { IsAbandoned = isAbandoned }.WhyDue(applied, _members, 0));
