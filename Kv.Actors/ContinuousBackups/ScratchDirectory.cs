@@ -5,15 +5,15 @@ namespace Kv.Actors.ContinuousBackups;
 
 /// <summary>A directory for the temporary files of a restore. Nothing is synced, and disposing it closes and deletes the files.</summary>
 /// <remarks>A store leaves its files to the garbage collector, which would keep their space for an unknown time.</remarks>
-internal sealed class ScratchDirectory : IDisk, IDisposable
+internal sealed class ScratchDirectory : UnsyncedDisk, IDisposable
 {
-    private readonly UnsyncedDisk _disk;
     private readonly List<IDiskFile> _opened = [];
 
     /// <summary>Creates the directory, or empties it.</summary>
     public ScratchDirectory(IDisk disk, string path)
+        : base(disk)
     {
-        (_disk, Path) = (new UnsyncedDisk(disk), path);
+        Path = path;
         disk.CreateDirectory(path);
         Clear(disk, path);
     }
@@ -40,7 +40,7 @@ internal sealed class ScratchDirectory : IDisk, IDisposable
     /// <exception cref="IOException">It cannot.</exception>
     public void RequireRoom(long bytes)
     {
-        var space = _disk.Space(Path);
+        var space = Space(Path);
         if (Math.Max(0, space.FreeBytes - LogReserve.BytesOn(space)) is var room && room < bytes)
         {
             throw new IOException(
@@ -49,9 +49,9 @@ internal sealed class ScratchDirectory : IDisk, IDisposable
     }
 
     /// <inheritdoc/>
-    public IDiskFile Open(string path, DiskOpen mode)
+    public override IDiskFile Open(string path, DiskOpen mode)
     {
-        var file = _disk.Open(path, mode);
+        var file = base.Open(path, mode);
         lock (_opened)
         {
             _opened.Add(file);
@@ -69,42 +69,6 @@ internal sealed class ScratchDirectory : IDisk, IDisposable
             _opened.Clear();
         }
 
-        Clear(_disk, Path);
+        Clear(this, Path);
     }
-
-    /// <inheritdoc/>
-    public bool DirectoryExists(string path) => _disk.DirectoryExists(path);
-
-    /// <inheritdoc/>
-    public bool FileExists(string path) => _disk.FileExists(path);
-
-    /// <inheritdoc/>
-    public void CreateDirectory(string path) => _disk.CreateDirectory(path);
-
-    /// <inheritdoc/>
-    public IReadOnlyList<string> List(string directory) => _disk.List(directory);
-
-    /// <inheritdoc/>
-    public void Rename(string from, string to) => _disk.Rename(from, to);
-
-    /// <inheritdoc/>
-    public void Delete(string path) => _disk.Delete(path);
-
-    /// <inheritdoc/>
-    public void SyncDirectory(string directory) => _disk.SyncDirectory(directory);
-
-    /// <inheritdoc/>
-    public IDisposable Lock(string path) => _disk.Lock(path);
-
-    /// <inheritdoc/>
-    public long CreatedAt(string path) => _disk.CreatedAt(path);
-
-    /// <inheritdoc/>
-    public FileIdentity IdentityOf(string path) => _disk.IdentityOf(path);
-
-    /// <inheritdoc/>
-    public IOpenWatch? WatchOpens(string path) => _disk.WatchOpens(path);
-
-    /// <inheritdoc/>
-    public DiskSpace Space(string path) => _disk.Space(path);
 }

@@ -1,12 +1,12 @@
 namespace Kv.Persistence.Io;
 
-/// <summary>A disk that ignores syncs and passes everything else on. For <c>unsafe-no-fsync</c> only.</summary>
+/// <summary>A disk that ignores syncs and passes everything else on. For <c>unsafe-no-fsync</c> and temporary files.</summary>
 /// <remarks>
 /// A process crash loses nothing, because the operating system has the data. A machine crash loses whatever the system had not flushed yet, and may leave a log
 /// or a checkpoint that fails its checksums.
 /// </remarks>
 /// <param name="disk">The disk below.</param>
-public sealed class UnsyncedDisk(IDisk disk) : IDisk
+public class UnsyncedDisk(IDisk disk) : IDisk
 {
     /// <inheritdoc/>
     public bool DirectoryExists(string path) => disk.DirectoryExists(path);
@@ -21,7 +21,7 @@ public sealed class UnsyncedDisk(IDisk disk) : IDisk
     public IReadOnlyList<string> List(string directory) => disk.List(directory);
 
     /// <inheritdoc/>
-    public IDiskFile Open(string path, DiskOpen mode) => new UnsyncedFile(disk.Open(path, mode));
+    public virtual IDiskFile Open(string path, DiskOpen mode) => new UnsyncedFile(disk.Open(path, mode));
 
     /// <inheritdoc/>
     public void Rename(string from, string to) => disk.Rename(from, to);
