@@ -1,4 +1,5 @@
 using System.Collections;
+using Kv.Gateway.Commands;
 using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.Hosting.Undo;
@@ -31,7 +32,7 @@ internal static class Program
             var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
             var undo = new UndoCommand(Console.In, text, errors, TimeProvider.System)
             {
-                ReadPassword = Console.IsInputRedirected ? null : UndoCommand.ReadHiddenLine,
+                ReadPassword = Console.IsInputRedirected ? null : Terminal.ReadHiddenLine,
             };
             return await undo.RunAsync(undoArguments, environment);
         }

@@ -1,6 +1,6 @@
-using System.Text;
 using Grpc.Core;
 using Kv.Actors.Adapters.Undo;
+using Kv.Gateway.Commands;
 using Kv.Gateway.Undo;
 
 namespace Kv.Gateway.Hosting.Undo;
@@ -21,31 +21,12 @@ internal sealed class UndoCommand(TextReader input, TextWriter output, TextWrite
     /// <summary>Reads a password from the terminal without showing it; null if the input is not a terminal.</summary>
     public Func<string>? ReadPassword { get; init; }
 
-    /// <summary>Reads a line from the console without echoing it.</summary>
-    public static string ReadHiddenLine()
-    {
-        var line = new StringBuilder();
-        for (var key = Console.ReadKey(intercept: true); key.Key != ConsoleKey.Enter; key = Console.ReadKey(intercept: true))
-        {
-            if (key.Key == ConsoleKey.Backspace)
-            {
-                line.Length = Math.Max(0, line.Length - 1);
-            }
-            else
-            {
-                line.Append(key.KeyChar);
-            }
-        }
-
-        return line.ToString();
-    }
-
     /// <summary>Runs the command and returns its exit code.</summary>
     /// <param name="arguments">The command line after <see cref="Name"/>.</param>
     /// <param name="environment">The environment variables.</param>
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment)
     {
-        if (arguments.TakeWhile(static argument => argument != "--").Any(static argument => argument is "--help" or "-help" or "-h"))
+        if (CommandArguments.AsksForHelp(arguments))
         {
             output.WriteLine(UndoArguments.Usage);
             return Complete;
@@ -58,7 +39,7 @@ internal sealed class UndoCommand(TextReader input, TextWriter output, TextWrite
         }
         catch (FormatException wrong)
         {
-            error.WriteLine($"{UndoText.Printable(wrong.Message)}\nSee 'kvactors undo --help'.");
+            error.WriteLine($"{Terminal.Printable(wrong.Message)}\nSee 'kvactors undo --help'.");
             return WrongUsage;
         }
 
@@ -68,7 +49,7 @@ internal sealed class UndoCommand(TextReader input, TextWriter output, TextWrite
         }
         catch (Exception failure) when (failure is RpcException or IOException or InvalidDataException or UnauthorizedAccessException)
         {
-            Fail(failure);
+            error.WriteLine(Terminal.ErrorLine(failure));
             return Failed;
         }
     }
@@ -81,21 +62,12 @@ internal sealed class UndoCommand(TextReader input, TextWriter output, TextWrite
             throw new FormatException(wrong.Message);
         }
 
-        if (!parsed.NeedsPassword)
-        {
-            return parsed;
-        }
-
-        var read = ReadPassword ?? throw new FormatException("--user needs a password: use --password, ETCDCTL_PASSWORD or --user NAME:PASSWORD");
-        error.Write("Password: ");
-        var password = read();
-        error.WriteLine();
-        return parsed with { Connection = parsed.Connection with { Password = password } };
+        return parsed with { Connection = Terminal.WithPassword(parsed.Connection, ReadPassword, error) };
     }
 
     private async Task<int> UndoAsync(UndoArguments arguments)
     {
-        var client = new UndoClient(arguments.Endpoints, arguments.Connection, line => error.WriteLine(UndoText.Printable(line)), clock);
+        using var client = new UndoClient(arguments.Endpoints, arguments.Connection, line => error.WriteLine(Terminal.Printable(line)), clock);
         var preview = await client.CallAsync(UndoWire.Preview, arguments.Request).ConfigureAwait(false);
         var (plan, writes) = (preview.Plan!, preview.Groups!.Where(static group => !group.Skipped).Sum(static group => group.Count));
         output.Write(UndoText.Preview(preview));
@@ -135,11 +107,4 @@ internal sealed class UndoCommand(TextReader input, TextWriter output, TextWrite
 
         return answer?.Trim() == "yes";
     }
-
-    private void Fail(Exception failure) => error.WriteLine("Error: " + UndoText.Printable(failure switch
-    {
-        RpcException { StatusCode: StatusCode.Unauthenticated } refused => $"{refused.Status.Detail}; log in with --user, or with --cert and --key",
-        RpcException refused => refused.Status.Detail,
-        _ => failure.Message,
-    }));
 }

@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Kv.Gateway.Commands;
 using Kv.Gateway.Undo;
 
 namespace Kv.Gateway.Hosting.Undo;
@@ -16,7 +16,7 @@ internal static class UndoText
         Append(text, preview.Groups!, static _ => true);
         foreach (var note in preview.Notes ?? [])
         {
-            text.Append("Note: ").Append(Printable(note)).Append('\n');
+            text.Append("Note: ").Append(Terminal.Printable(note)).Append('\n');
         }
 
         return text.ToString();
@@ -33,17 +33,11 @@ internal static class UndoText
     /// <summary>Formats a number of keys: <c>1 key</c>, <c>1,204 keys</c>.</summary>
     public static string Keys(long count) => count == 1 ? "1 key" : $"{count.ToString("N0", CultureInfo.InvariantCulture)} keys";
 
-    /// <summary>Escapes the invisible characters of a message.</summary>
-    public static string Printable(string text) => Escape(Encoding.UTF8.GetBytes(text), escapesBackslash: false);
-
-    /// <summary>Shows a key as UTF-8. Other bytes and invisible characters become <c>\xNN</c>, and a backslash is doubled.</summary>
-    public static string Key(ReadOnlySpan<byte> key) => Escape(key, escapesBackslash: true);
-
     private static void Append(StringBuilder text, IEnumerable<UndoGroup> groups, Func<UndoGroup, bool> listsKeys)
     {
         foreach (var group in groups)
         {
-            text.Append("  ").Append(Keys(group.Count)).Append(' ').Append(Printable(group.Text)).Append('\n');
+            text.Append("  ").Append(Keys(group.Count)).Append(' ').Append(Terminal.Printable(group.Text)).Append('\n');
             if (!listsKeys(group) || group.Keys.Count == 0)
             {
                 continue;
@@ -51,7 +45,7 @@ internal static class UndoText
 
             foreach (var key in group.Keys)
             {
-                text.Append("      ").Append(Key(key.Key)).Append(key.Cut ? "...\n" : "\n");
+                text.Append("      ").Append(Terminal.Key(key.Key)).Append(key.Cut ? "...\n" : "\n");
             }
 
             if (group.Count > group.Keys.Count)
@@ -60,30 +54,4 @@ internal static class UndoText
             }
         }
     }
-
-    private static string Escape(ReadOnlySpan<byte> bytes, bool escapesBackslash)
-    {
-        var text = new StringBuilder();
-        while (!bytes.IsEmpty)
-        {
-            if (Rune.DecodeFromUtf8(bytes, out var rune, out var length) == OperationStatus.Done && IsVisible(rune))
-            {
-                text.Append(escapesBackslash && rune.Value == '\\' ? @"\\" : rune.ToString());
-            }
-            else
-            {
-                foreach (var one in bytes[..length])
-                {
-                    text.Append(CultureInfo.InvariantCulture, $"\\x{one:x2}");
-                }
-            }
-
-            bytes = bytes[length..];
-        }
-
-        return text.ToString();
-    }
-
-    private static bool IsVisible(Rune rune) => Rune.GetUnicodeCategory(rune)
-        is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
 }

@@ -1,16 +1,13 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.Undo;
-using Kv.Actors.Auth;
 using Kv.Actors.Model;
-using Kv.Actors.State;
 using Kv.Gateway.Audit;
+using Kv.Gateway.Commands;
 using Kv.Gateway.Grpc;
-using Kv.Gateway.Http;
 
 namespace Kv.Gateway.Undo;
 
@@ -23,27 +20,6 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
     private static readonly TimeSpan _progressInterval = TimeSpan.FromSeconds(1);
 
     private delegate Task<Result<UndoReport>> Call(IStoreCaller caller, UndoRequest request, UndoScope scope, UndoTally tally);
-
-    /// <summary>Sends an error: as the response, or as its last line if it has started.</summary>
-    public static Task RefuseAsync(HttpContext http, Status status)
-    {
-        var failure = new UndoFailure((int)status.StatusCode, status.Detail);
-        if (http.Response.HasStarted)
-        {
-            return SendAsync(http, new UndoLine(Error: failure));
-        }
-
-        http.Response.StatusCode = status.StatusCode switch
-        {
-            StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
-            StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
-            StatusCode.Unimplemented => StatusCodes.Status405MethodNotAllowed,
-            StatusCode.ResourceExhausted => StatusCodes.Status429TooManyRequests,
-            StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
-            _ => StatusCodes.Status400BadRequest,
-        };
-        return SendAsync(http, JsonSerializer.SerializeToUtf8Bytes(failure, UndoWire.Default.UndoFailure));
-    }
 
     public Task PreviewAsync(HttpContext http) => AnswerAsync(http, isWriting: false, async (caller, request, scope, tally) =>
     {
@@ -66,34 +42,24 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
     private static IEnumerable<(string, string)> Targets(string kind, IReadOnlyList<byte[]>? keys) =>
         (keys ?? []).Select(key => (kind, Encoding.UTF8.GetString(key)));
 
-    private static Task SendAsync(HttpContext http, UndoLine line) => SendAsync(http, JsonSerializer.SerializeToUtf8Bytes(line, UndoWire.Default.UndoLine));
+    /// <summary>Sends an error: as the response, or as its last line if it has started.</summary>
+    private static Task RefuseAsync(HttpContext http, Status status) => http.Response.HasStarted
+        ? SendAsync(http, new UndoLine(Error: new CommandFailure((int)status.StatusCode, status.Detail)))
+        : CommandHttp.RefuseAsync(http, status);
 
-    private static Task SendAsync(HttpContext http, byte[] json)
-    {
-        if (!http.Response.HasStarted)
-        {
-            http.Response.ContentType = "application/json";
-            http.Response.Headers.XContentTypeOptions = "nosniff";
-        }
-
-        return JsonBody.SendCountedAsync(http, (byte[])[.. json, (byte)'\n'], isOnly: false);
-    }
+    private static Task SendAsync(HttpContext http, UndoLine line) =>
+        CommandHttp.SendLineAsync(http, JsonSerializer.SerializeToUtf8Bytes(line, UndoWire.Default.UndoLine));
 
     private static async Task<Result<UndoRequest>> ReadAsync(HttpContext http)
     {
-        var body = new ArrayBufferWriter<byte>();
-        while (await http.Request.Body.ReadAsync(body.GetMemory(4096), http.RequestAborted).ConfigureAwait(false) is > 0 and var read)
+        if (await CommandHttp.ReadBodyAsync(http, MaxBodyBytes).ConfigureAwait(false) is not { } body)
         {
-            body.Advance(read);
-            if (body.WrittenCount > MaxBodyBytes)
-            {
-                return new UndoError(UndoErrorKind.Invalid, $"the request exceeds {MaxBodyBytes} bytes: select fewer prefixes and keys");
-            }
+            return new UndoError(UndoErrorKind.Invalid, $"the request exceeds {MaxBodyBytes} bytes: select fewer prefixes and keys");
         }
 
         try
         {
-            return JsonSerializer.Deserialize(body.WrittenSpan, UndoWire.Default.UndoRequest) switch
+            return JsonSerializer.Deserialize(body.Span, UndoWire.Default.UndoRequest) switch
             {
                 null => new UndoError(UndoErrorKind.Invalid, "the request is null"),
                 { Limit: < 0 or > UndoWire.MaxLimit } => new UndoError(UndoErrorKind.Invalid, $"the limit must be between 0 and {UndoWire.MaxLimit}"),
@@ -135,7 +101,7 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
 
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, context.Stopping);
         var tally = new UndoTally(request.Value!.Limit);
-        var running = call(new Caller(new HttpCredentials(http), context, ended.Token), request.Value, scope.Value, tally);
+        var running = call(new CommandCaller(new HttpCredentials(http), context, ended.Token), request.Value, scope.Value, tally);
         Result<UndoReport> report;
         try
         {
@@ -170,31 +136,5 @@ internal sealed class UndoEndpoints(ProtocolContext context, UndoService undo)
     {
         await running.WaitAsync(_progressInterval, context.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         return running.IsCompleted;
-    }
-
-    /// <summary>The user of a request, identified by token or certificate as in a gRPC call.</summary>
-    private sealed class Caller(ServerCallContext credentials, ProtocolContext context, CancellationToken aborted) : IStoreCaller
-    {
-        public CancellationToken Aborted => aborted;
-
-        public string User { get; private set; } = "";
-
-        public ValueTask<Outcome<KeyAccess>> FindAccessAsync(StoreRoot root)
-        {
-            var caller = context.Authorizer.FindCaller(credentials, root.Auth);
-            if (!caller.Ok)
-            {
-                return ValueTask.FromResult<Outcome<KeyAccess>>(caller.Error);
-            }
-
-            User = caller.Value.User;
-            if (User.Length > 0)
-            {
-                AuditScope.Current?.LoggedIn(User);
-            }
-
-            var error = root.Auth.FindAccess(caller.Value, out var access);
-            return ValueTask.FromResult<Outcome<KeyAccess>>(error == KvError.None ? access : error);
-        }
     }
 }

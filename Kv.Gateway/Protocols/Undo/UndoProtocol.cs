@@ -1,15 +1,12 @@
-using Grpc.Core;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Adapters.Undo;
 using Kv.Actors.Node;
+using Kv.Gateway.Commands;
 
 namespace Kv.Gateway.Undo;
 
 /// <summary>Serves <c>kvactors undo</c> on the client port, and records the revision and the time, which an undo and the web UI look up.</summary>
-/// <remarks>
-/// A browser must not be able to call these paths for a page of another site, not even by DNS rebinding. Browsers add <c>Origin</c> to every POST, so a
-/// request with that header is refused. The web UI makes the same calls under <c>/ui/v3/</c>, behind its own checks.
-/// </remarks>
+/// <remarks>Browsers are refused. The web UI makes the same calls under <c>/ui/v3/</c>, behind its own checks.</remarks>
 internal sealed class UndoProtocol : IProtocol
 {
     private static readonly TimeSpan _firstNote = TimeSpan.FromSeconds(1), _lastNote = TimeSpan.FromSeconds(1);
@@ -28,7 +25,7 @@ internal sealed class UndoProtocol : IProtocol
     }
 
     /// <inheritdoc/>
-    public IEnumerable<ClientRoute> Routes => [new(UndoWire.Login), new(UndoWire.Preview), new(UndoWire.Apply)];
+    public IEnumerable<ClientRoute> Routes => [new(CommandWire.Login), new(UndoWire.Preview), new(UndoWire.Apply)];
 
     /// <summary>Returns the middleware for requests whose origin has been checked.</summary>
     public RequestDelegate UseChecked(RequestDelegate next) => http => http.Request.Path.Value switch
@@ -41,9 +38,8 @@ internal sealed class UndoProtocol : IProtocol
     /// <inheritdoc/>
     public RequestDelegate Use(RequestDelegate next)
     {
-        var serve = UseChecked(LogInAsync);
-        var guarded = _context.Access.Guard(http => Problem(http.Request) is { } problem ? UndoEndpoints.RefuseAsync(http, problem) : serve(http));
-        return http => http.Request.Path.Value is UndoWire.Login or UndoWire.Preview or UndoWire.Apply ? guarded(http) : next(http);
+        var guarded = CommandHttp.Guard(_context, UseChecked(LogInAsync));
+        return http => http.Request.Path.Value is CommandWire.Login or UndoWire.Preview or UndoWire.Apply ? guarded(http) : next(http);
     }
 
     /// <inheritdoc/>
@@ -58,13 +54,6 @@ internal sealed class UndoProtocol : IProtocol
             await _context.Insight.Noting.WaitAsync(_lastNote, _context.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
-
-    private static Status? Problem(HttpRequest request) =>
-        request.Headers.Origin.Count > 0 || request.Headers.ContainsKey("Sec-Fetch-Site")
-            ? new Status(StatusCode.PermissionDenied, "web pages may not call this")
-        : !HttpMethods.IsPost(request.Method) ? new Status(StatusCode.Unimplemented, "this endpoint needs POST")
-        : !request.HasJsonContentType() ? new Status(StatusCode.InvalidArgument, "this endpoint needs Content-Type: application/json")
-        : null;
 
     private Task LogInAsync(HttpContext http)
     {

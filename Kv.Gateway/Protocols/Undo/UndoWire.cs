@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Kv.Gateway.Commands;
 
 namespace Kv.Gateway.Undo;
 
@@ -17,13 +18,10 @@ namespace Kv.Gateway.Undo;
     RespectNullableAnnotations = true)]
 [JsonSerializable(typeof(UndoRequest))]
 [JsonSerializable(typeof(UndoLine))]
-[JsonSerializable(typeof(UndoLogin))]
-[JsonSerializable(typeof(UndoToken))]
-[JsonSerializable(typeof(UndoFailure))]
 internal sealed partial class UndoWire : JsonSerializerContext
 {
-    /// <summary>The paths. <see cref="Login"/> is etcd's <c>/v3/auth/authenticate</c>.</summary>
-    public const string Login = "/v3/undo/login", Preview = "/v3/undo/preview", Apply = "/v3/undo/apply";
+    /// <summary>The paths.</summary>
+    public const string Preview = "/v3/undo/preview", Apply = "/v3/undo/apply";
 
     /// <summary>The default and the highest <see cref="UndoRequest.Limit"/>.</summary>
     public const int DefaultLimit = 20, MaxLimit = 1000;
@@ -45,10 +43,7 @@ internal sealed record UndoRequest(
 internal sealed record UndoPlanId(string Cluster, long To, long Revision, uint Checksum);
 
 /// <summary>A line of a response.</summary>
-internal sealed record UndoLine(UndoReport? Result = null, UndoFailure? Error = null);
-
-/// <summary>An error, with its gRPC code.</summary>
-internal sealed record UndoFailure(int Code, string Message);
+internal sealed record UndoLine(UndoReport? Result = null, CommandFailure? Error = null);
 
 /// <summary>The progress, or the outcome of a call.</summary>
 /// <param name="Progress">What the member is doing; null in the last line.</param>
@@ -71,9 +66,3 @@ internal sealed record UndoGroup(string Action, string Text, bool Skipped, long 
 
 /// <summary>A listed key, or its beginning if it is long.</summary>
 internal sealed record UndoKey(byte[] Key, bool Cut);
-
-/// <summary>The body of a login.</summary>
-internal sealed record UndoLogin(string Name, string Password);
-
-/// <summary>The response to a login.</summary>
-internal sealed record UndoToken(string Token);

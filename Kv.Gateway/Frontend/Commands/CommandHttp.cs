@@ -1,0 +1,69 @@
+using System.Buffers;
+using System.Text.Json;
+using Grpc.Core;
+using Kv.Gateway.Http;
+
+namespace Kv.Gateway.Commands;
+
+/// <summary>The member's side of a client command: checks and reads its requests, and sends lines of JSON.</summary>
+internal static class CommandHttp
+{
+    /// <summary>Wraps a handler so that it only gets a POST of JSON that does not come from a browser.</summary>
+    /// <remarks>
+    /// A browser must not be able to call it for a page of another site, not even by DNS rebinding. Browsers add <c>Origin</c> to every POST, so a request
+    /// with that header is refused.
+    /// </remarks>
+    public static RequestDelegate Guard(ProtocolContext context, RequestDelegate serve) =>
+        context.Access.Guard(http => Problem(http.Request) is { } problem ? RefuseAsync(http, problem) : serve(http));
+
+    /// <summary>Reads a request's body; null if it exceeds <paramref name="maxBytes"/>.</summary>
+    public static async Task<ReadOnlyMemory<byte>?> ReadBodyAsync(HttpContext http, long maxBytes)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        while (await http.Request.Body.ReadAsync(body.GetMemory(4096), http.RequestAborted).ConfigureAwait(false) is > 0 and var read)
+        {
+            body.Advance(read);
+            if (body.WrittenCount > maxBytes)
+            {
+                return null;
+            }
+        }
+
+        return body.WrittenMemory;
+    }
+
+    /// <summary>Responds with an error. The response must not have started.</summary>
+    public static Task RefuseAsync(HttpContext http, Status status)
+    {
+        http.Response.StatusCode = status.StatusCode switch
+        {
+            StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
+            StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            StatusCode.Unimplemented => StatusCodes.Status405MethodNotAllowed,
+            StatusCode.ResourceExhausted => StatusCodes.Status429TooManyRequests,
+            StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
+            _ => StatusCodes.Status400BadRequest,
+        };
+        var failure = new CommandFailure((int)status.StatusCode, status.Detail);
+        return SendLineAsync(http, JsonSerializer.SerializeToUtf8Bytes(failure, CommandWire.Default.CommandFailure));
+    }
+
+    /// <summary>Sends one line of a response.</summary>
+    public static Task SendLineAsync(HttpContext http, byte[] json)
+    {
+        if (!http.Response.HasStarted)
+        {
+            http.Response.ContentType = "application/json";
+            http.Response.Headers.XContentTypeOptions = "nosniff";
+        }
+
+        return JsonBody.SendCountedAsync(http, (byte[])[.. json, (byte)'\n'], isOnly: false);
+    }
+
+    private static Status? Problem(HttpRequest request) =>
+        request.Headers.Origin.Count > 0 || request.Headers.ContainsKey("Sec-Fetch-Site")
+            ? new Status(StatusCode.PermissionDenied, "web pages may not call this")
+        : !HttpMethods.IsPost(request.Method) ? new Status(StatusCode.Unimplemented, "this endpoint needs POST")
+        : !request.HasJsonContentType() ? new Status(StatusCode.InvalidArgument, "this endpoint needs Content-Type: application/json")
+        : null;
+}
