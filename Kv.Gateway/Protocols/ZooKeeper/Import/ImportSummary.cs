@@ -21,7 +21,7 @@ internal static class ImportSummary
             expiring += node.TtlMilliseconds > 0 ? 1 : 0;
             foreach (var scheme in node.Acl!.Select(static entry => entry.Scheme).Distinct())
             {
-                schemes[scheme] = schemes.TryGetValue(scheme, out var use) ? (use.Nodes + 1, use.First) : (1, path);
+                schemes[scheme] = schemes.TryGetValue(scheme, out var known) ? (known.Nodes + 1, known.First) : (1, path);
             }
         }
 
@@ -38,13 +38,14 @@ internal static class ImportSummary
 
         foreach (var (scheme, (count, first)) in schemes)
         {
+            var use = $"{Count(count, "node")}, such as {first}";
             if (!_knownSchemes.Contains(scheme))
             {
-                yield return $"Note: The ACL scheme \"{scheme}\" is unknown ({Count(count, "node")}, such as {first}). Its entries are kept, but match no client.";
+                yield return $"Note: The ACL scheme \"{scheme}\" is unknown ({use}). Its entries are kept, but match no client.";
             }
             else if (scheme == "sasl")
             {
-                yield return $"Note: The ACL scheme \"sasl\" ({Count(count, "node")}, such as {first}) needs kv.zookeeper.sasl-users. Kerberos is not supported.";
+                yield return $"Note: The ACL scheme \"sasl\" ({use}) needs kv.zookeeper.sasl-users. Kerberos is not supported.";
             }
         }
     }

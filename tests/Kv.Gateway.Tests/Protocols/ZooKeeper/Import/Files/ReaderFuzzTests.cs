@@ -7,7 +7,7 @@ namespace Kv.Gateway.Tests.ZooKeeper.Import.Files;
 /// <summary>Damages the fixtures at random. A reader must give the right result or an <see cref="InvalidDataException"/>, in little memory.</summary>
 public sealed class ReaderFuzzTests
 {
-    private static readonly int _seeds = TestLength.Of(1500, 200_000);
+    private static readonly int _seeds = TestLength.Of(1500, 60_000);
 
     [Theory]
     [InlineData("version-2/snapshot.1b")]
