@@ -5,7 +5,8 @@ namespace Kv.Testing.Processes;
 
 /// <summary>Checks that the programs a test needs are installed and usable. A partly installed client counts as missing.</summary>
 /// <remarks>
-/// A need is a program on the path, <c>python:MODULE</c>, <c>node:MODULE</c>, or a name in <see cref="ProbesOf"/>. Each is checked once per process.
+/// A need is a program on the path or an absolute path, <c>python:MODULE</c>, <c>node:MODULE</c>, <c>jar:NAME</c>, or a name in
+/// <see cref="ProbesOf"/>. Each is checked once per process.
 /// <c>KV_INTEROP=required</c> makes a missing need a failure, unless <c>KV_INTEROP_OPTIONAL</c> names it.
 /// </remarks>
 public static class Prerequisites
@@ -76,6 +77,17 @@ public static class Prerequisites
             case ["consul"]:
                 yield return OnPath("consul");
                 yield return Try("consul is not version 1.7", "consul version | grep -q 'Consul v\\?1[.]7[.]'");
+                break;
+            case ["jar", var name]:
+                yield return OnPath("java");
+                yield return File.Exists($"/usr/share/java/{name}.jar") ? null : $"{name}.jar is not installed";
+                break;
+            case ["zookeeper"]:
+                yield return Obstacle("jar:zookeeper");
+                yield return File.Exists("/usr/share/java/zookeeper-3.8.0.jar") ? null : "ZooKeeper is not version 3.8.0";
+                break;
+            case ["curator"]:
+                yield return Obstacle("javac", "jar:zookeeper", "jar:curator-recipes", "jar:curator-x-discovery");
                 break;
             case ["chromium"]:
                 yield return OnPath("chromium");

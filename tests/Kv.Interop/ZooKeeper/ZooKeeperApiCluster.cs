@@ -1,0 +1,117 @@
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Interop.ZooKeeper;
+
+/// <summary>Members of the service under test, with ZooKeeper's protocol enabled.</summary>
+internal sealed class ZooKeeperApiCluster : IAsyncDisposable
+{
+    private readonly KvServer[] _members;
+
+    private ZooKeeperApiCluster(int members)
+    {
+        _members = [.. Enumerable.Range(0, members).Select(static i => KvServer.Prepare($"{(char)('a' + i)}"))];
+        Ports = [.. _members.Select(static _ => FreePorts.Next())];
+    }
+
+    /// <summary>The ZooKeeper port of each member.</summary>
+    public IReadOnlyList<int> Ports { get; }
+
+    /// <summary>The connection string.</summary>
+    public string Hosts => string.Join(',', Ports.Select(static port => $"127.0.0.1:{port}"));
+
+    /// <summary>A folder that is removed with the cluster.</summary>
+    public string Scratch => _members[0].Scratch;
+
+    /// <summary>The logs of all members.</summary>
+    public string Log => string.Join('\n', _members.Select(static member => $"--- member {member.Name}\n{member.Log}"));
+
+    /// <summary>Starts a new cluster.</summary>
+    /// <param name="settings">HOCON under <c>kv.zookeeper</c>.</param>
+    /// <param name="scheme"><c>https</c> for TLS.</param>
+    public static async Task<ZooKeeperApiCluster> StartAsync(int members = 1, string settings = "", string scheme = "http", params string[] flags)
+    {
+        var cluster = new ZooKeeperApiCluster(members);
+        var hocon = Path.Combine(cluster.Scratch, "zookeeper.conf");
+        await File.WriteAllTextAsync(hocon, $"kv.zookeeper {{\n{settings}\n}}\n");
+        var initial = $"--initial-cluster={string.Join(',', cluster._members.Select(static member => $"{member.Name}={member.PeerUrl}"))}";
+        foreach (var (member, port) in cluster._members.Zip(cluster.Ports))
+        {
+            member.UseFlags([initial, "--enable-zookeeper", $"--listen-zookeeper-urls={scheme}://127.0.0.1:{port}", $"--hocon={hocon}", .. flags]);
+        }
+
+        await Task.WhenAll(cluster._members.Select(static member => member.LaunchAsync()));
+        return cluster;
+    }
+
+    /// <summary>Causes a fault and ends it.</summary>
+    /// <param name="sessionTimeout">The clients' session timeout, which determines the length of a pause.</param>
+    /// <param name="work">
+    /// Lets the clients do some work. It is called while a member is down, and has to finish before that member returns. A short pause ends regardless.
+    /// </param>
+    public async Task SufferAsync(Fault fault, TimeSpan sessionTimeout, Func<Task> work)
+    {
+        var leader = await LeaderAsync(except: null);
+        switch (fault)
+        {
+            case Fault.Kill:
+                await leader.KillAsync();
+                await work();
+                await leader.LaunchAsync();
+                break;
+            case Fault.ShortPause:
+                await leader.SignalAsync("STOP");
+                var working = work();
+                await Task.WhenAll(Task.Delay(sessionTimeout / 3), LeaderAsync(except: leader));
+                await leader.SignalAsync("CONT");
+                await working;
+                break;
+            case Fault.LongPause:
+                await leader.SignalAsync("STOP");
+                await Task.WhenAll(Task.Delay(sessionTimeout * 1.5), work());
+                await leader.SignalAsync("CONT");
+                break;
+            default:
+                foreach (var member in _members)
+                {
+                    Assert.Equal(KvServer.EndedByTerm, await member.TerminateAsync());
+                    await work();
+                    await member.LaunchAsync();
+                }
+
+                break;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var member in _members)
+        {
+            await member.DisposeAsync();
+        }
+    }
+
+    /// <summary>Waits until exactly one member reports that it leads.</summary>
+    /// <param name="except">A member that cannot answer.</param>
+    private async Task<KvServer> LeaderAsync(KvServer? except)
+    {
+        var leaders = new List<KvServer>();
+        await Eventually.HoldsAsync(HasOneLeaderAsync, () => Log);
+        return leaders[0];
+
+        async Task<bool> HasOneLeaderAsync()
+        {
+            leaders.Clear();
+            foreach (var (member, port) in _members.Zip(Ports).Where(one => one.First != except))
+            {
+                if ((await WireConnection.AskAsync(port, "srvr")).Contains("Mode: leader", StringComparison.Ordinal))
+                {
+                    leaders.Add(member);
+                }
+            }
+
+            return leaders.Count == 1;
+        }
+    }
+}
