@@ -24,6 +24,9 @@ public static class DataVersion
     /// <summary>From this version on, members store their checkpoints as segments (data format 2), and leaders send segments as snapshots.</summary>
     internal const int HasSegments = 3;
 
+    /// <summary>From this version on, the log may have entries of <see cref="StateModules"/>, and their keys are reserved.</summary>
+    internal const int HasModules = 3;
+
     /// <summary>
     /// The first release that supports each version, starting with version 1. When you raise <see cref="Latest"/>, add the next release here.
     /// </summary>

@@ -159,19 +159,26 @@ public sealed class KvApplier(MvccStore store, ILeaseAttachments leases)
             bytes = value.Memory;
         }
 
-        var key = KvMapper.Take(request.Key);
-        var previous = txn.Put(key, bytes, lease);
+        return Put(txn, KvMapper.Take(request.Key), bytes, lease);
+    }
+
+    /// <summary>Puts a key on a lease that exists or on none, and returns its previous version.</summary>
+    internal KeyVersion? Put(MvccStore.WriteTxn txn, byte[] key, ReadOnlyMemory<byte> value, LeaseId lease)
+    {
+        var previous = txn.Put(key, value, lease);
         MoveLease(previous?.Key ?? key, previous, lease);       // the array the store keeps anyway
         return previous;
     }
 
     /// <summary>Deletes a range and returns the versions that were in it.</summary>
-    private RangeResult DeleteRange(MvccStore.WriteTxn txn, DeleteRangeRequest request)
+    internal RangeResult Delete(MvccStore.WriteTxn txn, KeyRange range)
     {
-        var deleted = txn.DeleteRange(KvMapper.RangeOf(request.Key, request.RangeEnd));
+        var deleted = txn.DeleteRange(range);
         Detach(deleted);
         return deleted;
     }
+
+    private RangeResult DeleteRange(MvccStore.WriteTxn txn, DeleteRangeRequest request) => Delete(txn, KvMapper.RangeOf(request.Key, request.RangeEnd));
 
     private void MoveLease(byte[] key, KeyVersion? previous, LeaseId lease)
     {

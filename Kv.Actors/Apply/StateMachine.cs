@@ -19,7 +19,7 @@ public readonly record struct ApplyResult(object? Response, KvError Error);
 
 /// <summary>The replicated state machine: applies committed requests in order. One writer; nothing else changes the state.</summary>
 /// <remarks>Deterministic: the same entries give the same state on every member. No clock, no randomness, no I/O.</remarks>
-internal sealed class StateMachine
+internal sealed partial class StateMachine
 {
     private readonly LeaseTable _leases = new();
     private readonly KvApplier _kv;
@@ -116,6 +116,11 @@ internal sealed class StateMachine
             return new ApplyResult(null, refused);
         }
 
+        if (_dataVersion >= DataVersion.HasModules && StateModules.IsReserved(request, Store))
+        {
+            return new ApplyResult(null, KvError.KeyReserved);
+        }
+
         var isOverQuota = WriteAdmission.IsOverQuota(WriteCost.Of(request), Store.Stats, _quotaBytes);
         var applied = Execute(request, index, isAwaited);
         if (!isOverQuota || applied.Error != KvError.None)
@@ -186,6 +191,8 @@ internal sealed class StateMachine
             case InternalRaftRequest.BodyOneofCase.Takeover:
                 var misfit = _takeover.Apply(request.Takeover, request.Header.Id, ref _auth);
                 return new ApplyResult(misfit == KvError.None ? new EmptyResponse() : null, misfit);
+            case InternalRaftRequest.BodyOneofCase.Module:
+                return Apply(request.Module, index);
             default:
                 // A body from a later version: a member that cannot apply it would silently differ from those that can.
                 throw new NewerDataException($"log entry {index} is of a kind that this program does not know");
@@ -333,7 +340,7 @@ internal sealed class StateMachine
 
         if (keys.Count > 0)
         {
-            _kv.DeleteKeys([.. keys]);
+            DeleteLeaseKeys([.. keys]);
         }
 
         _leaseChanges.Add(new LeaseChange(LeaseChangeKind.Revoked, id, 0));

@@ -42,6 +42,7 @@ internal static class WriteAdmission
             case InternalRaftRequest.BodyOneofCase.DeleteRange:
             case InternalRaftRequest.BodyOneofCase.Compaction:
             case InternalRaftRequest.BodyOneofCase.LeaseRevoke:
+            case InternalRaftRequest.BodyOneofCase.Module:     // a module refuses its own writes under NOSPACE
                 return alarms.HasCorrupt ? KvError.Corrupt : KvError.None;
             default:
                 return KvError.None;

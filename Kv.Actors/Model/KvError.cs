@@ -242,4 +242,7 @@ public enum KvError
 
     /// <summary>A put of a persistent actor's event while the events' quota is used up.</summary>
     EventsFull,
+
+    /// <summary>A write to keys that only a module of the state machine may change.</summary>
+    KeyReserved,
 }

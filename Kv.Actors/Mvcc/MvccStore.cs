@@ -47,6 +47,9 @@ public sealed partial class MvccStore
     /// <summary>Counts and sizes, published or not. Writer only.</summary>
     public MvccStats Stats => new(_tree.Root.Live, _records, _recordBytes) { EventBytes = _eventBytes };
 
+    /// <summary>Whether a key exists, published or not. Writer only.</summary>
+    internal bool Contains(ReadOnlySpan<byte> key) => _txn.Get(key) is not null;
+
     /// <summary>Opens the write transaction. It must be ended before the next one begins.</summary>
     public WriteTxn BeginTxn()
     {

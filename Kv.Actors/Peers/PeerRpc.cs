@@ -37,6 +37,9 @@ public enum PeerRpc : byte
 
     /// <summary>Check for surplus members now. The request is empty; the response is the receiver's own <c>kv.cluster.size</c>, as UTF-8.</summary>
     Size = 10,
+
+    /// <summary>Renew many leases; the request lists their ids, the response those that have ended. Since data version 3.</summary>
+    KeepAliveBatch = 11,
 }
 
 /// <summary>The result of a call.</summary>

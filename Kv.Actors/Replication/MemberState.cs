@@ -37,6 +37,9 @@ internal sealed record MemberState(
 
     /// <summary>Watchers and extensions that follow the changes on this member.</summary>
     public ChangeAudience Audience { get; } = new();
+
+    /// <summary>Adapters that follow the events of the state machine's modules.</summary>
+    public ModuleListeners ModuleListeners { get; } = new();
 }
 
 /// <summary>The clock, the executor and the metrics that all parts of a member use.</summary>

@@ -75,6 +75,11 @@ internal sealed partial class StoreActor
         _setup.Member.PublishedState.Publish(root);
         _setup.Member.Status.PublishApplied(root.AppliedIndex);
         _watchHub.Replaced(root);
+        foreach (var listener in _setup.Member.ModuleListeners.Current)
+        {
+            listener.Replaced(root);
+        }
+
         _raft.Tell(new RaftCommand.Applied(root));
         _log.Info("applied snapshot: index {0} revision {1}", root.AppliedIndex, root.Kv.CurrentRevision);
         AnswerCompactions();                                   // a snapshot does not contain what a compaction would remove

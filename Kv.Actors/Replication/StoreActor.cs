@@ -121,6 +121,8 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         long bytes = 0;
         _isRecovery = batch.IsRecovery;
         var entries = batch.Entries;
+        var listeners = _setup.Member.ModuleListeners.Current;
+        _machine.IsObserved = !listeners.IsEmpty;
         var backup = _setup.Member.AppliedLog;
         var time = backup is null ? 0 : _setup.Shared.Clock.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var entry in batch.Entries)
@@ -151,6 +153,12 @@ internal sealed partial class StoreActor : HandlerActor, IWithTimers, IWithStash
         }
 
         var changes = Publish(entries.LastIndex);
+        var events = _machine.TakeModuleEvents();
+        for (var i = 0; i < listeners.Count; i++)
+        {
+            listeners[i].Applied(_machine.Root, events);
+        }
+
         _setup.Member.Checkpoints.Applied(_machine.Root, bytes, isReplay: !IsNew(entries.LastIndex), _setup.Shared.Executor);
         _unreportedBytes += bytes;
         if (batch.IsRecovery)

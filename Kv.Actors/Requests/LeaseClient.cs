@@ -92,6 +92,37 @@ public sealed class LeaseClient
         }
     }
 
+    /// <summary>Renews many leases on the leader, after one confirmation of its leadership. It does not wait for the revocation of expired leases.</summary>
+    /// <returns>The leases that have expired or do not exist.</returns>
+    internal async Task<Outcome<List<LeaseId>>> KeepAliveAsLeaderAsync(List<LeaseId> leases)
+    {
+        if (!_setup.Member.Status.Raft.IsLeader || !(await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false)).Ok)
+        {
+            return KvError.NotPrimaryLessor;
+        }
+
+        if (Lessor.AppliedChanges != _setup.Member.Status.LeaseChanges)
+        {
+            await RenewAsync(LeaseId.None).ConfigureAwait(false);          // answered after the lessor has handled the applied grants and revocations
+        }
+
+        var ended = new List<LeaseId>();
+        foreach (var lease in leases)
+        {
+            var renewal = Lessor.Renew(lease, out _);
+            if (renewal == Renewal.Expiring || (renewal == Renewal.Gone && !Keys.Contains(lease)))
+            {
+                ended.Add(lease);
+            }
+            else if (renewal != Renewal.Renewed && await RenewAsync(lease).ConfigureAwait(false) is not { Error: KvError.None, TtlSeconds: > 0 })
+            {
+                return KvError.NotPrimaryLessor;
+            }
+        }
+
+        return ended;
+    }
+
     /// <summary>Returns a lease's remaining time and, if wanted, its keys, as the leader knows them.</summary>
     /// <returns>The time; <see cref="KvError.LeaseNotFound"/>; or why the leader could not be asked.</returns>
     public async Task<Outcome<LeaseTime>> TimeToLiveAsync(LeaseId lease, bool withKeys)

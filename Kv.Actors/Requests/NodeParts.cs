@@ -46,6 +46,7 @@ internal sealed record NodeParts(
     {
         Transfer.ServeTo(Setup.Handlers);
         LeaseForwarder.ServeTo(Setup.Handlers, Leases, Setup.Member, Setup.Shared.Clock);
+        LeaseBatches.ServeTo(Setup.Handlers, Leases);
         Membership.ServeTo(Setup.Handlers);
     }
 

@@ -203,6 +203,9 @@ public sealed record KvSettings
     /// <summary>Consul's API.</summary>
     public required ConsulSettings Consul { get; init; }
 
+    /// <summary>ZooKeeper's client protocol; null when it is off.</summary>
+    internal ZooKeeperSettings? ZooKeeper { get; init; }
+
     /// <summary>When members compare their data.</summary>
     public required CorruptionChecks Corruption { get; init; }
 
@@ -340,6 +343,7 @@ public sealed record KvSettings
                 KeepFor = NotNegative(config, "kv.backup.keep-for"),
             },
             ContinuousBackup = ContinuousBackupSettings.Read(config),
+            ZooKeeper = Switch(config, "kv.zookeeper.enabled") ? ZooKeeperSettings.Read(config) : null,
             Consul = new ConsulSettings
             {
                 Datacenter = config.GetString("kv.consul.datacenter") is { Length: > 0 } datacenter

@@ -28,6 +28,8 @@ public sealed class FolderOrderTests
             ["Model", "Metrics", "Messaging"],
             ["Mvcc", "Lease", "Auth", "Membership", "Raft", "Events"],
             ["Watch", "State"],
+            ["Adapters/ZooKeeper/Wire"],
+            ["Adapters/ZooKeeper/Tree"],                       // a module of the state machine
             ["Apply"],
             ["Snapshots"],
             ["Replication"],
@@ -91,6 +93,7 @@ public sealed class FolderOrderTests
 
     [Theory]
     [InlineData("Consul", "Config/", "ProtocolList.cs")]
+    [InlineData("ZooKeeper", "Config/", "ProtocolList.cs")]
     [InlineData("V2", "Config/", "ProtocolList.cs", "Transport/S3/")]        // S3 has a request named ListObjectsV2
     public void Only_its_folder_the_flags_and_the_protocol_list_name_an_optional_protocol(string protocol, params string[] others)
     {

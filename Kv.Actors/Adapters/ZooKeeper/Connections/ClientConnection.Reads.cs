@@ -1,0 +1,118 @@
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.ZooKeeper.Wire;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <content>The requests that this member answers from its own state.</content>
+internal sealed partial class ClientConnection
+{
+    /// <summary>Appends the notifications up to the current state, and the reply from that state.</summary>
+    private void Answer(ClientRequest request)
+    {
+        var (body, type, start) = (request.Body, request.Type, -1);
+        TreeView? tree = null;
+        ZooError error;
+        try
+        {
+            ReadOnlySpan<NodeRead> reads = type switch
+            {
+                OpCode.Exists or OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetAllChildrenNumber =>
+                    new[] { NodeRead.Read(type, ref body) },
+                OpCode.MultiRead => NodeRead.ReadMulti(ref body),
+                _ => [],
+            };
+            lock (_services.Dispatcher.Gate)
+            {
+                tree = _services.Dispatcher.Tree;
+                error = ChangeWatches(type, body, reads, tree);
+                TakeNotifications(upTo: long.MaxValue);
+            }
+
+            start = _output.BeginReply(request.Xid, tree.Zxid);
+            error = error == ZooError.None ? WriteBody(type, body, reads, tree) : error;
+        }
+        catch (InvalidDataException)
+        {
+            error = ZooError.Marshalling;
+        }
+
+        if (error == ZooError.None)
+        {
+            _output.EndFrame(start);
+        }
+        else if (error == ZooError.QuotaExceeded && type is OpCode.SetWatches or OpCode.SetWatches2)
+        {
+            Drop("there is no memory for the client's watches (kv.zookeeper.max-watch-bytes)");            // clients ignore an error reply to setWatches
+        }
+        else if (start >= 0)
+        {
+            _output.Truncate(start);
+            _output.WriteReply(request.Xid, tree!.Zxid, error);
+        }
+        else
+        {
+            WriteError(request.Xid, error);
+        }
+
+        Replied(request);
+    }
+
+    private void WriteError(int xid, ZooError error)
+    {
+        lock (_services.Dispatcher.Gate)
+        {
+            TakeNotifications(upTo: long.MaxValue);
+            _output.WriteReply(xid, _services.Dispatcher.Tree.Zxid, error);
+        }
+    }
+
+    /// <summary>Sets or removes the request's watches. The caller holds the dispatcher's gate.</summary>
+    private ZooError ChangeWatches(OpCode type, JuteReader body, ReadOnlySpan<NodeRead> reads, TreeView tree)
+    {
+        var watches = new WatchRequests(tree, _services.Dispatcher.Watches, this);
+        foreach (var read in reads)
+        {
+            if (read.SetsWatch && !watches.TrySet(read, new ReadRequests(tree, Identities, _output).Find(read, out _)))
+            {
+                return ZooError.QuotaExceeded;
+            }
+        }
+
+        return type switch
+        {
+            OpCode.AddWatch => watches.Add(body),
+            OpCode.CheckWatches or OpCode.RemoveWatches => watches.Check(body, removes: type == OpCode.RemoveWatches),
+            OpCode.SetWatches or OpCode.SetWatches2 => watches.Restore(body, hasPersistent: type == OpCode.SetWatches2),
+            _ => ZooError.None,
+        };
+    }
+
+    private ZooError WriteBody(OpCode type, JuteReader body, ReadOnlySpan<NodeRead> reads, TreeView tree)
+    {
+        var reader = new ReadRequests(tree, Identities, _output);
+        switch (type)
+        {
+            case OpCode.MultiRead:
+                return reader.WriteMulti(reads);
+            case var _ when reads is [var read]:
+                return reader.Write(read);
+            case OpCode.GetEphemerals:
+                return reader.WriteEphemerals(Session!.Id, body.ReadNullableString());
+            case OpCode.Reconfig:
+                return ZooError.ReconfigDisabled;
+            case OpCode.Check:
+                return ZooError.Unimplemented;                 // only a multi can contain it
+            case OpCode.WhoAmI:
+                reader.WriteIdentities();
+                break;
+            case OpCode.Sync:
+                _output.WriteString(body.ReadNullableString());
+                break;
+            case OpCode.AddWatch:
+                _output.WriteInt(0);                           // Curator reconnects forever if this is missing
+                break;
+        }
+
+        return ZooError.None;
+    }
+}

@@ -1,0 +1,202 @@
+using System.Security.Cryptography;
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.Apply;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <content>Opens, resumes, renews and closes the connection's session, and authenticates its client.</content>
+internal sealed partial class ClientConnection
+{
+    private const int PasswordBytes = 16;
+
+    private volatile SessionTimer? _timer;
+    private volatile bool _isClosingSession;
+    private bool _hasSessionEnded;                             // the last reply need not wait for a renewal
+
+    /// <summary>The session; null until the connect request has succeeded.</summary>
+    public SessionRecord? Session { get; private set; }
+
+    /// <summary>Renews the session if that is due, and closes a connection that has timed out. Call it several times a second.</summary>
+    public void Tick(MonotonicTime now)
+    {
+        if (_timer is not { } timer)
+        {
+            return;
+        }
+
+        RenewIfDue(isTraffic: false);
+        CheckStall(now, TimeSpan.FromMilliseconds(Session!.TimeoutMilliseconds));
+        if (timer.IsOverdue(now))
+        {
+            Drop("the member cannot reach a leader to renew the session");
+        }
+    }
+
+    /// <summary>Reports that the leader has confirmed a renewal that was sent at the given time.</summary>
+    public void OnRenewed(MonotonicTime sent)
+    {
+        _timer!.OnRenewed(sent);
+        _wake.Set();
+    }
+
+    /// <summary>Reports that the session has ended. Unless the client is closing it, the client learns of that when it reconnects.</summary>
+    public void OnSessionEnded()
+    {
+        if (!_isClosingSession)
+        {
+            Close();
+        }
+    }
+
+    private void RenewIfDue(bool isTraffic)
+    {
+        if (!_isClosingSession && _timer?.BeginRenewal(_services.Now, isTraffic) == true)
+        {
+            _services.Renewals.Request(this);
+        }
+    }
+
+    /// <summary>Handles the connect request. A member that is unsure closes without a reply, because clients take "expired" as final.</summary>
+    private async Task<bool> ConnectAsync()
+    {
+        ClientRequest first;
+        while (!_requests.TryTake(out first))
+        {
+            if (IsClosed || _hasInputEnded)
+            {
+                return false;
+            }
+
+            await _wake.WaitAsync().ConfigureAwait(false);
+        }
+
+        if (ConnectRequest.Read(first.Frame) is not { } request || FindObstacle() is not null)
+        {
+            Drop(FindObstacle() ?? "the connect request is malformed");
+            return false;
+        }
+
+        var (began, password) = (_services.Now, request.Session == 0 ? _services.RandomBytes(PasswordBytes) : request.Password.ToArray());
+        var response = await OpenOrResumeAsync(request, SHA256.HashData(password)).ConfigureAwait(false);
+        if (response is { Session: { } session })
+        {
+            Session = session;
+            if (request.Session == 0)
+            {
+                await _services.Log.SessionChangedAsync(this, isOpened: true).ConfigureAwait(false);
+            }
+
+            // A client that has given up may already write through another connection. Its queued requests must not follow those writes.
+            if (!_services.Dispatcher.TryBind(this, session) || (_hasInputEnded && request.Session != 0))
+            {
+                return false;
+            }
+
+            _timer = new SessionTimer(TimeSpan.FromMilliseconds(session.TimeoutMilliseconds), request.Session == 0 ? began : null);
+            request.WriteReply(_output, session.TimeoutMilliseconds, session.Id, password);
+        }
+        else if (response?.Refusal == TreeRefusal.SessionExpired)
+        {
+            request.WriteReply(_output, 0, 0, new byte[PasswordBytes]);
+        }
+        else
+        {
+            DropIfRefused(response);
+            return false;
+        }
+
+        Replied(first, isWrite: true);
+        await SendAsync().ConfigureAwait(false);
+        return Session is not null;
+    }
+
+    /// <summary>Returns why this member cannot take a session now; null if it can.</summary>
+    private string? FindObstacle() => _services.Store.Node switch
+    {
+        { Status.Raft.IsLearner: true } => "the member is a learner",
+        { HasCurrentData: false } => "the member does not have the cluster's data yet",
+        { PublishedState.Current.DataVersion: < DataVersion.HasModules } =>
+            $"ZooKeeper's API needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members",
+        _ => null,
+    };
+
+    private async Task<TreeResponse?> OpenOrResumeAsync(ConnectRequest request, byte[] passwordHash)
+    {
+        if (request.Session != 0)
+        {
+            return await ReplicateAsync(TreeEntries.Resume(request.Session, request.LastZxid, passwordHash)).ConfigureAwait(false);
+        }
+
+        var (settings, node) = (_services.Settings, _services.Store.Node);
+        var timeout = (int)Math.Clamp(request.TimeoutMilliseconds, settings.MinSessionTimeout.TotalMilliseconds, settings.MaxSessionTimeout.TotalMilliseconds);
+        var ttlSeconds = Math.Max((timeout + 999) / 1000, node.Settings.MinLeaseTtlSeconds);
+        TreeResponse? response;
+        do
+        {
+            var entry = TreeEntries.Open(node.Leases.NextId().Value, request.LastZxid, passwordHash, timeout, ttlSeconds);
+            response = await ReplicateAsync(entry).ConfigureAwait(false);
+        }
+        while (response?.Refusal == TreeRefusal.IdInUse);
+        return response;
+    }
+
+    private async Task CloseSessionAsync(ClientRequest request)
+    {
+        await SendAsync().ConfigureAwait(false);
+        _isClosingSession = true;
+        var response = await ReplicateAsync(TreeEntries.Close(Session!)).ConfigureAwait(false);
+        if (response?.Refusal != TreeRefusal.None)
+        {
+            DropIfRefused(response);
+            return;
+        }
+
+        await _services.Log.SessionChangedAsync(this, isOpened: false).ConfigureAwait(false);
+        _hasSessionEnded = true;
+        TakeNotifications(response.Zxid);
+        await Refuse(request, ZooError.None, response.Zxid).ConfigureAwait(false);
+    }
+
+    /// <summary>Whether the client has authenticated, or need not.</summary>
+    private bool MayUseTree() => _credentials.IsVerified || !(_services.Settings.RequiresAuthentication ?? _services.Store.LocalState.Auth.IsEnabled);
+
+    /// <summary>Handles an auth or SASL request. A failure ends the connection.</summary>
+    private async ValueTask AuthenticateAsync(ClientRequest request)
+    {
+        var body = request.Body;
+        string? scheme;
+        ReadOnlyMemory<byte>? secret;
+        try
+        {
+            (_, scheme, secret) = request.Type == OpCode.Auth ? (body.ReadInt(), body.ReadNullableString(), body.ReadBuffer()) : (0, null, body.ReadBuffer());
+        }
+        catch (InvalidDataException failure)
+        {
+            Drop($"an authentication request is malformed: {failure.Message}");
+            return;
+        }
+
+        if (request.Type == OpCode.Auth)
+        {
+            _isEnding = !_credentials.Authenticate(scheme, secret);
+            _output.WriteReply(request.Xid, 0, _isEnding ? ZooError.AuthFailed : ZooError.None);
+            Replied(request);
+            return;
+        }
+
+        if (_credentials.ContinueSasl(secret.GetValueOrDefault().Span, _services.RandomBytes, out var token) is { } refused)
+        {
+            await _services.Log.LoginFailedAsync(this, refused).ConfigureAwait(false);
+            (_isEnding, token) = (true, null);
+        }
+
+        var error = !_isEnding ? ZooError.None : MayUseTree() ? ZooError.AuthFailed : ZooError.AuthenticationRequired;
+        var start = _output.BeginReply(request.Xid, 0, error);
+        _output.WriteInt(token?.Length ?? -1);
+        _output.WriteRaw(token);
+        _output.EndFrame(start);
+        Replied(request);
+    }
+}

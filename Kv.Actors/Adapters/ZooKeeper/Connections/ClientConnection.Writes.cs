@@ -1,0 +1,118 @@
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Internal;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <content>The requests that need the leader: writes and sync.</content>
+internal sealed partial class ClientConnection
+{
+    /// <summary>Limits of the requests that share a log entry. A larger request has an entry of its own.</summary>
+    private const int MaxBatchRequests = 256, MaxBatchBytes = 256 * 1024;
+
+    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Replicates a write together with those that directly follow it.</summary>
+    private async Task WriteAsync(ClientRequest first)
+    {
+        List<ClientRequest> batch = [first];
+        await SendAsync().ConfigureAwait(false);
+        var room = Math.Min(MaxBatchBytes, _services.MaxRequestBytes) - first.Frame.Length;
+        while (batch.Count < MaxBatchRequests
+            && _requests.TryTake(room, static (next, room) => WriteOperation.IsWrite(next.Type) && next.Frame.Length < room, out var next))
+        {
+            batch.Add(next);
+            room -= next.Frame.Length + sizeof(int);
+        }
+
+        _room.Set();
+        if (IsClosed)
+        {
+            return;
+        }
+
+        var frames = batch.ConvertAll(static request => request.Frame);
+        var time = _services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        var response = await ReplicateAsync(TreeEntries.Writes(Session!, time, Identities, frames)).ConfigureAwait(false);
+        await _services.Log.WroteAsync(this, frames, response?.Writes).ConfigureAwait(false);
+        if (response?.Refusal != TreeRefusal.None)
+        {
+            DropIfRefused(response);
+            return;
+        }
+
+        for (var i = 0; i < batch.Count; i++)
+        {
+            TakeNotifications(upTo: response.Writes[i].Zxid);
+            response.Writes[i].WriteReply(_output);
+            Replied(batch[i], isWrite: true);
+        }
+    }
+
+    /// <summary>Answers when this member shows every write that was acknowledged before the request.</summary>
+    private async Task SyncAsync(ClientRequest request)
+    {
+        await SendAsync().ConfigureAwait(false);
+        while (!IsClosed)
+        {
+            var root = await _services.Store.Node.Reads.LinearizableAsync(_services.Store.Stopping).ConfigureAwait(false);
+            if (root.Ok)
+            {
+                await _services.Dispatcher.WaitAsync(root.Value.AppliedIndex).ConfigureAwait(false);
+                Answer(request);
+                return;
+            }
+
+            if (root.Error is not (KvError.LeaderChanged or KvError.NoLeader))
+            {
+                Drop($"a sync has failed: {root.Error}");
+                return;
+            }
+
+            await _services.Store.PauseAsync(_retryPause).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Replicates an entry, and waits until its events are dispatched.</summary>
+    /// <returns>Null if it is unknown whether the entry was applied. The connection is then closed.</returns>
+    private async Task<TreeResponse?> ReplicateAsync(InternalRaftRequest entry)
+    {
+        while (true)
+        {
+            var outcome = await _services.ProposeAsync(entry).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
+            if (outcome.Ok)
+            {
+                await _services.Dispatcher.WaitAsync().ConfigureAwait(false);
+                return outcome.Value;
+            }
+
+            if (outcome.Error != KvError.RequestTooManyRequests || IsClosed)
+            {
+                Drop($"a request could not be replicated: {outcome.Error}");
+                return null;
+            }
+
+            await _services.Store.PauseAsync(_retryPause).ConfigureAwait(false);       // it did not enter the log; reconnecting would add to the load
+        }
+    }
+
+    private void DropIfRefused(TreeResponse? response)
+    {
+        var reason = response?.Refusal switch
+        {
+            TreeRefusal.ClientIsAhead => "the client has seen a later zxid than this cluster has; restart it if it was connected to another cluster",
+            TreeRefusal.PrefixInUse => $"the tree cannot be created, because the store has other keys under {TreeKeys.Prefix}",
+            TreeRefusal.Importing => "an import is in progress or was interrupted (kvactors import-zookeeper)",
+            TreeRefusal.Damaged => "the session's record is damaged",
+            _ => null,
+        };
+        if (reason is null)
+        {
+            Close();
+        }
+        else
+        {
+            Drop(reason);
+        }
+    }
+}

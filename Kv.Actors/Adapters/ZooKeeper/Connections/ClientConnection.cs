@@ -1,0 +1,227 @@
+using Kv.Actors.Adapters.ZooKeeper.Authentication;
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.ZooKeeper.Watches;
+using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <summary>One client connection: takes its request frames, and sends replies and notifications in ZooKeeper's order.</summary>
+/// <remarks>
+/// One loop, <see cref="RunAsync"/>, handles the requests one after the other and is the only writer of the output. Consecutive writes share a log entry.
+/// Only one entry is in flight, because proposals can overtake each other. When the outcome of an entry is unknown, the connection is closed: an error
+/// reply would tell the client that nothing has happened. The public members are thread-safe.
+/// </remarks>
+internal sealed partial class ClientConnection : IWatcher
+{
+    /// <summary>The output at which the loop sends, and lets other connections have the thread.</summary>
+    private const int SendBytes = 64 * 1024;
+
+    /// <summary>The buffer that an idle connection keeps.</summary>
+    private const int IdleBufferBytes = 16 * 1024;
+
+    private readonly ConnectionServices _services;
+    private readonly IClientSocket _socket;
+    private readonly ClientCredentials _credentials;
+    private readonly RequestQueue _requests = new();
+    private readonly JuteWriter _output = new();
+    private readonly WakeSignal _wake;
+    private readonly WakeSignal _room;
+    private int _isClosed;
+    private volatile bool _hasInputEnded;
+    private volatile bool _isEnding;                           // the output so far is the last
+    private bool _hasReplies;                                  // the output has more than notifications
+
+    public ClientConnection(ConnectionServices services, IClientSocket socket)
+    {
+        (_services, _socket, Opened) = (services, socket, services.Now);
+        _credentials = new ClientCredentials(services.Settings, socket.Remote?.Address, socket.CertificateSubject);
+        (_wake, _room) = (new WakeSignal(services.Store.Node.Setup.Shared.Executor), new WakeSignal(services.Store.Node.Setup.Shared.Executor));
+    }
+
+    public IClientSocket Socket => _socket;
+
+    public MonotonicTime Opened { get; }
+
+    /// <inheritdoc/>
+    public Identities Identities => _credentials.Identities;
+
+    public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
+
+    /// <summary>The number of requests that wait for their turn.</summary>
+    public int Queued => _requests.Count;
+
+    /// <summary>The number of frames received.</summary>
+    public long Received { get; private set; }
+
+    /// <summary>The number of replies and notifications.</summary>
+    public long Sent { get; private set; }
+
+    /// <summary>Whether the transport must call <see cref="WaitForRoomAsync"/> before it passes on more frames.</summary>
+    public bool IsBacklogged => _requests.IsFull;
+
+    /// <summary>Queues a frame without its length field. The first is the connect request. Call <see cref="Process"/> after the last available one.</summary>
+    public void Receive(byte[] frame)
+    {
+        if (Received++ > 0 && frame.Length < ClientRequest.HeaderBytes)
+        {
+            Drop($"a request has only {frame.Length} bytes");
+            return;
+        }
+
+        Hold(frame.Length);
+        _requests.Add(new ClientRequest(frame, _services.Now));
+    }
+
+    /// <summary>Renews the session and handles the queued frames. Reads may be answered on the calling thread.</summary>
+    public void Process()
+    {
+        RenewIfDue(isTraffic: true);
+        _wake.SetHere();
+    }
+
+    /// <summary>Completes when the queue has room or the connection is closed.</summary>
+    public async Task WaitForRoomAsync()
+    {
+        while (_requests.IsFull && !IsClosed)
+        {
+            await _room.WaitAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Reports that the client sends nothing more. The queued requests still run, because one of them may close the session.</summary>
+    public void EndInput()
+    {
+        _hasInputEnded = true;
+        _wake.Set();
+    }
+
+    /// <summary>Closes the connection at once. The session stays, and the client can resume it.</summary>
+    public void Close() => TryClose();
+
+    /// <summary>Closes the connection because of a fault or a limit.</summary>
+    public void Drop(string reason)
+    {
+        if (TryClose())
+        {
+            _services.Metrics.Dropped.Add();
+            _services.Log.Closed(this, reason);
+        }
+    }
+
+    /// <summary>Serves the connection until it ends. The transport then sends what it has taken, and closes.</summary>
+    public async Task RunAsync()
+    {
+        _services.Dispatcher.Add(this);
+        try
+        {
+            if (await ConnectAsync().ConfigureAwait(false))
+            {
+                await ServeAsync().ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (_services.Store.Stopping.IsCancellationRequested)
+        {
+            Close();
+        }
+        finally
+        {
+            Volatile.Write(ref _isClosed, 1);
+            _services.Dispatcher.Remove(this);
+            ReleaseMemory();
+            _room.Set();
+        }
+    }
+
+    private bool TryClose()
+    {
+        if (Interlocked.Exchange(ref _isClosed, 1) != 0)
+        {
+            return false;
+        }
+
+        _socket.Abort();
+        _wake.Set();
+        _room.Set();
+        return true;
+    }
+
+    private async Task ServeAsync()
+    {
+        for (var handled = 0; !IsClosed && !_isEnding; handled++)
+        {
+            var hasInputEnded = _hasInputEnded;                // read first: the last frames are queued before it is set
+            if (_output.Length >= SendBytes || handled >= MaxBatchRequests)
+            {
+                await SendAsync().ConfigureAwait(false);
+                await _wake.YieldAsync().ConfigureAwait(false);
+                handled = 0;
+            }
+            else if (_requests.TryTake(out var request))
+            {
+                await HandleAsync(request).ConfigureAwait(false);
+            }
+            else if (TakeNotifications(upTo: long.MaxValue) || _output.Length > 0)
+            {
+                await SendAsync().ConfigureAwait(false);
+            }
+            else if (hasInputEnded)
+            {
+                return;
+            }
+            else
+            {
+                _output.Clear(IdleBufferBytes);
+                _room.Set();
+                await _wake.WaitAsync().ConfigureAwait(false);
+                handled = 0;
+            }
+        }
+
+        await SendAsync().ConfigureAwait(false);
+    }
+
+    private ValueTask HandleAsync(ClientRequest request)
+    {
+        if (request.Type is not (OpCode.Auth or OpCode.Sasl or OpCode.CloseSession) && !MayUseTree())
+        {
+            _services.Log.Closed(this, "authentication is required (kv.zookeeper.require-authentication)");
+            return Refuse(request, ZooError.AuthenticationRequired);
+        }
+
+        switch (request.Type)
+        {
+            case var type when WriteOperation.IsWrite(type):
+                return new ValueTask(WriteAsync(request));
+            case OpCode.Sync:
+                return new ValueTask(SyncAsync(request));
+            case OpCode.CloseSession:
+                return new ValueTask(CloseSessionAsync(request));
+            case OpCode.Auth or OpCode.Sasl:
+                return AuthenticateAsync(request);
+            case var type when type == OpCode.Error || !Enum.IsDefined(type):
+                return Refuse(request, ZooError.Unimplemented, zxid: -1);
+            default:
+                Answer(request);
+                return ValueTask.CompletedTask;
+        }
+    }
+
+    /// <summary>Replies with an error and ends the connection.</summary>
+    private ValueTask Refuse(ClientRequest request, ZooError error, long zxid = 0)
+    {
+        _output.WriteReply(request.Xid, zxid, error);
+        Replied(request);
+        _isEnding = true;
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Counts a request whose reply is in the output.</summary>
+    private void Replied(ClientRequest request, bool isWrite = false)
+    {
+        var metrics = _services.Metrics;
+        metrics.Record(isWrite ? metrics.Writes : metrics.Reads, _services.Now.Since(request.Received));
+        Hold(-request.Frame.Length);
+        (Sent, _hasReplies) = (Sent + 1, true);
+    }
+}

@@ -1,0 +1,139 @@
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.ZooKeeper.Wire;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <summary>A request that reads one node.</summary>
+/// <param name="Type">Its opcode.</param>
+/// <param name="Path">The node.</param>
+/// <param name="SetsWatch">Whether it asks for a one-time watch.</param>
+internal readonly record struct NodeRead(OpCode Type, string Path, bool SetsWatch)
+{
+    /// <exception cref="InvalidDataException">The body is malformed.</exception>
+    public static NodeRead Read(OpCode type, ref JuteReader body) =>
+        new(type, body.ReadString(), type is not (OpCode.GetAcl or OpCode.GetAllChildrenNumber) && body.ReadBool());
+
+    /// <summary>Reads the operations of a multiRead.</summary>
+    /// <exception cref="InvalidDataException">The body is malformed.</exception>
+    public static NodeRead[] ReadMulti(ref JuteReader body)
+    {
+        var reads = new List<NodeRead>();
+        while (((OpCode)body.ReadInt(), body.ReadBool(), body.ReadInt()) is (var type, false, _))
+        {
+            reads.Add(type is OpCode.GetData or OpCode.GetChildren ? Read(type, ref body) : throw new InvalidDataException($"opcode {type} in a multiRead"));
+        }
+
+        return [.. reads];
+    }
+}
+
+/// <summary>Writes the reply bodies of reads from one state of the tree.</summary>
+internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, JuteWriter Output)
+{
+    /// <summary>Limit of a reply's size. A small multiRead could otherwise ask for gigabytes.</summary>
+    public const int MaxReplyBytes = 64 << 20;
+
+    /// <summary>Finds the node of a read, and checks the caller's permission.</summary>
+    public ZooError Find(in NodeRead read, out TreeNode? node)
+    {
+        node = Tree.Find(read.Path);
+        return node is not null
+            ? node.Acl.Allows(Caller, read.Type == OpCode.GetAcl ? Permissions.Read | Permissions.Admin : Permissions.Read) ? ZooError.None : ZooError.NoAuth
+            : read.Type == OpCode.Exists && read.Path.Contains('\0', StringComparison.Ordinal) ? ZooError.BadArguments : ZooError.NoNode;
+    }
+
+    /// <summary>Writes the body of a reply. After an error, the caller discards what was written.</summary>
+    public ZooError Write(in NodeRead read)
+    {
+        var error = Find(read, out var node);
+        if (error != ZooError.None)
+        {
+            return error;
+        }
+
+        switch (read.Type)
+        {
+            case OpCode.GetData:
+                Tree.WriteData(Output, read.Path, node!);
+                break;
+            case OpCode.GetChildren or OpCode.GetChildren2:
+                WriteChildren(read.Path);
+                break;
+            case OpCode.GetAcl:
+                WriteAcl(node!.Acl);
+                break;
+            case OpCode.GetAllChildrenNumber:
+                Output.WriteInt((int)Tree.CountDescendants(read.Path));
+                break;
+        }
+
+        if (read.Type is not (OpCode.GetChildren or OpCode.GetAllChildrenNumber))
+        {
+            node!.WriteStat(Output);
+        }
+
+        return Output.Length > MaxReplyBytes ? ZooError.Marshalling : ZooError.None;
+    }
+
+    /// <summary>Writes the results of a multiRead, whose operations fail separately.</summary>
+    public ZooError WriteMulti(ReadOnlySpan<NodeRead> reads)
+    {
+        foreach (var read in reads)
+        {
+            var start = Output.Length;
+            Output.WriteMultiHeader(read.Type, ZooError.None);
+            switch (Write(read))
+            {
+                case ZooError.Marshalling:
+                    return ZooError.Marshalling;
+                case var error and not ZooError.None:
+                    Output.Truncate(start);
+                    Output.WriteMultiError(error);
+                    break;
+            }
+        }
+
+        Output.WriteMultiEnd();
+        return ZooError.None;
+    }
+
+    /// <summary>Writes the paths of a session's ephemeral nodes that begin with a text.</summary>
+    public ZooError WriteEphemerals(long session, string? prefix)
+    {
+        var start = prefix?.Trim() is null or "" or NodePath.Root ? "" : prefix;
+        var paths = Tree.Ephemerals(session).Where(path => path.StartsWith(start, StringComparison.Ordinal));
+        WriteList(paths, static (output, path) => output.WriteString(path));
+        return Output.Length > MaxReplyBytes ? ZooError.Marshalling : ZooError.None;
+    }
+
+    public void WriteIdentities() => WriteList(Caller.All, static (output, identity) =>
+    {
+        output.WriteString(identity.Scheme);
+        output.WriteString(identity.User);
+    });
+
+    private void WriteChildren(string path) => WriteList(Tree.ChildNames(path), static (output, name) => output.WriteBuffer(name.Span));
+
+    /// <summary>Hides the hashes of passwords from a caller who may not change the list.</summary>
+    private void WriteAcl(Acl acl) => AclEntry.WriteList(Output, acl.Allows(Caller, Permissions.Admin)
+        ? acl.Entries()
+        : acl.Entries().ConvertAll(static entry => entry.Scheme == Schemes.Digest ? entry with { Id = $"{entry.Id.Split(':')[0]}:x" } : entry));
+
+    /// <summary>Writes a list, but stops once the reply is too large.</summary>
+    private void WriteList<T>(IEnumerable<T> items, Action<JuteWriter, T> write)
+    {
+        var (start, count) = (Output.Length, 0);
+        Output.WriteInt(0);
+        foreach (var item in items)
+        {
+            write(Output, item);
+            count++;
+            if (Output.Length > MaxReplyBytes)
+            {
+                break;
+            }
+        }
+
+        Output.Overwrite(start, count);
+    }
+}

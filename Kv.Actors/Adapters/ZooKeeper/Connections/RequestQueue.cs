@@ -1,0 +1,59 @@
+using System.Buffers.Binary;
+using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.Model;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <summary>A received frame without its length field.</summary>
+internal readonly record struct ClientRequest(byte[] Frame, MonotonicTime Received)
+{
+    /// <summary>The size of the xid and the opcode.</summary>
+    public const int HeaderBytes = 8;
+
+    public int Xid => BinaryPrimitives.ReadInt32BigEndian(Frame);
+
+    public OpCode Type => (OpCode)BinaryPrimitives.ReadInt32BigEndian(Frame.AsSpan(sizeof(int)));
+
+    public JuteReader Body => new(Frame.AsMemory(HeaderBytes));
+}
+
+/// <summary>The requests of a connection that wait for their turn. One thread adds, and another one takes.</summary>
+internal sealed class RequestQueue
+{
+    /// <summary>The sizes at which the transport stops reading, which pushes back on the client.</summary>
+    private const int MaxRequests = 1024, MaxBytes = 256 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly Queue<ClientRequest> _requests = new();
+    private long _bytes;
+
+    public int Count => _requests.Count;
+
+    public bool IsFull => Count >= MaxRequests || Volatile.Read(ref _bytes) >= MaxBytes;
+
+    public void Add(ClientRequest request)
+    {
+        lock (_gate)
+        {
+            _requests.Enqueue(request);
+            _bytes += request.Frame.Length;
+        }
+    }
+
+    /// <summary>Takes the oldest request if it passes a test.</summary>
+    public bool TryTake<TState>(TState state, Func<ClientRequest, TState, bool> test, out ClientRequest request)
+    {
+        lock (_gate)
+        {
+            if (!_requests.TryPeek(out request) || !test(request, state))
+            {
+                return false;
+            }
+
+            _bytes -= _requests.Dequeue().Frame.Length;
+            return true;
+        }
+    }
+
+    public bool TryTake(out ClientRequest request) => TryTake(0, static (_, _) => true, out request);
+}

@@ -1,0 +1,80 @@
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Model;
+using Kv.Actors.Requests;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Connections;
+
+/// <summary>Renews the sessions of a member's connections on the leader. One call is in flight, and the next carries all sessions that wait. Thread-safe.</summary>
+internal sealed class SessionRenewals(StoreClient store)
+{
+    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(50);
+
+    private readonly Lock _gate = new();
+    private readonly Queue<ClientConnection> _waiting = new();
+    private bool _isRunning;
+
+    /// <summary>Renews a connection's session, and retries until that succeeds or the connection is closed.</summary>
+    public void Request(ClientConnection connection)
+    {
+        lock (_gate)
+        {
+            _waiting.Enqueue(connection);
+            if (_isRunning)
+            {
+                return;
+            }
+
+            _isRunning = true;
+        }
+
+        _ = RunAsync();
+    }
+
+    private async Task RunAsync()
+    {
+        while (TakeBatch() is { Count: > 0 } batch)
+        {
+            var sent = MonotonicTime.Now(store.Clock);
+            var leases = batch.ConvertAll(static connection => new LeaseId(connection.Session!.Id));
+            var outcome = await LeaseBatches.KeepAliveAsync(store.Node.Setup, store.Node.Actors, leases).ConfigureAwait(false);
+            if (!outcome.Ok)
+            {
+                await store.PauseAsync(_retryPause).ConfigureAwait(false);
+                batch.ForEach(Request);
+                continue;
+            }
+
+            var ended = outcome.Value.ToHashSet();
+            for (var i = 0; i < batch.Count; i++)
+            {
+                if (ended.Contains(leases[i]))
+                {
+                    batch[i].OnSessionEnded();
+                }
+                else
+                {
+                    batch[i].OnRenewed(sent);
+                }
+            }
+        }
+    }
+
+    private List<ClientConnection> TakeBatch()
+    {
+        var batch = new List<ClientConnection>();
+        lock (_gate)
+        {
+            while (batch.Count < LeaseBatches.MaxLeases && _waiting.TryDequeue(out var connection))
+            {
+                if (!connection.IsClosed && !store.Stopping.IsCancellationRequested)
+                {
+                    batch.Add(connection);
+                }
+            }
+
+            _isRunning = batch.Count > 0;
+        }
+
+        return batch;
+    }
+}

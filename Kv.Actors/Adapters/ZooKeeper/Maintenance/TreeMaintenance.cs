@@ -1,0 +1,69 @@
+using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Model;
+using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Actors.Protos.Internal;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Maintenance;
+
+/// <summary>Compacts the tree's history and deletes the nodes that are due. Every member with the API does so, because the leader may not have it.</summary>
+/// <remarks>A failed proposal needs no handling: the next call finds the same work.</remarks>
+internal sealed class TreeMaintenance(ConnectionServices services)
+{
+    /// <summary>Limits of one entry that deletes nodes.</summary>
+    private const int MaxSweptNodes = 1000, MaxSweptCharacters = 64 * 1024;
+
+    // A quarter of a small quota, so that history alone cannot raise the alarm.
+    private readonly HistoryBudget? _history = services.Settings.MaxHistoryBytes == 0 ? null : new HistoryBudget(
+        Math.Min(services.Settings.MaxHistoryBytes, services.Store.Node.Settings.QuotaBytes is > 0 and var quota ? quota / 4 : long.MaxValue));
+
+    /// <summary>Compacts the store if the tree's history exceeds its budget.</summary>
+    public async Task CompactAsync()
+    {
+        var (node, root) = (services.Store.Node, services.Store.LocalState.Kv);
+        if (root.Get(TreeKeys.State) is not null && node.HasCurrentData && _history?.Decide(root, node.Status.Raft.IsLeader) is { } revision)
+        {
+            var request = new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } };
+            await node.Setup.Proposer.ProposeOwnAsync<CompactionResponse>(request).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Deletes empty containers and expired TTL nodes. O(containers and TTL nodes).</summary>
+    public async Task SweepAsync()
+    {
+        var (tree, now) = (new TreeView(services.Store.LocalState), services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        if (tree.State is not { Import: 0 } || !services.Store.Node.HasCurrentData)
+        {
+            return;
+        }
+
+        var due = new Queue<string>(tree.SweptPaths().Where(path => IsDue(tree, path, now)));
+        while (due.Count > 0 && (await services.ProposeAsync(TreeEntries.Sweep(now, TakeBatch(due))).ConfigureAwait(false)).Error == KvError.None)
+        {
+            services.Store.Stopping.ThrowIfCancellationRequested();
+        }
+    }
+
+    private static List<string> TakeBatch(Queue<string> due)
+    {
+        List<string> batch = [due.Dequeue()];
+        for (var length = batch[0].Length; batch.Count < MaxSweptNodes && due.TryPeek(out var next) && (length += next.Length) <= MaxSweptCharacters;)
+        {
+            batch.Add(due.Dequeue());
+        }
+
+        return batch;
+    }
+
+    private static bool IsDue(TreeView tree, string path, long now)
+    {
+        try
+        {
+            return tree.Find(path)?.IsDue(now) == true;
+        }
+        catch (InvalidDataException)
+        {
+            return false;                                      // a damaged node must not keep the others from being deleted
+        }
+    }
+}

@@ -1,0 +1,129 @@
+using Kv.Actors.Model;
+using Kv.Actors.Mvcc;
+using Kv.Actors.State;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Tree;
+
+/// <summary>Collects the changes of one zxid. Reads see them, but the store does not before <see cref="Commit"/>, so a failed multi changes nothing.</summary>
+/// <remarks>Each touched key is written once, in the order in which the nodes were first used.</remarks>
+internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeState state)
+{
+    private readonly OrderedDictionary<string, Slot> _slots = new(StringComparer.Ordinal);
+    private List<TreeEvent>? _events;
+
+    /// <summary>The zxid that the changes get.</summary>
+    public long Zxid => txn.WriteRevision + state.ZxidOffset;
+
+    /// <summary>The size of the records that <see cref="Commit"/> would write, without their keys and large data.</summary>
+    public long RecordBytes { get; private set; }
+
+    /// <exception cref="InvalidDataException">The node's record is damaged.</exception>
+    public TreeNode? Find(string path) => SlotOf(path)?.Node;
+
+    /// <summary>Sets the node at a valid path. It neither updates the parent nor emits an event.</summary>
+    public void Put(string path, TreeNode node) => Change(path, node);
+
+    /// <summary>Creates a node under a parent that exists.</summary>
+    public void Create(string path, TreeNode node, string parentPath, TreeNode parent)
+    {
+        Change(path, node);
+        Change(parentPath, parent with { Creations = unchecked(parent.Creations + 1), Children = parent.Children + 1, Pzxid = Zxid });
+        Emit(EventType.Created, path, node);
+        Emit(EventType.ChildrenChanged, parentPath, parent);
+    }
+
+    /// <summary>Deletes a node that exists and has no children.</summary>
+    public void Delete(string path, TreeNode node)
+    {
+        var parentPath = NodePath.ParentOf(path);
+        var parent = (parentPath is null ? null : Find(parentPath)) ?? throw new InvalidDataException($"the node {path} has no parent");
+        Change(path, null);
+        Change(parentPath!, parent with { Children = parent.Children - 1, Pzxid = Zxid });
+        Emit(EventType.Deleted, path, node);
+        Emit(EventType.ChildrenChanged, parentPath!, parent);
+    }
+
+    /// <summary>Adds an event, which is emitted if the changes are committed.</summary>
+    public void Emit(EventType type, string path, TreeNode node)
+    {
+        if (host.IsObserved)
+        {
+            (_events ??= []).Add(new TreeEvent.NodeChanged(type, path, Zxid, node.Acl));
+        }
+    }
+
+    /// <summary>Writes the changes into the store's transaction and emits the events.</summary>
+    public void Commit()
+    {
+        foreach (var (path, slot) in _slots)
+        {
+            if (slot.IsChanged)
+            {
+                Write(path, slot);
+            }
+        }
+
+        _events?.ForEach(host.Emit);
+    }
+
+    private void Write(string path, Slot slot)
+    {
+        var (before, after) = (slot.Stored, slot.Node);
+        if (after is null)
+        {
+            host.Delete(txn, KeyRange.One(slot.Key));
+        }
+        else
+        {
+            host.Put(txn, slot.Key, after.ToRecord(), new LeaseId(after.EphemeralOwner));
+        }
+
+        if (after is { HasDataKey: true, Data.IsEmpty: false })
+        {
+            host.Put(txn, TreeKeys.Data(path), after.Data);
+        }
+        else if (before is { HasDataKey: true } && after is not { HasDataKey: true })
+        {
+            host.Delete(txn, KeyRange.One(TreeKeys.Data(path)));
+        }
+
+        if (after is { IsSwept: true } && before is not { IsSwept: true })
+        {
+            host.Put(txn, TreeKeys.Sweep(path), default);
+        }
+        else if (before is { IsSwept: true } && after is not { IsSwept: true })
+        {
+            host.Delete(txn, KeyRange.One(TreeKeys.Sweep(path)));
+        }
+    }
+
+    private void Change(string path, TreeNode? node)
+    {
+        var slot = SlotOf(path) ?? throw new InvalidDataException($"{path} is not a path");
+        RecordBytes += (node?.RecordBytes ?? 0) - (slot.IsChanged ? slot.Node?.RecordBytes ?? 0 : 0);
+        (slot.Node, slot.IsChanged) = (node, true);
+    }
+
+    private Slot? SlotOf(string path)
+    {
+        if (!_slots.TryGetValue(path, out var slot) && path.Length > 0 && TreeKeys.Node(path) is { } key)
+        {
+            _slots.Add(path, slot = new Slot(key, txn.Get(key) is { } record ? TreeNode.Read(record) : null));
+        }
+
+        return slot;
+    }
+
+    private sealed class Slot
+    {
+        public Slot(byte[] key, TreeNode? stored) => (Key, Stored, Node) = (key, stored, stored);
+
+        public byte[] Key { get; }
+
+        public TreeNode? Stored { get; }
+
+        public TreeNode? Node { get; set; }
+
+        public bool IsChanged { get; set; }
+    }
+}

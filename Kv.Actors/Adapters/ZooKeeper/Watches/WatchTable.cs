@@ -1,0 +1,172 @@
+using System.Runtime.InteropServices;
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Watches;
+
+/// <summary>The watches of a member's connections, by path. Not thread-safe.</summary>
+/// <param name="maxBytes">The memory for all watches. When it is used up, only watchers that have few watches can add more.</param>
+internal sealed class WatchTable(long maxBytes)
+{
+    /// <summary>The memory that every watcher may use, so that one client cannot take watches away from the others.</summary>
+    public const int ShareBytes = 64 * 1024;
+
+    /// <summary>The estimated memory of a watch without its path.</summary>
+    private const int WatchBytes = 320;
+
+    private readonly Dictionary<string, Dictionary<IWatcher, WatchKinds>> _byPath = new(StringComparer.Ordinal);
+
+    // Recursive watches have their own table, so that an event does not visit the other watches on its ancestors.
+    private readonly Dictionary<string, Dictionary<IWatcher, WatchKinds>> _recursive = new(StringComparer.Ordinal);
+    private readonly Dictionary<IWatcher, Owned> _byWatcher = [];
+    private readonly List<IWatcher> _matched = [];
+    private readonly HashSet<IWatcher> _seen = [];
+    private long _bytes;
+
+    /// <summary>The number of pairs of watcher and path.</summary>
+    public int Count { get; private set; }
+
+    public int PathCount => _byPath.Count + _recursive.Count;
+
+    public int WatcherCount => _byWatcher.Count;
+
+    /// <summary>Adds a watch; false if there is no memory for it.</summary>
+    public bool TryAdd(IWatcher watcher, string path, WatchKinds kind)
+    {
+        var owned = CollectionsMarshal.GetValueRefOrAddDefault(_byWatcher, watcher, out _) ??= new Owned();
+        if (!owned.Paths.Contains(path))
+        {
+            var bytes = BytesOf(path);
+            if (_bytes + bytes > maxBytes && owned.Bytes + bytes > ShareBytes)
+            {
+                return false;
+            }
+
+            owned.Paths.Add(path);
+            (owned.Bytes, _bytes, Count) = (owned.Bytes + bytes, _bytes + bytes, Count + 1);
+        }
+
+        var watchers = CollectionsMarshal.GetValueRefOrAddDefault(kind == WatchKinds.Recursive ? _recursive : _byPath, path, out _) ??= [];
+        CollectionsMarshal.GetValueRefOrAddDefault(watchers, watcher, out _) |= kind;
+        return true;
+    }
+
+    /// <summary>Returns the watches that a watcher has on exactly this path.</summary>
+    public WatchKinds Find(IWatcher watcher, string path) =>
+        (_byPath.GetValueOrDefault(path)?.GetValueOrDefault(watcher) ?? WatchKinds.None)
+        | (_recursive.GetValueOrDefault(path)?.GetValueOrDefault(watcher) ?? WatchKinds.None);
+
+    /// <summary>Removes those of the given kinds that a watcher has on a path.</summary>
+    public void Remove(IWatcher watcher, string path, WatchKinds kinds)
+    {
+        var left = Remove(_byPath, watcher, path, kinds) | Remove(_recursive, watcher, path, kinds);
+        if (left == WatchKinds.None && _byWatcher.TryGetValue(watcher, out var owned) && owned.Paths.Remove(path))
+        {
+            (owned.Bytes, _bytes, Count) = (owned.Bytes - BytesOf(path), _bytes - BytesOf(path), Count - 1);
+        }
+    }
+
+    /// <summary>Removes all watches of a watcher.</summary>
+    public void Remove(IWatcher watcher)
+    {
+        if (!_byWatcher.Remove(watcher, out var owned))
+        {
+            return;
+        }
+
+        (_bytes, Count) = (_bytes - owned.Bytes, Count - owned.Paths.Count);
+        foreach (var path in owned.Paths)
+        {
+            Remove(watcher, path, WatchKinds.All);
+        }
+    }
+
+    /// <summary>Notifies each watcher of a change once, and removes the one-time watches that it triggers.</summary>
+    /// <exception cref="InvalidDataException">The node's ACL is damaged.</exception>
+    public void Trigger(TreeEvent.NodeChanged change)
+    {
+        _matched.Clear();
+        var once = change.Type switch
+        {
+            EventType.Deleted => WatchKinds.Data | WatchKinds.Children,
+            EventType.ChildrenChanged => WatchKinds.Children,
+            _ => WatchKinds.Data,
+        };
+        if (_byPath.TryGetValue(change.Path, out var watchers))
+        {
+            _matched.AddRange(watchers.Where(watch => (watch.Value & (once | WatchKinds.Persistent)) != 0).Select(static watch => watch.Key));
+            _matched.ForEach(watcher => Remove(watcher, change.Path, once));
+        }
+
+        if (_recursive.Count > 0 && change.Type != EventType.ChildrenChanged)
+        {
+            MatchRecursive(change.Path);
+        }
+
+        if (_matched.Count == 0)
+        {
+            return;
+        }
+
+        var (notification, acl) = (Notification.Of(change.Type, change.Path, change.Zxid), change.Acl.Encoded.IsEmpty ? null : change.Acl.Entries());
+        foreach (var watcher in _matched)
+        {
+            if (acl is null || Acl.Allows(acl, watcher.Identities, Permissions.Read))
+            {
+                watcher.Notify(notification);
+            }
+        }
+
+        _matched.Clear();
+    }
+
+    private static int BytesOf(string path) => WatchBytes + (2 * sizeof(char) * path.Length);
+
+    /// <returns>The watches that are left in that table.</returns>
+    private static WatchKinds Remove(Dictionary<string, Dictionary<IWatcher, WatchKinds>> table, IWatcher watcher, string path, WatchKinds kinds)
+    {
+        if (!table.TryGetValue(path, out var watchers) || !watchers.TryGetValue(watcher, out var left))
+        {
+            return WatchKinds.None;
+        }
+
+        left &= ~kinds;
+        if (left != WatchKinds.None)
+        {
+            watchers[watcher] = left;
+        }
+        else if (watchers.Remove(watcher) && watchers.Count == 0)
+        {
+            table.Remove(path);
+        }
+
+        return left;
+    }
+
+    /// <summary>Adds the watchers that have a recursive watch on a path or on one of its ancestors.</summary>
+    private void MatchRecursive(string changed)
+    {
+        var byPath = _recursive.GetAlternateLookup<ReadOnlySpan<char>>();
+        _seen.UnionWith(_matched);
+        for (var path = changed.AsSpan(); ; path = path[..Math.Max(1, path.LastIndexOf('/'))])
+        {
+            if (byPath.TryGetValue(path, out var watchers))
+            {
+                _matched.AddRange(watchers.Keys.Where(_seen.Add));
+            }
+
+            if (path.Length <= 1)
+            {
+                break;
+            }
+        }
+
+        _seen.ExceptWith(_matched);                            // costs less than Clear when the set has once been large
+    }
+
+    private sealed class Owned
+    {
+        public HashSet<string> Paths { get; } = new(StringComparer.Ordinal);
+
+        public long Bytes { get; set; }
+    }
+}

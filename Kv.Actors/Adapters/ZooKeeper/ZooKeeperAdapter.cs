@@ -1,0 +1,35 @@
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Adapters.ZooKeeper.Connections;
+using Kv.Actors.Adapters.ZooKeeper.Maintenance;
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Settings;
+
+namespace Kv.Actors.Adapters.ZooKeeper;
+
+/// <summary>ZooKeeper's API on one member. The gateway and the simulation both use it through this class.</summary>
+internal sealed class ZooKeeperAdapter
+{
+    /// <summary>Starts the background work and registers the metrics. The member must be running; the work stops with the store client.</summary>
+    /// <param name="store">The member.</param>
+    /// <param name="settings">Limits and credentials.</param>
+    /// <param name="log">Receives the events of connections.</param>
+    /// <param name="randomBytes">Returns unpredictable bytes.</param>
+    public ZooKeeperAdapter(StoreClient store, ZooKeeperSettings settings, IConnectionLog log, Func<int, byte[]> randomBytes)
+    {
+        Services = new ConnectionServices(store, settings, log, randomBytes);
+        var registry = store.Node.Metrics.Registry;
+        registry.GaugeFrom("kvactors_zookeeper_connections", "ZooKeeper clients connected to this member.", () => Services.Dispatcher.Connections().Length);
+        registry.GaugeFrom("kvactors_zookeeper_watches", "Watches of the ZooKeeper clients on this member.", () => Services.Dispatcher.Watches.Count);
+        registry.GaugeFrom("kvactors_zookeeper_sessions", "ZooKeeper sessions in the cluster.", () => Tree.SessionCount);
+        registry.GaugeFrom("kvactors_zookeeper_nodes", "Nodes in ZooKeeper's tree.", () => Tree.NodeCount);
+        MaintenanceActor.Start(Services);
+    }
+
+    public ConnectionServices Services { get; }
+
+    /// <summary>The newest state, for reports. Clients read <see cref="Dispatcher.Tree"/>.</summary>
+    public TreeView Tree => new(Services.Store.LocalState);
+
+    /// <summary>Creates a connection. The caller runs it, passes on its frames, and closes it when the store client stops.</summary>
+    public ClientConnection Accept(IClientSocket socket) => new(Services, socket);
+}

@@ -1,0 +1,93 @@
+using Akka.Configuration;
+using static Kv.Actors.Settings.SettingReader;
+
+namespace Kv.Actors.Settings;
+
+/// <summary>Settings of ZooKeeper's client protocol, apart from its listeners.</summary>
+internal sealed record ZooKeeperSettings
+{
+    /// <summary>The four-letter words that are implemented.</summary>
+    public static IReadOnlyList<string> KnownWords { get; } = ["conf", "cons", "envi", "isro", "mntr", "ruok", "srvr", "stat", "wchs"];
+
+    public required TimeSpan MinSessionTimeout { get; init; }
+
+    public required TimeSpan MaxSessionTimeout { get; init; }
+
+    /// <summary>Size limit of a request, without its length field.</summary>
+    public required int MaxRequestBytes { get; init; }
+
+    /// <summary>Limit of the connections from one IP address; 0 for none.</summary>
+    public required int MaxConnectionsPerAddress { get; init; }
+
+    /// <summary>Limit of the memory of this member's watches.</summary>
+    public required long MaxWatchBytes { get; init; }
+
+    /// <summary>Size of the tree's history at which the store is compacted; 0 for never.</summary>
+    public required long MaxHistoryBytes { get; init; }
+
+    /// <summary>Interval at which empty containers and expired TTL nodes are deleted.</summary>
+    public required TimeSpan SweepInterval { get; init; }
+
+    /// <summary>The <c>digest</c> id that passes every ACL check; empty for none.</summary>
+    public required string SuperDigest { get; init; }
+
+    /// <summary>Passwords of the DIGEST-MD5 users, by name.</summary>
+    public required IReadOnlyDictionary<string, string> SaslUsers { get; init; }
+
+    /// <summary>Whether clients must authenticate; null if they must while etcd's authentication is enabled.</summary>
+    public required bool? RequiresAuthentication { get; init; }
+
+    /// <summary>The four-letter words that are answered.</summary>
+    public required IReadOnlyList<string> Words { get; init; }
+
+    /// <exception cref="ConfigurationException">A setting is invalid; the message names it.</exception>
+    public static ZooKeeperSettings Read(Config config)
+    {
+        var shortest = Time(config, "kv.zookeeper.min-session-timeout", TimeSpan.FromMilliseconds(100));
+        Time(config, "kv.zookeeper.max-session-timeout", shortest);
+        return new ZooKeeperSettings
+        {
+            MinSessionTimeout = shortest,
+            MaxSessionTimeout = AtMost(config, "kv.zookeeper.max-session-timeout", TimeSpan.FromDays(7)),
+            MaxRequestBytes = (int)Math.Min(Bytes(config, "kv.zookeeper.max-request-bytes", 1024), 1 << 30),
+            MaxConnectionsPerAddress = AtLeast(config, "kv.zookeeper.max-connections-per-address", 0),
+            MaxWatchBytes = Bytes(config, "kv.zookeeper.max-watch-bytes", 0),
+            MaxHistoryBytes = Bytes(config, "kv.zookeeper.max-history-bytes", 0),
+            SweepInterval = Time(config, "kv.zookeeper.sweep-interval", TimeSpan.FromMilliseconds(100)),
+            SuperDigest = config.GetString("kv.zookeeper.super-digest") is var digest && (digest.Length == 0 || IsDigest(digest))
+                ? digest
+                : throw new ConfigurationException("kv.zookeeper.super-digest must be empty, or NAME: followed by the Base64 of the SHA-1 of NAME:PASSWORD"),
+            SaslUsers = ReadUsers(Strings(config, "kv.zookeeper.sasl-users")),
+            RequiresAuthentication = config.GetString("kv.zookeeper.require-authentication") switch
+            {
+                "auto" => null,
+                "on" or "true" or "yes" => true,
+                "off" or "false" or "no" => false,
+                var other => throw new ConfigurationException($"kv.zookeeper.require-authentication is \"{other}\": it must be auto, on or off"),
+            },
+            Words = [.. Strings(config, "kv.zookeeper.four-letter-words").SelectMany(static word => ReadWord(word))],
+        };
+    }
+
+    private static bool IsDigest(string text) =>
+        text.Split(':') is [_, var hash] && Convert.TryFromBase64String(hash, new byte[20], out var bytes) && bytes == 20;
+
+    private static IReadOnlyList<string> ReadWord(string word) => word == "*" ? KnownWords
+        : KnownWords.Contains(word) ? [word]
+        : throw new ConfigurationException($"kv.zookeeper.four-letter-words has \"{word}\": it must be \"*\" or one of {string.Join(", ", KnownWords)}");
+
+    private static Dictionary<string, string> ReadUsers(string[] entries)
+    {
+        var users = new Dictionary<string, string>(StringComparer.Ordinal);
+        for (var i = 0; i < entries.Length; i++)
+        {
+            // The message does not quote the entry, which may be a password.
+            if (entries[i].Split(':', 2) is not [{ Length: > 0 } name, { Length: > 0 } password] || !users.TryAdd(name, password))
+            {
+                throw new ConfigurationException($"entry {i + 1} of kv.zookeeper.sasl-users must be \"NAME:PASSWORD\", with a name of its own");
+            }
+        }
+
+        return users;
+    }
+}
