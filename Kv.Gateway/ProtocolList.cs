@@ -4,6 +4,7 @@ using Kv.Gateway.Kestrel;
 using Kv.Gateway.Ui;
 using Kv.Gateway.Undo;
 using Kv.Gateway.V2;
+using Kv.Gateway.ZooKeeper;
 
 namespace Kv.Gateway;
 
@@ -37,6 +38,11 @@ internal sealed class ProtocolList : IAsyncDisposable
         if (context.Options.Consul is { } consul)
         {
             _all.Add(new ConsulProtocol(context, consul));
+        }
+
+        if (context.Options.ZooKeeper is { } zooKeeper)
+        {
+            _all.Add(new ZooKeeperProtocol(context, zooKeeper));
         }
     }
 

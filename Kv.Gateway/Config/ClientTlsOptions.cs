@@ -36,7 +36,7 @@ internal static class ClientTlsOptions
             CipherSuites = suites,
         };
         var clients = flags.Urls("listen-client-urls").Concat(flags.Urls("listen-client-http-urls"))
-            .Concat(ConsulOptions.Read(flags)?.ListenUrls ?? []).FirstOrDefault(static url => url.IsTls);
+            .Concat(ConsulOptions.Read(flags)?.ListenUrls ?? []).Concat(ZooKeeperOptions.Read(flags)?.ListenUrls ?? []).FirstOrDefault(static url => url.IsTls);
         return (clients ?? flags.Urls("listen-metrics-urls").FirstOrDefault(static url => url.IsTls)) is not { } secure ? null
             : !read.IsEmpty || read.AutoTls ? read.WhyNotListen(secure.ToString())
             : clients is not null ? $"TLS key/cert (--cert-file, --key-file) must be provided for client url {secure} with HTTPS scheme"

@@ -22,6 +22,7 @@ internal static class FlagRules
         static flags => CheckListen(flags, "listen-client-http-urls"),
         static flags => CheckListen(flags, "listen-metrics-urls"),
         static flags => flags.IsTrue("enable-consul") ? CheckListen(flags, "listen-consul-urls", needsOne: true) ?? ConsulOptions.CheckDnsAddress(flags) : null,
+        static flags => flags.IsTrue("enable-zookeeper") ? CheckListen(flags, "listen-zookeeper-urls", needsOne: true) : null,
         static flags => CheckAdvertised(flags, "initial-advertise-peer-urls"),
         static flags => CheckAdvertised(flags, "advertise-client-urls"),
         static flags => CheckShared(
@@ -29,6 +30,7 @@ internal static class FlagRules
             [
                 "listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls",
                 .. flags.IsTrue("enable-consul") ? (string[])["listen-consul-urls"] : [],
+                .. flags.IsTrue("enable-zookeeper") ? (string[])["listen-zookeeper-urls"] : [],
             ]),
         CheckOrigins,
         CheckTimes,

@@ -150,6 +150,9 @@ public sealed record KvServerOptions
     /// <summary>Listeners of Consul's API; null when it is off.</summary>
     public ConsulOptions? Consul { get; init; }
 
+    /// <summary>Listeners of ZooKeeper's client protocol; null when it is off.</summary>
+    internal ZooKeeperOptions? ZooKeeper { get; init; }
+
     /// <summary>Origins that may call this server from a browser (CORS); <c>*</c> for all.</summary>
     public required IReadOnlyList<string> Cors { get; init; }
 
@@ -211,7 +214,8 @@ public sealed record KvServerOptions
     public required IReadOnlyList<KeyValuePair<string, string>> Given { get; init; }
 
     /// <summary>URLs of all client listeners, except those for metrics.</summary>
-    public IEnumerable<KvUrl> ClientListeners => ListenClientUrls.Concat(ListenClientHttpUrls).Concat(Consul?.ListenUrls ?? []);
+    public IEnumerable<KvUrl> ClientListeners =>
+        ListenClientUrls.Concat(ListenClientHttpUrls).Concat(Consul?.ListenUrls ?? []).Concat(ZooKeeper?.ListenUrls ?? []);
 
     /// <summary>Finds the flag that a bound address comes from.</summary>
     public string ListenFlagOf(EndPoint endpoint) =>
@@ -219,6 +223,7 @@ public sealed record KvServerOptions
         : ListenClientHttpUrls.Any(url => Is(url, endpoint)) ? "listen-client-http-urls"
         : ListenMetricsUrls.Any(url => Is(url, endpoint)) ? "listen-metrics-urls"
         : Consul is { } consul && consul.ListenUrls.Any(url => Is(url, endpoint)) ? "listen-consul-urls"
+        : ZooKeeper is { } zooKeeper && zooKeeper.ListenUrls.Any(url => Is(url, endpoint)) ? "listen-zookeeper-urls"
         : "listen-peer-urls";
 
     private static bool Is(KvUrl url, EndPoint endpoint) => endpoint is IPEndPoint { Port: var port, Address: var address }

@@ -31,6 +31,7 @@ public sealed record LocalClusterPlan(IReadOnlyList<LocalClusterMember> Members,
     [
         "name", "wal-dir", "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls",
         "initial-cluster", "initial-cluster-state", "initial-cluster-token", "discovery-srv", "log-outputs", "listen-consul-urls", "listen-consul-dns",
+        "listen-zookeeper-urls",
     ];
 
     /// <summary>Plans a cluster.</summary>
@@ -55,6 +56,7 @@ public sealed record LocalClusterPlan(IReadOnlyList<LocalClusterMember> Members,
                 $"--initial-cluster-token={Path.GetFileName(folder)}",
                 "--initial-cluster-state=new", $"--log-outputs={log}", $"--listen-consul-urls=http://127.0.0.1:{ConsulOptions.FirstPort + apart}",
                 $"--listen-consul-dns=127.0.0.1:{ConsulOptions.FirstDnsPort + apart}",
+                $"--listen-zookeeper-urls=http://127.0.0.1:{ZooKeeperOptions.FirstPort + apart}",
             ]);
         }
     }

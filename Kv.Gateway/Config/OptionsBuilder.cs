@@ -63,6 +63,7 @@ internal static class OptionsBuilder
             EnableUi = flags.IsTrue("enable-ui"),
             EnableV2 = flags.IsTrue("enable-v2"),
             Consul = ConsulOptions.Read(flags),
+            ZooKeeper = ZooKeeperOptions.Read(flags),
             Cors = flags.List("cors"),
             HostWhitelist = flags.List("host-whitelist"),
             ReadyTimeout = flags.Duration("experimental-wait-cluster-ready-timeout"),

@@ -194,7 +194,8 @@ internal static class AuditLine
         json.WriteString("error", error);
     });
 
-    private static ReadOnlyMemory<byte> Line(DateTimeOffset at, AuditScope scope, string action, Action<Utf8JsonWriter> write)
+    /// <summary>Formats a line whose other fields the caller writes.</summary>
+    public static ReadOnlyMemory<byte> Line(DateTimeOffset at, AuditScope scope, string action, Action<Utf8JsonWriter> write)
     {
         var line = new ArrayBufferWriter<byte>(256);
         using (var json = new Utf8JsonWriter(line, _format))

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
@@ -34,6 +35,10 @@ internal sealed class AuditTrail
 
     /// <summary>Binds services so that their changes are recorded.</summary>
     public ServiceBinderBase Over(ServiceBinderBase binder) => new Binder(binder, this);
+
+    /// <summary>Records an action of a protocol that describes its changes itself.</summary>
+    public ValueTask RecordAsync(AuditScope scope, string action, Action<Utf8JsonWriter> write) =>
+        _log.AddAsync(AuditLine.Line(_clock.GetUtcNow(), scope, action, write));
 
     /// <summary>Serves a request of an HTTP API. Records it if it has changed something, or if it asks for a change.</summary>
     /// <param name="http">The request.</param>
