@@ -1,5 +1,4 @@
 using Google.Protobuf.Collections;
-using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;

@@ -221,7 +221,7 @@ public static class EtcdFlags
             Yes("enable-consul", Bool, Clustering, "kv.consul.enabled", "Serves Consul's HTTP API on --listen-consul-urls (docs/guides/consul.md)."),
             Yes("listen-consul-urls", Urls, Clustering, "kv.consul.listen-urls", "URLs to listen on for Consul's HTTP API."),
             Yes("listen-consul-dns", Text, Clustering, "kv.consul.dns-address", "IP:PORT to listen on for Consul DNS queries. Empty turns DNS off."),
-            Yes("enable-zookeeper", Bool, Clustering, "kv.zookeeper.enabled", "Serves ZooKeeper's clients on --listen-zookeeper-urls (docs/guides/zookeeper.md)."),
+            Yes("enable-zookeeper", Bool, Clustering, "kv.zookeeper.enabled", "Serves ZooKeeper's client protocol (docs/guides/zookeeper.md)."),
             Yes("listen-zookeeper-urls", Urls, Clustering, "kv.zookeeper.listen-urls", "URLs to listen on for ZooKeeper's clients. https means TLS."),
             Later(
                 "experimental-enable-v2v3", Text, "", Clustering,

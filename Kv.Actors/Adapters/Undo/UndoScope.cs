@@ -18,6 +18,7 @@ internal sealed class UndoScope
     [
         ("akka/"u8.ToArray(), "Keys under akka/ belong to actors. Stop them first. Recreated events get new revisions, so queries may return them again."),
         ("consul/"u8.ToArray(), "Keys under consul/ belong to Consul's API, which keeps an entry in several keys. Select all of them, or all of consul/."),
+        ("zookeeper/"u8.ToArray(), "While ZooKeeper's API has a tree, the keys under zookeeper/ cannot be written. Only a restore takes the tree back."),
         ("\0v2"u8.ToArray(), "These keys belong to the v2 API. Select its whole tree, and restart the clients that wait for its events."),
     ];
 

@@ -22,7 +22,7 @@ internal sealed class ZooKeeperAdapter
         registry.GaugeFrom("kvactors_zookeeper_watches", "Watches of the ZooKeeper clients on this member.", () => Services.Dispatcher.Watches.Count);
         registry.GaugeFrom("kvactors_zookeeper_sessions", "ZooKeeper sessions in the cluster.", () => Tree.SessionCount);
         registry.GaugeFrom("kvactors_zookeeper_nodes", "Nodes in ZooKeeper's tree.", () => Tree.NodeCount);
-        MaintenanceActor.Start(Services);
+        MaintenanceActorSetup.Start(Services);
     }
 
     public ConnectionServices Services { get; }

@@ -93,7 +93,8 @@ internal sealed partial class ClientConnection
         switch (type)
         {
             case OpCode.MultiRead:
-                return reader.WriteMulti(reads);
+                var bytes = reader.EstimateBytes(reads);
+                return bytes > ReadRequests.MaxMultiReadBytes || !CheckMemory(bytes) ? ZooError.Marshalling : reader.WriteMulti(reads);
             case var _ when reads is [var read]:
                 return reader.Write(read);
             case OpCode.GetEphemerals:

@@ -101,7 +101,7 @@ internal sealed partial class ClientConnection
         var reason = response?.Refusal switch
         {
             TreeRefusal.ClientIsAhead => "the client has seen a later zxid than this cluster has; restart it if it was connected to another cluster",
-            TreeRefusal.PrefixInUse => $"the tree cannot be created, because the store has other keys under {TreeKeys.Prefix}",
+            TreeRefusal.PrefixInUse => $"the tree cannot be created while other keys are under {TreeKeys.Prefix}: move or delete them",
             TreeRefusal.Importing => "an import is in progress or was interrupted (kvactors import-zookeeper)",
             TreeRefusal.Damaged => "the session's record is damaged",
             _ => null,

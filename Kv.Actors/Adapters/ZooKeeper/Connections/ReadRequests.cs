@@ -30,8 +30,25 @@ internal readonly record struct NodeRead(OpCode Type, string Path, bool SetsWatc
 /// <summary>Writes the reply bodies of reads from one state of the tree.</summary>
 internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, JuteWriter Output)
 {
-    /// <summary>Limit of a reply's size. A small multiRead could otherwise ask for gigabytes.</summary>
+    /// <summary>Limit of a reply's size, which only a list of millions of children or ephemeral nodes reaches.</summary>
     public const int MaxReplyBytes = 64 << 20;
+
+    /// <summary>Limit of <see cref="EstimateBytes"/> for a multiRead. A small request could otherwise ask for gigabytes.</summary>
+    public const int MaxMultiReadBytes = 8 << 20;
+
+    private const int ChildBytes = 16;
+
+    /// <summary>Estimates the size of the data and the children's names that reads return, without reading them.</summary>
+    public long EstimateBytes(ReadOnlySpan<NodeRead> reads)
+    {
+        var bytes = 0L;
+        foreach (var read in reads)
+        {
+            bytes += Find(read, out var node) != ZooError.None ? 0 : read.Type == OpCode.GetData ? node!.DataLength : (long)node!.Children * ChildBytes;
+        }
+
+        return bytes;
+    }
 
     /// <summary>Finds the node of a read, and checks the caller's permission.</summary>
     public ZooError Find(in NodeRead read, out TreeNode? node)

@@ -55,7 +55,13 @@ internal sealed class HistoryBudget(long maxBytes)
         for (var i = history.IndexOf(Math.Max(_countedTo, root.CompactRevision) + 1); i < history.Count; i++)
         {
             var change = history[i];
-            _newerBytes += change.Key.AsSpan().StartsWith(TreeKeys.All.Key) ? ChangeBytes + change.Key.Length + change.ValueLength : 0;
+            if (!change.Key.AsSpan().StartsWith(TreeKeys.All.Key))
+            {
+                continue;
+            }
+
+            // A deletion counts with the value that its compaction frees, so that deleting nodes makes room under the quota.
+            _newerBytes += ChangeBytes + change.Key.Length + ((change.IsTombstone ? root.Previous(change) : change)?.ValueLength ?? 0);
             if (_newerBytes > maxBytes / SamplesPerBudget)
             {
                 _samples.Enqueue((change.ModRevision, _newerBytes));

@@ -39,10 +39,6 @@ internal sealed class MaintenanceActor : HandlerActor, IWithTimers
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Starts the actor in the member's actor system. It stops with the store client.</summary>
-    public static void Start(ConnectionServices services) =>
-        services.Store.Node.System.ActorOf(ActorProps.Of(() => new MaintenanceActor(services)), "zookeeper-maintenance");
-
     /// <inheritdoc/>
     protected override void PreStart()
     {
