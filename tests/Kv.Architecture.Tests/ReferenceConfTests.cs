@@ -128,7 +128,8 @@ public partial class ReferenceConfTests
     }
 
     private static HashSet<string> ReadBySettings() =>
-        [.. SourceTree.Of("Kv.Actors").Where(static file => file.Name is "KvSettings.cs" or "AkkaSettings.cs" or "ContinuousBackupSettings.cs")
+        [.. SourceTree.Of("Kv.Actors")
+            .Where(static file => file.Name is "KvSettings.cs" or "AkkaSettings.cs" or "ContinuousBackupSettings.cs" or "ZooKeeperSettings.cs")
             .SelectMany(static file => KeyLiteral.Matches(file.Text)).Select(static found => found.Groups["key"].Value)];
 
     /// <summary>Maps HOCON keys to flags, using the flag table.</summary>

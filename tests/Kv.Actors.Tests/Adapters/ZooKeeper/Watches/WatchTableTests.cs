@@ -1,0 +1,49 @@
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.ZooKeeper.Watches;
+using Xunit;
+
+namespace Kv.Actors.Tests.Adapters.ZooKeeper.Watches;
+
+public sealed class WatchTableTests
+{
+    private readonly Watcher _watcher = new();
+
+    [Fact]
+    public void A_watcher_gets_one_notification_and_keeps_only_its_lasting_watches()
+    {
+        var table = new WatchTable(1 << 20);
+        Assert.All([WatchKinds.Data, WatchKinds.Children, WatchKinds.Persistent], kind => Assert.True(table.TryAdd(_watcher, "/a/b", kind)));
+        Assert.All(["/", "/a"], path => Assert.True(table.TryAdd(_watcher, path, WatchKinds.Recursive)));
+
+        table.Trigger(new TreeEvent.NodeChanged(EventType.Deleted, "/a/b", 5, default));
+        table.Trigger(new TreeEvent.NodeChanged(EventType.ChildrenChanged, "/a", 6, default));
+        table.Trigger(new TreeEvent.NodeChanged(EventType.Created, "/x", 7, default));
+
+        Assert.Equal([5, 7], _watcher.Zxids);
+        Assert.Equal(WatchKinds.Persistent, table.Find(_watcher, "/a/b"));
+        table.Remove(_watcher);
+        Assert.Equal((0, 0, 0), (table.Count, table.PathCount, table.WatcherCount));
+    }
+
+    [Fact]
+    public void When_memory_is_used_up_only_the_watcher_with_many_watches_is_refused()
+    {
+        var table = new WatchTable(2 * WatchTable.ShareBytes);
+
+        var added = Enumerable.Range(0, 10_000).TakeWhile(i => table.TryAdd(_watcher, $"/{i}", WatchKinds.Data)).Count();
+
+        Assert.InRange(added, 300, 500);
+        Assert.True(table.TryAdd(new Watcher(), "/other", WatchKinds.Data));
+        table.Remove(_watcher);
+        Assert.True(table.TryAdd(_watcher, "/again", WatchKinds.Data));
+    }
+
+    private sealed class Watcher : IWatcher
+    {
+        public List<long> Zxids { get; } = [];
+
+        public Identities Identities => Identities.None;
+
+        public void Notify(Notification notification) => Zxids.Add(notification.Zxid);
+    }
+}
