@@ -106,7 +106,7 @@ public sealed class LeaseClient
             await RenewAsync(LeaseId.None).ConfigureAwait(false);          // answered after the lessor has handled the applied grants and revocations
         }
 
-        var ended = new List<LeaseId>();
+        var (ended, asked) = (new List<LeaseId>(), new List<Task<KeepAliveReply>>());
         foreach (var lease in leases)
         {
             var renewal = Lessor.Renew(lease, out _);
@@ -114,13 +114,14 @@ public sealed class LeaseClient
             {
                 ended.Add(lease);
             }
-            else if (renewal != Renewal.Renewed && await RenewAsync(lease).ConfigureAwait(false) is not { Error: KvError.None, TtlSeconds: > 0 })
+            else if (renewal != Renewal.Renewed)
             {
-                return KvError.NotPrimaryLessor;
+                asked.Add(RenewAsync(lease).AsTask());         // together, because each may wait for a commit that clears its checkpoint
             }
         }
 
-        return ended;
+        var replies = await Task.WhenAll(asked).ConfigureAwait(false);
+        return Array.TrueForAll(replies, static reply => reply is { Error: KvError.None, TtlSeconds: > 0 }) ? ended : KvError.NotPrimaryLessor;
     }
 
     /// <summary>Returns a lease's remaining time and, if wanted, its keys, as the leader knows them.</summary>

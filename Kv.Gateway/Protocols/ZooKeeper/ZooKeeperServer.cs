@@ -136,7 +136,10 @@ internal sealed class ZooKeeperServer(ProtocolContext context, ZooKeeperAdapter 
                 var read = await input.ReadAsync().ConfigureAwait(false);
                 var rest = read.Buffer;
                 var hasFrames = TakeFrames(connection, ref rest);
-                var (isBacklogged, length) = (connection.IsBacklogged, rest.Length);
+                var length = rest.Length;
+
+                // Complete frames stay when the queue is full. It may have room again by now, so the buffer decides whether to wait for new bytes.
+                var isBacklogged = length >= sizeof(int) && (connection.IsBacklogged || length - sizeof(int) >= LengthAt(rest));
                 input.AdvanceTo(rest.Start, isBacklogged ? rest.Start : rest.End);
                 connection.Socket.Hold(length - incomplete);
                 incomplete = length;

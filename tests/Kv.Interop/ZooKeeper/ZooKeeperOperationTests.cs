@@ -60,6 +60,27 @@ public sealed class ZooKeeperOperationTests
         Assert.Equal("ruok is not executed because it is not in the whitelist.\n", await WireConnection.AskAsync(cluster.Ports[0], "ruok"));
     }
 
+    [Fact]
+    public async Task A_long_pipeline_is_answered_to_its_end_although_the_client_has_stopped_sending()
+    {
+        const int Requests = 20_000;
+        await using var cluster = await ZooKeeperApiCluster.StartAsync();
+        using var client = await ConnectAsync(cluster);
+        var reading = Task.Run(async () =>
+        {
+            for (var xid = 1; xid <= Requests; xid++)
+            {
+                Assert.Equal(xid, (await client.ReceiveAsync())?.ReadInt());
+            }
+        }, TestContext.Current.CancellationToken);
+
+        await client.SendAsync([.. Enumerable.Range(1, Requests).SelectMany(static xid =>
+            xid % 5000 < 1500 ? Wire.Frame(xid, Create, "/n", "", Acl.Open, 2) : Wire.Frame(xid, GetData, "/", false))]);
+        client.EndOutput();
+
+        await reading;
+    }
+
     private static async Task<WireConnection> ConnectAsync(ZooKeeperApiCluster cluster, int timeoutMilliseconds = 40_000)
     {
         var connection = await WireConnection.OpenAsync(cluster.Ports[0]);

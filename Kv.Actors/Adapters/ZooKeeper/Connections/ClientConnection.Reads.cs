@@ -1,13 +1,24 @@
 using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Adapters.ZooKeeper.Wire;
+using Kv.Actors.Model;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
 /// <content>The requests that this member answers from its own state.</content>
 internal sealed partial class ClientConnection
 {
+    /// <summary>Answers getEphemerals. The keys of a lease may be ahead of the dispatcher, which must first notify of their deletions.</summary>
+    private async Task ListEphemeralsAsync(ClientRequest request)
+    {
+        var keys = _services.Store.Node.Leases.Keys.KeysOf(new LeaseId(Session!.Id));
+        await _services.Dispatcher.WaitAsync(_services.Store.Node.Status.CommitIndex).WaitAsync(_services.Store.Stopping).ConfigureAwait(false);
+        Answer(request, keys);
+    }
+
     /// <summary>Appends the notifications up to the current state, and the reply from that state.</summary>
-    private void Answer(ClientRequest request)
+    /// <param name="request">The request.</param>
+    /// <param name="leaseKeys">For getEphemerals, the keys of the session's lease.</param>
+    private void Answer(ClientRequest request, IReadOnlyList<byte[]>? leaseKeys = null)
     {
         var (body, type, start) = (request.Body, request.Type, -1);
         TreeView? tree = null;
@@ -29,7 +40,7 @@ internal sealed partial class ClientConnection
             }
 
             start = _output.BeginReply(request.Xid, tree.Zxid);
-            error = error == ZooError.None ? WriteBody(type, body, reads, tree) : error;
+            error = error == ZooError.None ? WriteBody(type, body, reads, tree, leaseKeys ?? []) : error;
         }
         catch (InvalidDataException)
         {
@@ -87,7 +98,7 @@ internal sealed partial class ClientConnection
         };
     }
 
-    private ZooError WriteBody(OpCode type, JuteReader body, ReadOnlySpan<NodeRead> reads, TreeView tree)
+    private ZooError WriteBody(OpCode type, JuteReader body, ReadOnlySpan<NodeRead> reads, TreeView tree, IReadOnlyList<byte[]> leaseKeys)
     {
         var reader = new ReadRequests(tree, Identities, _output);
         switch (type)
@@ -98,7 +109,7 @@ internal sealed partial class ClientConnection
             case var _ when reads is [var read]:
                 return reader.Write(read);
             case OpCode.GetEphemerals:
-                return reader.WriteEphemerals(Session!.Id, body.ReadNullableString());
+                return reader.WriteEphemerals(Session!.Id, leaseKeys, body.ReadNullableString());
             case OpCode.Reconfig:
                 return ZooError.ReconfigDisabled;
             case OpCode.Check:

@@ -26,8 +26,14 @@ internal sealed partial class ClientConnection
             return;
         }
 
+        var timeout = TimeSpan.FromMilliseconds(Session!.TimeoutMilliseconds);
         RenewIfDue(isTraffic: false);
-        CheckStall(now, TimeSpan.FromMilliseconds(Session!.TimeoutMilliseconds));
+        CheckStall(now, timeout);
+        if (now.Since(Opened) > timeout && !MayUseTree())
+        {
+            Drop("the client has not authenticated (kv.zookeeper.require-authentication)");
+        }
+
         if (timer.IsOverdue(now))
         {
             Drop("the member cannot reach a leader to renew the session");
@@ -72,9 +78,10 @@ internal sealed partial class ClientConnection
             await _wake.WaitAsync().ConfigureAwait(false);
         }
 
-        if (ConnectRequest.Read(first.Frame) is not { } request || FindObstacle() is not null)
+        var obstacle = FindObstacle();
+        if (ConnectRequest.Read(first.Frame) is not { } request || obstacle is not null)
         {
-            Drop(FindObstacle() ?? "the connect request is malformed");
+            Drop(obstacle ?? "the connect request is malformed");
             return false;
         }
 
@@ -116,9 +123,11 @@ internal sealed partial class ClientConnection
     private string? FindObstacle() => _services.Store.Node switch
     {
         { Status.Raft.IsLearner: true } => "the member is a learner",
+        { Status.Raft.HasLeader: false } => "the member has no leader",    // a resume that waited here would later close the client's next connection
         { HasCurrentData: false } => "the member does not have the cluster's data yet",
         { PublishedState.Current.DataVersion: < DataVersion.HasModules } =>
             $"ZooKeeper's API needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members",
+        { PublishedState.Current.Lineage.Id: 0 } => "the cluster's update is not complete yet",
         _ => null,
     };
 
@@ -131,7 +140,7 @@ internal sealed partial class ClientConnection
 
         var (settings, node) = (_services.Settings, _services.Store.Node);
         var timeout = (int)Math.Clamp(request.TimeoutMilliseconds, settings.MinSessionTimeout.TotalMilliseconds, settings.MaxSessionTimeout.TotalMilliseconds);
-        var ttlSeconds = Math.Max((timeout + 999) / 1000, node.Settings.MinLeaseTtlSeconds);
+        var ttlSeconds = Math.Max((timeout + SessionTimer.MarginMilliseconds + 999) / 1000, node.Settings.MinLeaseTtlSeconds);
         TreeResponse? response;
         do
         {

@@ -1,4 +1,5 @@
 using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Internal;
 
@@ -12,17 +13,20 @@ internal sealed partial class ClientConnection
 
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>Returns a request's share of an entry. A multi counts 16 times, because each of its small operations may touch a large ACL.</summary>
+    private static long CostOf(ClientRequest request) => (request.Frame.Length + sizeof(int)) * (request.Type == OpCode.Multi ? 16L : 1);
+
     /// <summary>Replicates a write together with those that directly follow it.</summary>
     private async Task WriteAsync(ClientRequest first)
     {
         List<ClientRequest> batch = [first];
         await SendAsync().ConfigureAwait(false);
-        var room = Math.Min(MaxBatchBytes, _services.MaxRequestBytes) - first.Frame.Length;
+        var room = Math.Min(MaxBatchBytes, _services.MaxRequestBytes) - CostOf(first);
         while (batch.Count < MaxBatchRequests
-            && _requests.TryTake(room, static (next, room) => WriteOperation.IsWrite(next.Type) && next.Frame.Length < room, out var next))
+            && _requests.TryTake(room, static (next, room) => WriteOperation.IsWrite(next.Type) && CostOf(next) <= room, out var next))
         {
             batch.Add(next);
-            room -= next.Frame.Length + sizeof(int);
+            room -= CostOf(next);
         }
 
         _room.Set();

@@ -195,6 +195,8 @@ internal sealed partial class ClientConnection : IWatcher
                 return new ValueTask(WriteAsync(request));
             case OpCode.Sync:
                 return new ValueTask(SyncAsync(request));
+            case OpCode.GetEphemerals:
+                return new ValueTask(ListEphemeralsAsync(request));
             case OpCode.CloseSession:
                 return new ValueTask(CloseSessionAsync(request));
             case OpCode.Auth or OpCode.Sasl:

@@ -13,14 +13,16 @@ internal readonly record struct NodeRead(OpCode Type, string Path, bool SetsWatc
     public static NodeRead Read(OpCode type, ref JuteReader body) =>
         new(type, body.ReadString(), type is not (OpCode.GetAcl or OpCode.GetAllChildrenNumber) && body.ReadBool());
 
-    /// <summary>Reads the operations of a multiRead.</summary>
+    /// <summary>Reads the operations of a multiRead. As in ZooKeeper, they set no watches.</summary>
     /// <exception cref="InvalidDataException">The body is malformed.</exception>
     public static NodeRead[] ReadMulti(ref JuteReader body)
     {
         var reads = new List<NodeRead>();
         while (((OpCode)body.ReadInt(), body.ReadBool(), body.ReadInt()) is (var type, false, _))
         {
-            reads.Add(type is OpCode.GetData or OpCode.GetChildren ? Read(type, ref body) : throw new InvalidDataException($"opcode {type} in a multiRead"));
+            reads.Add(type is OpCode.GetData or OpCode.GetChildren
+                ? Read(type, ref body) with { SetsWatch = false }
+                : throw new InvalidDataException($"opcode {type} in a multiRead"));
         }
 
         return [.. reads];
@@ -38,13 +40,16 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
 
     private const int ChildBytes = 16;
 
-    /// <summary>Estimates the size of the data and the children's names that reads return, without reading them.</summary>
+    /// <summary>Estimates the size of the ACLs, data and children's names that reads go through, without decoding them.</summary>
     public long EstimateBytes(ReadOnlySpan<NodeRead> reads)
     {
         var bytes = 0L;
         foreach (var read in reads)
         {
-            bytes += Find(read, out var node) != ZooError.None ? 0 : read.Type == OpCode.GetData ? node!.DataLength : (long)node!.Children * ChildBytes;
+            if (bytes <= MaxMultiReadBytes && Tree.Find(read.Path) is { } node)
+            {
+                bytes += node.Acl.Encoded.Length + (read.Type == OpCode.GetData ? node.DataLength : (long)node.Children * ChildBytes);
+            }
         }
 
         return bytes;
@@ -115,10 +120,10 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
     }
 
     /// <summary>Writes the paths of a session's ephemeral nodes that begin with a text.</summary>
-    public ZooError WriteEphemerals(long session, string? prefix)
+    public ZooError WriteEphemerals(long session, IReadOnlyList<byte[]> keys, string? prefix)
     {
         var start = prefix?.Trim() is null or "" or NodePath.Root ? "" : prefix;
-        var paths = Tree.Ephemerals(session).Where(path => path.StartsWith(start, StringComparison.Ordinal));
+        var paths = Tree.Ephemerals(session, keys).Where(path => path.StartsWith(start, StringComparison.Ordinal));
         WriteList(paths, static (output, path) => output.WriteString(path));
         return Output.Length > MaxReplyBytes ? ZooError.Marshalling : ZooError.None;
     }

@@ -14,7 +14,10 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// <param name="renewed">A time at or before the start of the lease's TTL; null if none is known.</param>
 internal sealed class SessionTimer(TimeSpan timeout, MonotonicTime? renewed)
 {
-    private static readonly TimeSpan _longestInterval = TimeSpan.FromSeconds(1);
+    /// <summary>Added to the lease's TTL: the time by which a renewal may follow the client's last request, and in which the connection may end.</summary>
+    public const int MarginMilliseconds = 700;
+
+    private static readonly TimeSpan _longestInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
     private readonly TimeSpan _interval = timeout / 6 < _longestInterval ? timeout / 6 : _longestInterval;

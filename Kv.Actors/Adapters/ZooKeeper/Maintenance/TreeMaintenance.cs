@@ -32,12 +32,13 @@ internal sealed class TreeMaintenance(ConnectionServices services)
     public async Task SweepAsync()
     {
         var (tree, now) = (new TreeView(services.Store.LocalState), services.Store.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-        if (tree.State is not { Import: 0 } || !services.Store.Node.HasCurrentData)
+        if (tree.State is not { Import: 0 } || !services.Store.Node.HasCurrentData || tree.Root.Kv.Count(TreeKeys.Sweeps) == 0)
         {
             return;
         }
 
-        var due = new Queue<string>(tree.SweptPaths().Where(path => IsDue(tree, path, now)));
+        Queue<string> FindDue() => new(tree.SweptPaths().Where(path => IsDue(tree, path, now)));
+        var due = await services.Store.Node.Setup.Shared.Executor.Run("node sweep", FindDue, services.Store.Stopping).ConfigureAwait(false);
         while (due.Count > 0 && (await services.ProposeAsync(TreeEntries.Sweep(now, TakeBatch(due))).ConfigureAwait(false)).Error == KvError.None)
         {
             services.Store.Stopping.ThrowIfCancellationRequested();

@@ -54,10 +54,6 @@ internal readonly record struct AclEntry(Permissions Permissions, string Scheme,
         Schemes.Sasl => true,
         _ => false,
     };
-
-    public bool Matches(Identity identity) => identity.Scheme == Scheme && (Scheme == Schemes.Ip
-        ? AddressRange.Parse(Id) is { } range && AddressRange.Parse(identity.Id) is { } client && range.Contains(client.Address)
-        : identity.Id == Id);
 }
 
 /// <summary>A node's access control list, as it is stored: a Jute list, or no bytes for <see cref="AclEntry.Open"/> alone, which most nodes have.</summary>
@@ -114,6 +110,6 @@ internal readonly record struct Acl(ReadOnlyMemory<byte> Encoded)
     public bool Allows(Identities caller, Permissions any) => Encoded.IsEmpty || caller.IsSuper || Allows(Entries(), caller, any);
 
     /// <summary>Whether a caller has any of the given permissions in a decoded list.</summary>
-    public static bool Allows(List<AclEntry> entries, Identities caller, Permissions any) => caller.IsSuper || entries.Exists(entry =>
-        (entry.Permissions & any) != 0 && (entry.Scheme == Schemes.World || caller.All.Any(entry.Matches)));
+    public static bool Allows(List<AclEntry> entries, Identities caller, Permissions any) =>
+        caller.IsSuper || entries.Exists(entry => (entry.Permissions & any) != 0 && caller.Match(entry.Scheme, entry.Id));
 }

@@ -30,6 +30,10 @@ internal sealed class Identities
 
     private Identities(ImmutableArray<Identity> all) => (All, IsSuper) = (all, all.Any(static identity => identity.Scheme == Schemes.Super));
 
+    private HashSet<Identity> Set => field ??= [.. All];
+
+    private byte[] Address => field ??= AddressRange.Parse(All.FirstOrDefault(static identity => identity.Scheme == Schemes.Ip).Id ?? "")?.Address ?? [];
+
     public static Identities None { get; } = new([]);
 
     /// <summary>The ids in the order in which they were added.</summary>
@@ -47,6 +51,10 @@ internal sealed class Identities
 
         return new Identities(all.ToImmutable());
     }
+
+    /// <summary>Whether the id of an ACL entry covers one of these ids. Its cost does not depend on their number.</summary>
+    public bool Match(string scheme, string id) =>
+        scheme == Schemes.World || (scheme == Schemes.Ip ? AddressRange.Parse(id)?.Contains(Address) == true : Set.Contains(new Identity(scheme, id)));
 
     /// <summary>Adds an id unless it is present; null if the result would exceed <see cref="MaxBytes"/>.</summary>
     public Identities? With(Identity identity)

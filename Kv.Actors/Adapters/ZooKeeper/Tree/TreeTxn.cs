@@ -14,8 +14,8 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
     /// <summary>The zxid that the changes get.</summary>
     public long Zxid => txn.WriteRevision + state.ZxidOffset;
 
-    /// <summary>The size of the records that <see cref="Commit"/> would write, without their keys and large data.</summary>
-    public long RecordBytes { get; private set; }
+    /// <summary>The size of the ACLs that the operations have checked or created, which is their cost beyond the size of their request.</summary>
+    public long AclBytes { get; set; }
 
     /// <exception cref="InvalidDataException">The node's record is damaged.</exception>
     public TreeNode? Find(string path) => SlotOf(path)?.Node;
@@ -100,7 +100,6 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
     private void Change(string path, TreeNode? node)
     {
         var slot = SlotOf(path) ?? throw new InvalidDataException($"{path} is not a path");
-        RecordBytes += (node?.RecordBytes ?? 0) - (slot.IsChanged ? slot.Node?.RecordBytes ?? 0 : 0);
         (slot.Node, slot.IsChanged) = (node, true);
     }
 

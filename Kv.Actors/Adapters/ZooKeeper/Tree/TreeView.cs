@@ -56,7 +56,10 @@ internal sealed class TreeView(StoreRoot root)
     public long CountEphemerals() => Records(TreeKeys.Sessions).Sum(session => Math.Max(0L, root.LeaseKeys.KeysOf(session.Lease).Count - 1));
 
     /// <summary>Enumerates the paths of a session's ephemeral nodes that exist both in this state and in the newest one.</summary>
-    public IEnumerable<string> Ephemerals(long session) => root.LeaseKeys.KeysOf(new LeaseId(session))
+    public IEnumerable<string> Ephemerals(long session) => Ephemerals(session, root.LeaseKeys.KeysOf(new LeaseId(session)));
+
+    /// <summary>Enumerates the paths of those keys that are ephemeral nodes of a session in this state.</summary>
+    public IEnumerable<string> Ephemerals(long session, IEnumerable<byte[]> keys) => keys
         .Where(key => TreeKeys.Nodes.Contains(key) && root.Kv.Get(key)?.Lease.Value == session)
         .Select(TreeKeys.PathOfNode);
 

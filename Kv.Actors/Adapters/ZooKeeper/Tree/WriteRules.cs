@@ -13,8 +13,8 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
     /// <summary>The longest TTL in milliseconds.</summary>
     public const long MaxTtl = (1L << 40) - 1;
 
-    /// <summary>Limit of the records that one multi writes. Only nodes with large ACLs can reach it.</summary>
-    public const int MaxRecordBytes = 32 << 20;
+    /// <summary>Limit of <see cref="TreeTxn.AclBytes"/> for a multi, which keeps a small request from stalling every member.</summary>
+    public const int MaxAclBytes = 16 << 20;
 
     /// <summary>Executes an operation and sets its result. After an error, the transaction must be discarded.</summary>
     public ZooError Execute(TreeTxn tree, WriteOperation operation)
@@ -27,9 +27,10 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
             OpCode.Check => Check(tree, operation),
             _ => Create(tree, operation),
         };
+        tree.AclBytes += operation.Result?.Acl.Encoded.Length ?? 0;
         return error != ZooError.None ? error
             : HasNoSpace && operation.Type is not (OpCode.Delete or OpCode.Check) ? ZooError.QuotaExceeded
-            : tree.RecordBytes > MaxRecordBytes ? ZooError.BadArguments : ZooError.None;
+            : tree.AclBytes > MaxAclBytes ? ZooError.BadArguments : ZooError.None;
     }
 
     private static bool Matches(int expected, int version) => expected == -1 || expected == version;
@@ -180,6 +181,7 @@ internal readonly record struct WriteRules(long Session, Identities Caller, long
     private TreeNode? Find(TreeTxn tree, string path, Permissions needed, out ZooError error)
     {
         var node = tree.Find(path);
+        tree.AclBytes += node?.Acl.Encoded.Length ?? 0;
         error = node is null ? ZooError.NoNode : node.Acl.Allows(Caller, needed) ? ZooError.None : ZooError.NoAuth;
         return error == ZooError.None ? node : null;
     }

@@ -19,7 +19,7 @@ public sealed class SessionTimerTests
     [Fact]
     public void Traffic_is_followed_by_one_renewal_and_silence_by_none()
     {
-        Assert.False(_timer.BeginRenewal(At(0.5), isTraffic: true));
+        Assert.False(_timer.BeginRenewal(At(0.4), isTraffic: true));
         Assert.Equal((true, false), (_timer.BeginRenewal(At(1), isTraffic: false), _timer.BeginRenewal(At(2), isTraffic: false)));
         _timer.OnRenewed(At(1));
         Assert.Equal((false, false), (_timer.BeginRenewal(At(11), isTraffic: false), _timer.IsOverdue(At(11))));

@@ -22,11 +22,12 @@ internal sealed class TreeMachine
 
     public TreeView View => new(Machine.Publish(1, 1));
 
-    public static byte[] Create(string path, int mode = 0, int dataBytes = 0, OpCode type = OpCode.Create, long ttl = 0) => Request(type, body =>
+    public static byte[] Create(
+        string path, int mode = 0, int dataBytes = 0, OpCode type = OpCode.Create, long ttl = 0, AclEntry[]? acl = null) => Request(type, body =>
     {
         body.WriteString(path);
         body.WriteBuffer(new byte[dataBytes]);
-        AclEntry.WriteList(body, [AclEntry.Open]);
+        AclEntry.WriteList(body, acl ?? [AclEntry.Open]);
         body.WriteInt(mode);
         if (type == OpCode.CreateTtl)
         {

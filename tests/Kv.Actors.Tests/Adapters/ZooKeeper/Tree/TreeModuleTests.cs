@@ -42,6 +42,19 @@ public sealed class TreeModuleTests
     }
 
     [Fact]
+    public void A_multi_stops_when_it_has_gone_through_too_many_large_ACLs()
+    {
+        var session = _tree.Open();
+        AclEntry[] acl = [AclEntry.Open, .. Enumerable.Range(0, 600).Select(static i => new AclEntry(Permissions.All, Schemes.Ip, $"10.0.{i / 99}.{i % 99}"))];
+        _tree.Write(session, Create("/a", acl: acl));
+
+        var result = _tree.Write(session, Multi([.. Enumerable.Repeat(Set("/a", 0), 40_000)])).Single();
+
+        Assert.Equal(ZooError.BadArguments, result.Error);
+        Assert.InRange(result.Failed, 500, 700);
+    }
+
+    [Fact]
     public void Revoking_a_sessions_lease_deletes_its_nodes_and_updates_their_parent_in_one_revision()
     {
         var session = _tree.Open();
