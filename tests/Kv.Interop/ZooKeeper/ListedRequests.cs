@@ -29,10 +29,10 @@ internal static class ListedRequests
         // A path without a character, or without a value.
         .. ((string?[])["", null]).SelectMany(static path => (Request[][])
         [
-            [Node(path)], [new(Delete, path, -1)], [new(SetData, path, _data, -1)], [new(SetAcl, path, Acl.Open, -1)], [new(Exists, path, false)],
+            [Node(path)], [new(Delete, path, -1)], [new(Exists, path, false)],
             [new(GetData, path, false)], [new(GetChildren, path, false)], [new(GetAcl, path)], [new(Sync, path)], [new(GetEphemerals, [path])],
         ]),
-        [new(Sync, "no/path/")],
+        [new(SetData, "", _data, -1)], [new(SetAcl, "", Acl.Open, -1)], [new(Sync, "no/path/")],
         [new(Create, new byte[] { (byte)'/', 0xff }, _data, Acl.Open, 0)],
 
         // Modes that do not fit the opcode.
@@ -44,8 +44,8 @@ internal static class ListedRequests
         // Identities.
         [new(WhoAmI), ServerPair.Login("ann:1"), ServerPair.Login("ann:1"), ServerPair.Login("no password"), new(WhoAmI)],
         [new(Auth, 0, "nope", _data)], [new(Auth, 0, "world", _data)], [new(Auth, 0, null, _data)], [new(Auth, 0, "digest", null)],
-        [new(Sasl, _data)], [new(Sasl, [null])],
-        [Guarded("/i1", new Acl(Acl.All, null, "x"))], [Guarded("/i2", new Acl(Acl.All, "world", null))],
+        [new(Sasl, _data)],
+        [Guarded("/i1", new Acl(Acl.All, null, "x"))],
         [ServerPair.Login("ann:1"), Guarded("/i3", new Acl(Acl.All, "auth", null)), new(GetAcl, "/i3")],
         [Guarded("/i4", new Acl(-1, "world", "anyone")), new(GetAcl, "/i4")],
         [Guarded("/i5", new Acl(Acl.All, "x509", "CN=ann")), new(GetData, "/i5", false)], [Guarded("/i6", new Acl(Acl.All, "x509", "ann"))],
@@ -54,19 +54,19 @@ internal static class ListedRequests
         // Multis.
         [Node("/many"), Request.Multi([.. Enumerable.Repeat(Node("/many/", 2), 2000)]), new(GetChildren2, "/many", false)],
         [Request.Multi(Node("/t"), new(Delete, "/t", 0), Node("/t", 1), new(SetData, "/t", null, 0), new(Check, "/t", 1)), new(GetData, "/t", false)],
-        [Request.MultiRead(new Request(GetData, "/", true)), new(CheckWatches, "/", 2)],
         [Request.Multi(Node("/u"), new(GetData, "/", false))], [Request.Multi(new Request(SetAcl, "/", Acl.Open, -1))],
-        [Request.Multi(Request.Multi())], [Request.MultiRead(Node("/u"))], [Request.MultiRead(new Request(Exists, "/", false))],
+        [Request.Multi(Request.Multi())], [Request.MultiRead(new Request(Exists, "/", false))],
 
         // Opcodes that are refused or unknown.
         [new(Reconfig, null, null, "", -1L)],
         .. ((int[])[10, 23, 99, 108, -2, int.MaxValue]).Select(static opcode => (Request[])[new((Opcode)opcode)]),
 
         // Bodies that are missing, end early, have wrong lengths or have extra bytes.
-        .. Enum.GetValues<Opcode>().Where(static opcode => opcode is not (Error or Check or CloseSession)).Select(static opcode => (Request[])[new(opcode)]),
+        .. Enum.GetValues<Opcode>().Where(static opcode => opcode is not (Error or Check or CloseSession or Reconfig))
+            .Select(static opcode => (Request[])[new(opcode)]),
         [new(Create, "/b", _data)], [new(Create, "/b", _data, Acl.Open)], [new(GetData, "/")], [new(GetData, 100, false)], [new(GetData, -2, false)],
         [new(GetData, int.MaxValue, false)], [new(SetData, "/none", -2, -1)], [new(SetData, "/", int.MaxValue, -1)],
-        [new(Create, "/b", _data, 1000, 0)], [new(Create, "/b", _data, -2, 0)], [new(SetWatches, 0L, 1000)], [new(SetWatches, 0L, null, null, null)],
+        [new(Create, "/b", _data, 1000, 0)], [new(Create, "/b", _data, -2, 0)], [new(SetWatches, 0L, 1000)],
         [new(Multi, Node("/b"))], [new(Multi, (int)Create, false, -1, "/b")], [new(Exists, "/b", false)],
         [new(GetChildren, "/zookeeper", false, "extra")], [new(Ping, "extra")], [new(CloseSession, "extra")],
 
@@ -88,6 +88,16 @@ internal static class ListedRequests
         ("as in 3.9, a persistent watch is not a data watch", [new(AddWatch, "/d5", 0), new(RemoveWatches, "/d5", 2)], "ok", "error -121"),
         ("as in 3.9, kind 4 removes a persistent watch", [new(AddWatch, "/d6", 0), new(RemoveWatches, "/d6", 4)], "error -5", "ok"),
         ("as in 3.9, kind 5 removes a recursive watch", [new(AddWatch, "/d7", 1), new(RemoveWatches, "/d7", 5)], "error -5", "ok"),
+
+        // No client sends these requests.
+        ("a null path is unreadable in every write", [new(SetData, null, _data, -1)], "error -8", "error -5"),
+        ("a null path is unreadable in every write", [new(SetAcl, null, Acl.Open, -1)], "error -8", "error -5"),
+        ("a null id is an invalid ACL", [Guarded("/d8", new Acl(Acl.All, "world", null))], "error -5", "error -114"),
+        ("a null SASL token counts as empty", [new(Sasl, [null])], RecordedSession.Closed, "ok null"),
+        ("a null list of watches counts as empty", [new(SetWatches, 0L, null, null, null)], "error -5", "ok"),
+        ("reconfig is refused without reading its body", [new(Reconfig)], "error -5", "error -123"),
+        ("multiRead honours the watch flag", [Request.MultiRead(new Request(GetData, "/", true)), new(CheckWatches, "/", 2)], "error -121", "ok"),
+        ("an error reply has no body", [Request.MultiRead(Node("/d9"))], "error -5 and 9 more bytes", "error -5"),
     ];
 
     /// <summary>Bytes that are not a request, sent after the first request. The sender closes its direction after a truncated frame.</summary>

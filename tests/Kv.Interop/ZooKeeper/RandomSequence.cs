@@ -63,10 +63,14 @@ internal sealed partial class RandomSequence : IDisposable
 
     public void Dispose() => Array.ForEach(_sessions, static session => session.Dispose());
 
+    /// <summary>
+    /// Where ACLs may deny something, a burst has no exists (see <see cref="SendOneAsync"/>) and no setACL: until ZooKeeper has applied a setACL, it checks
+    /// later writes against the earlier ACL. This service always uses the new ACL.
+    /// </summary>
     private Request[] Burst(int session) =>
     [
         .. Enumerable.Range(0, 2 + _random.Next(20)).Select(_ => _requests.Next(session))
-            .Where(request => request.Opcode != Opcode.Exists || !_requests.HasAcls),
+            .Where(request => request.Opcode is not (Opcode.Exists or Opcode.SetAcl) || !_requests.HasAcls),
     ];
 
     private async Task SendOneAsync(int session, Request request)
