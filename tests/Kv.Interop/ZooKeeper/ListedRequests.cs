@@ -29,10 +29,10 @@ internal static class ListedRequests
         // A path without a character, or without a value.
         .. ((string?[])["", null]).SelectMany(static path => (Request[][])
         [
-            [Node(path)], [new(Delete, path, -1)], [new(Exists, path, false)],
+            [Node(path)], [new(Delete, path, -1)], [new(SetData, path, _data, -1)], [new(SetAcl, path, Acl.Open, -1)], [new(Exists, path, false)],
             [new(GetData, path, false)], [new(GetChildren, path, false)], [new(GetAcl, path)], [new(Sync, path)], [new(GetEphemerals, [path])],
         ]),
-        [new(SetData, "", _data, -1)], [new(SetAcl, "", Acl.Open, -1)], [new(Sync, "no/path/")],
+        [new(Sync, "no/path/")],
         [new(Create, new byte[] { (byte)'/', 0xff }, _data, Acl.Open, 0)],
 
         // Modes that do not fit the opcode.
@@ -54,6 +54,7 @@ internal static class ListedRequests
         // Multis.
         [Node("/many"), Request.Multi([.. Enumerable.Repeat(Node("/many/", 2), 2000)]), new(GetChildren2, "/many", false)],
         [Request.Multi(Node("/t"), new(Delete, "/t", 0), Node("/t", 1), new(SetData, "/t", null, 0), new(Check, "/t", 1)), new(GetData, "/t", false)],
+        [Request.MultiRead(new Request(GetData, "/", true)), new(CheckWatches, "/", 2)],
         [Request.Multi(Node("/u"), new(GetData, "/", false))], [Request.Multi(new Request(SetAcl, "/", Acl.Open, -1))],
         [Request.Multi(Request.Multi())], [Request.MultiRead(new Request(Exists, "/", false))],
 
@@ -90,13 +91,10 @@ internal static class ListedRequests
         ("as in 3.9, kind 5 removes a recursive watch", [new(AddWatch, "/d7", 1), new(RemoveWatches, "/d7", 5)], "error -5", "ok"),
 
         // No client sends these requests.
-        ("a null path is unreadable in every write", [new(SetData, null, _data, -1)], "error -8", "error -5"),
-        ("a null path is unreadable in every write", [new(SetAcl, null, Acl.Open, -1)], "error -8", "error -5"),
         ("a null id is an invalid ACL", [Guarded("/d8", new Acl(Acl.All, "world", null))], "error -5", "error -114"),
         ("a null SASL token counts as empty", [new(Sasl, [null])], RecordedSession.Closed, "ok null"),
         ("a null list of watches counts as empty", [new(SetWatches, 0L, null, null, null)], "error -5", "ok"),
         ("reconfig is refused without reading its body", [new(Reconfig)], "error -5", "error -123"),
-        ("multiRead honours the watch flag", [Request.MultiRead(new Request(GetData, "/", true)), new(CheckWatches, "/", 2)], "error -121", "ok"),
         ("an error reply has no body", [Request.MultiRead(Node("/d9"))], "error -5 and 9 more bytes", "error -5"),
     ];
 
