@@ -48,8 +48,11 @@ internal sealed class ConnectionLog(ProtocolContext context) : IConnectionLog
     private static string FromOf(IClientSocket socket) => socket.Remote?.ToString() ?? "unix";
 
     /// <summary>Lists the authenticated ids with their schemes, so that they cannot be mistaken for etcd's users.</summary>
-    private static string UserOf(ClientConnection connection) =>
-        string.Join(' ', connection.Identities.All.Where(static id => id.IsAuthenticated).Select(static id => $"{id.Scheme}:{id.User}"));
+    /// <remarks>Any client can claim a digest's name, so the super user has its own first word. Spaces in digest names are escaped for that reason.</remarks>
+    private static string UserOf(ClientConnection connection) => (connection.Identities.IsSuper ? "super " : "") + string.Join(
+        ' ',
+        connection.Identities.All.Where(static id => id.IsAuthenticated)
+            .Select(static id => $"{id.Scheme}:{(id.Scheme == Schemes.Digest ? Uri.EscapeDataString(id.User) : id.User)}"));
 
     private static string Shorten(string text) =>
         text.Length <= MaxTextLength ? text : text[..(char.IsLowSurrogate(text[MaxTextLength]) ? MaxTextLength - 1 : MaxTextLength)];

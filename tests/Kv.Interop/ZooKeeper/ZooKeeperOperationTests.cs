@@ -32,7 +32,7 @@ public sealed class ZooKeeperOperationTests
             await Eventually.HoldsAsync(async () => (text = await File.ReadAllTextAsync(path)).Contains("NoNode", StringComparison.Ordinal), () => text);
             var lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonElement.Parse(line)).ToList();
             Assert.Equal(
-                [("digest:admin", "/job-0000000000"), ("digest:admin", "/a\"\n/b")],
+                [("super digest:admin", "/job-0000000000"), ("super digest:admin", "/a\"\n/b")],
                 lines.Where(static line => line.GetProperty("action").GetString() == "zookeeper-create")
                     .Select(static line => (line.GetProperty("user").GetString(), line.GetProperty("path").GetString())));
             Assert.All(["secret", "private", Acl.Digest(Login)], secret => Assert.DoesNotContain(secret, text, StringComparison.Ordinal));

@@ -80,8 +80,6 @@ internal sealed partial class ClientConnection
             return;
         }
 
-        CheckMemory(length);
-
         // A reply counts as traffic, because the client waits for it. A notification does not: it must not keep the session of a dead client alive.
         RenewIfDue(isTraffic: _hasReplies);
         Hold(length);
@@ -101,17 +99,6 @@ internal sealed partial class ClientConnection
         Hold(-length);
         _output.Clear(4 * SendBytes);
         _hasReplies = false;
-    }
-
-    /// <summary>Closes the connection and returns false if a reply is large while the member's memory for clients is used up.</summary>
-    private bool CheckMemory(long replyBytes)
-    {
-        if (replyBytes > ShareBytes && _socket.IsMemoryShort)
-        {
-            Drop($"there is no memory for a reply of {replyBytes} bytes (kv.limits.response-bytes)");
-        }
-
-        return !IsClosed;
     }
 
     /// <summary>Closes the connection if its client has not read for its session timeout, or for a moment while it holds memory that others need.</summary>

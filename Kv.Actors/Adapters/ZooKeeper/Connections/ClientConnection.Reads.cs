@@ -7,6 +7,42 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// <content>The requests that this member answers from its own state.</content>
 internal sealed partial class ClientConnection
 {
+    /// <summary>The time for which a large read waits for memory. Clients that do not read are disconnected sooner.</summary>
+    private static readonly TimeSpan _memoryTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Answers a read while the member's memory for clients is used up. A large reply is not built until there is room.</summary>
+    private async Task AnswerWhenRoomAsync(ClientRequest request)
+    {
+        await SendAsync().ConfigureAwait(false);
+        var (bytes, since) = (EstimateReplyBytes(request), _services.Now);
+        while (bytes > ShareBytes && _socket.IsMemoryShort && !IsClosed)
+        {
+            await _services.Store.PauseAsync(_retryPause).ConfigureAwait(false);
+            if (_services.Now.Since(since) > _memoryTimeout)
+            {
+                Drop($"there is no memory for a reply of about {bytes} bytes (kv.limits.response-bytes)");
+            }
+        }
+
+        if (!IsClosed)
+        {
+            Answer(request);
+        }
+    }
+
+    private long EstimateReplyBytes(ClientRequest request)
+    {
+        try
+        {
+            var body = request.Body;
+            return new ReadRequests(new TreeView(_services.Store.LocalState), Identities, _output).EstimateBytes(NodeRead.ReadAll(request.Type, ref body));
+        }
+        catch (InvalidDataException)
+        {
+            return 0;                                          // the reply is an error
+        }
+    }
+
     /// <summary>Answers getEphemerals. The keys of a lease may be ahead of the dispatcher, which must first notify of their deletions.</summary>
     private async Task ListEphemeralsAsync(ClientRequest request)
     {
@@ -25,13 +61,7 @@ internal sealed partial class ClientConnection
         ZooError error;
         try
         {
-            ReadOnlySpan<NodeRead> reads = type switch
-            {
-                OpCode.Exists or OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetAllChildrenNumber =>
-                    new[] { NodeRead.Read(type, ref body) },
-                OpCode.MultiRead => NodeRead.ReadMulti(ref body),
-                _ => [],
-            };
+            var reads = NodeRead.ReadAll(type, ref body);
             lock (_services.Dispatcher.Gate)
             {
                 tree = _services.Dispatcher.Tree;
@@ -104,8 +134,7 @@ internal sealed partial class ClientConnection
         switch (type)
         {
             case OpCode.MultiRead:
-                var bytes = reader.EstimateBytes(reads);
-                return bytes > ReadRequests.MaxMultiReadBytes || !CheckMemory(bytes) ? ZooError.Marshalling : reader.WriteMulti(reads);
+                return reader.EstimateBytes(reads) > ReadRequests.MaxMultiReadBytes ? ZooError.Marshalling : reader.WriteMulti(reads);
             case var _ when reads is [var read]:
                 return reader.Write(read);
             case OpCode.GetEphemerals:

@@ -36,7 +36,7 @@ internal sealed partial class ClientConnection
 
         if (timer.IsOverdue(now))
         {
-            Drop("the member cannot reach a leader to renew the session");
+            Drop("the session was not renewed in time: the leader is unreachable or busy");
         }
     }
 

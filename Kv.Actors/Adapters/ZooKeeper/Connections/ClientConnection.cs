@@ -203,6 +203,8 @@ internal sealed partial class ClientConnection : IWatcher
                 return AuthenticateAsync(request);
             case var type when type == OpCode.Error || !Enum.IsDefined(type):
                 return Refuse(request, ZooError.Unimplemented, zxid: -1);
+            case var _ when _socket.IsMemoryShort:
+                return new ValueTask(AnswerWhenRoomAsync(request));
             default:
                 Answer(request);
                 return ValueTask.CompletedTask;

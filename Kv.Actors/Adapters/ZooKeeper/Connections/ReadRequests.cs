@@ -9,13 +9,20 @@ namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 /// <param name="SetsWatch">Whether it asks for a one-time watch.</param>
 internal readonly record struct NodeRead(OpCode Type, string Path, bool SetsWatch)
 {
+    /// <summary>Returns the nodes that a request reads; none if it is another kind of request.</summary>
     /// <exception cref="InvalidDataException">The body is malformed.</exception>
-    public static NodeRead Read(OpCode type, ref JuteReader body) =>
+    public static NodeRead[] ReadAll(OpCode type, ref JuteReader body) => type switch
+    {
+        OpCode.Exists or OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 or OpCode.GetAcl or OpCode.GetAllChildrenNumber => [Read(type, ref body)],
+        OpCode.MultiRead => ReadMulti(ref body),
+        _ => [],
+    };
+
+    private static NodeRead Read(OpCode type, ref JuteReader body) =>
         new(type, body.ReadString(), type is not (OpCode.GetAcl or OpCode.GetAllChildrenNumber) && body.ReadBool());
 
     /// <summary>Reads the operations of a multiRead. As in ZooKeeper, they set no watches.</summary>
-    /// <exception cref="InvalidDataException">The body is malformed.</exception>
-    public static NodeRead[] ReadMulti(ref JuteReader body)
+    private static NodeRead[] ReadMulti(ref JuteReader body)
     {
         var reads = new List<NodeRead>();
         while (((OpCode)body.ReadInt(), body.ReadBool(), body.ReadInt()) is (var type, false, _))
@@ -48,7 +55,12 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
         {
             if (bytes <= MaxMultiReadBytes && Tree.Find(read.Path) is { } node)
             {
-                bytes += node.Acl.Encoded.Length + (read.Type == OpCode.GetData ? node.DataLength : (long)node.Children * ChildBytes);
+                bytes += node.Acl.Encoded.Length + read.Type switch
+                {
+                    OpCode.GetData => node.DataLength,
+                    OpCode.GetChildren or OpCode.GetChildren2 => (long)node.Children * ChildBytes,
+                    _ => 0,
+                };
             }
         }
 

@@ -4,7 +4,7 @@ using Kv.Actors.Requests;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
-/// <summary>Renews the sessions of a member's connections on the leader. One call is in flight, and the next carries all sessions that wait. Thread-safe.</summary>
+/// <summary>Renews a member's sessions on the leader. One call is in flight, and the next carries all sessions that wait. Thread-safe.</summary>
 internal sealed class SessionRenewals(StoreClient store)
 {
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(50);
