@@ -4,6 +4,7 @@ using Kv.Gateway.Config;
 using Kv.Gateway.Hosting;
 using Kv.Gateway.Hosting.Undo;
 using Kv.Gateway.Unix;
+using Kv.Gateway.ZooKeeper.Import;
 using Kv.Persistence.Io;
 
 namespace Kv.Gateway;
@@ -35,6 +36,13 @@ internal static class Program
                 ReadPassword = Console.IsInputRedirected ? null : Terminal.ReadHiddenLine,
             };
             return await undo.RunAsync(undoArguments, environment);
+        }
+
+        if (args is [ImportCommand.Name, .. var importArguments])
+        {
+            var (text, errors) = (StandardStream.Text(StandardStream.Output()), StandardStream.Text(StandardStream.Error()));
+            var import = new ImportCommand(text, errors, TimeProvider.System) { ReadPassword = Console.IsInputRedirected ? null : Terminal.ReadHiddenLine };
+            return await import.RunAsync(importArguments, environment);
         }
 
         RecoverRequest? recover = null;

@@ -5,6 +5,7 @@ using Kv.Gateway.Ui;
 using Kv.Gateway.Undo;
 using Kv.Gateway.V2;
 using Kv.Gateway.ZooKeeper;
+using Kv.Gateway.ZooKeeper.Import;
 
 namespace Kv.Gateway;
 
@@ -42,7 +43,7 @@ internal sealed class ProtocolList : IAsyncDisposable
 
         if (context.Options.ZooKeeper is { } zooKeeper)
         {
-            _all.Add(new ZooKeeperProtocol(context, zooKeeper));
+            _all.AddRange([new ZooKeeperProtocol(context, zooKeeper), new ImportProtocol(context)]);
         }
     }
 

@@ -51,6 +51,8 @@ public static class HelpFormatter
                 Three members on this machine, to try things out.
               kvactors undo --prefix /app/ --to 10m
                 Returns keys to their state at an earlier time or revision, while the cluster runs. See 'kvactors undo --help'.
+              kvactors import-zookeeper /var/lib/zookeeper
+                Loads the data of a stopped ZooKeeper into a running cluster. See 'kvactors import-zookeeper --help'.
               kvactors recover --data-dir=/var/lib/kv
                 After a disaster: makes a stopped member continue alone, or from a backup (--restore-from). It first shows what would be
                 lost, and asks for confirmation (use --yes in scripts).

@@ -93,7 +93,7 @@ public sealed class FolderOrderTests
 
     [Theory]
     [InlineData("Consul", "Config/", "ProtocolList.cs")]
-    [InlineData("ZooKeeper", "Config/", "ProtocolList.cs")]
+    [InlineData("ZooKeeper", "Config/", "ProtocolList.cs", "Program.cs")]
     [InlineData("V2", "Config/", "ProtocolList.cs", "Transport/S3/")]        // S3 has a request named ListObjectsV2
     public void Only_its_folder_the_flags_and_the_protocol_list_name_an_optional_protocol(string protocol, params string[] others)
     {

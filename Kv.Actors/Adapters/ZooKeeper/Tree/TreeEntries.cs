@@ -12,6 +12,10 @@ internal enum TreeStep : byte
     Writes = 3,
     Close = 4,
     Sweep = 5,
+    BeginImport = 6,
+    ImportNodes = 7,
+    FinishImport = 8,
+    AbandonImport = 9,
 }
 
 /// <summary>Encodes the log entries that <see cref="TreeModule"/> applies.</summary>

@@ -13,6 +13,7 @@ namespace Kv.Actors.Adapters.ZooKeeper.Tree;
 ///  zookeeper/data/a/b          the data of /a/b, if it is too large for the node's record
 ///  zookeeper/sweep/a/b         empty; marks /a/b as a container or TTL node
 ///  zookeeper/session/00…1f     SessionRecord, on the session's lease
+///  zookeeper/import            the progress of the newest import (TreeImport)
 /// </code></remarks>
 internal static class TreeKeys
 {
@@ -29,6 +30,8 @@ internal static class TreeKeys
     public static KeyRange Sessions { get; } = KeyRange.Prefix(SessionPrefix);
 
     public static byte[] State { get; } = Encoding.UTF8.GetBytes(Prefix + "\0state");
+
+    public static byte[] Import { get; } = Encoding.UTF8.GetBytes(Prefix + "import");
 
     /// <summary>Returns the key of a node; null for a path that could be mistaken for another. As in ZooKeeper, the empty path names the root.</summary>
     public static byte[]? Node(string path)

@@ -5,7 +5,7 @@ using Kv.Actors.State;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Tree;
 
-/// <summary>Applies the log entries of ZooKeeper's API: see <see cref="TreeEntries"/>.</summary>
+/// <summary>Applies the log entries of ZooKeeper's API: see <see cref="TreeEntries"/> and <see cref="TreeImport"/>.</summary>
 /// <remarks>
 /// The rules run in the state machine, and not as conditional transactions, for two reasons. Every creation changes its parent, so concurrent creations
 /// would conflict. And the end of a session must update the parents of its ephemeral nodes in the revision that deletes them.
@@ -50,6 +50,10 @@ internal sealed class TreeModule : IStateModule
                 TreeStep.Writes => Write(host, entry),
                 TreeStep.Close => Close(host, entry),
                 TreeStep.Sweep => InTxn(host, txn => Sweep(host, txn, entry)),
+                TreeStep.BeginImport => TreeImport.Begin(host, entry),
+                TreeStep.ImportNodes => InTxn(host, txn => TreeImport.Add(host, txn, entry)),
+                TreeStep.FinishImport => InTxn(host, txn => TreeImport.Finish(host, txn, entry)),
+                TreeStep.AbandonImport => InTxn(host, txn => TreeImport.Abandon(host, txn)),
                 _ => new TreeResponse(TreeRefusal.Damaged),
             };
         }

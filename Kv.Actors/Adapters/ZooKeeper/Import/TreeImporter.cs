@@ -1,0 +1,67 @@
+using Kv.Actors.Adapters.Shared;
+using Kv.Actors.Adapters.ZooKeeper.Tree;
+using Kv.Actors.Apply;
+using Kv.Actors.Protos.Internal;
+
+namespace Kv.Actors.Adapters.ZooKeeper.Import;
+
+/// <summary>Proposes the steps of an import for an administrator, after checking this member's limits. Thread-safe.</summary>
+internal sealed class TreeImporter(StoreClient store)
+{
+    /// <summary>A batch is applied in one turn, so it must be small enough not to delay heartbeats.</summary>
+    private const int MaxBatchBytes = 128 * 1024;
+
+    /// <summary>Room in a log entry besides the nodes.</summary>
+    private const int EnvelopeBytes = 256;
+
+    /// <summary>An estimate of the store's bytes for a node besides its encoding: two keys with their records.</summary>
+    private const int StoredBytesPerNode = 160;
+
+    private int MaxNodeBytes => store.Node.Settings.MaxRequestBytes - EnvelopeBytes;
+
+    /// <summary>Begins an import, or returns the progress of the one with the same id.</summary>
+    public Task<Result<ImportProgress>> BeginAsync(IStoreCaller caller, ImportPlan plan) => ProposeAsync(caller, view =>
+    {
+        if (plan.LargestBytes > MaxNodeBytes)
+        {
+            return new ImportError(
+                $"the node {plan.LargestPath} is too large: raise --max-request-bytes on all members to at least {(long)plan.LargestBytes + EnvelopeBytes}");
+        }
+
+        var (quota, needed) = (store.Node.Settings.QuotaBytes, view.Root.Kv.Stats.SizeBytesWithoutEvents + plan.Bytes + (plan.Nodes * StoredBytesPerNode));
+        return TreeImport.Begin(plan.Id, plan.LastZxid, plan.Nodes, quota > 0 && needed > quota ? needed : 0);
+    });
+
+    /// <summary>Adds a batch, if exactly <paramref name="first"/> nodes have been added.</summary>
+    public Task<Result<ImportProgress>> AddAsync(IStoreCaller caller, long id, long first, byte[] batch) =>
+        ProposeAsync(caller, _ => TreeImport.Nodes(id, first, batch));
+
+    /// <summary>Lets clients connect, if all nodes have been added.</summary>
+    public Task<Result<ImportProgress>> FinishAsync(IStoreCaller caller, long id) => ProposeAsync(caller, _ => TreeImport.Finish(id));
+
+    /// <summary>Deletes the nodes of an unfinished import.</summary>
+    public Task<Result<ImportProgress>> AbandonAsync(IStoreCaller caller) => ProposeAsync(caller, static _ => TreeImport.Abandon());
+
+    private async Task<Result<ImportProgress>> ProposeAsync(IStoreCaller caller, Func<StoreView, Result<InternalRaftRequest>> plan)
+    {
+        var view = await store.ReadAsync(caller).ConfigureAwait(false);
+        Result<InternalRaftRequest> step = !view.Ok ? view.Error
+            : !view.Value.Access.IsUnlimited ? StoreError.PermissionDenied
+            : view.Value.Root.DataVersion < DataVersion.HasModules
+                ? new ImportError($"an import needs release {DataVersion.FirstReleaseOf(DataVersion.HasModules)} or later on all members")
+            : plan(view.Value);
+        if (!step.Ok)
+        {
+            return step.Error;
+        }
+
+        var outcome = await store.ProposeOnceAsync<object>(step.Value, view.Value!.Root.Auth).ConfigureAwait(false);
+        return outcome.Value switch
+        {
+            ImportProgress progress => progress with { BatchBytes = Math.Min(MaxBatchBytes, MaxNodeBytes) },
+            ImportRefusal refusal => new ImportError(refusal.Message),
+            _ when !outcome.Ok => outcome.Error,
+            _ => new ImportError("the batch or a stored record is malformed"),
+        };
+    }
+}
