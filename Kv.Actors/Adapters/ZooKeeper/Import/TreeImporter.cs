@@ -14,8 +14,8 @@ internal sealed class TreeImporter(StoreClient store)
     /// <summary>Room in a log entry besides the nodes.</summary>
     private const int EnvelopeBytes = 256;
 
-    /// <summary>An estimate of the store's bytes for a node besides its encoding: two keys with their records.</summary>
-    private const int StoredBytesPerNode = 160;
+    /// <summary>The store's bytes for a node besides its encoding, as measured with short paths and small data.</summary>
+    private const int StoredBytesPerNode = 64;
 
     private int MaxNodeBytes => store.Node.Settings.MaxRequestBytes - EnvelopeBytes;
 
