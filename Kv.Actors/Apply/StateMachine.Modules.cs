@@ -79,7 +79,7 @@ internal sealed partial class StateMachine : IModuleHost
 
         foreach (var key in keys)
         {
-            _kv.Delete(txn, KeyRange.One(key));
+            txn.Delete(key);                                   // the lease has already left the table, so there is nothing to detach
         }
 
         txn.End();

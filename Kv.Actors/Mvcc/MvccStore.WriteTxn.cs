@@ -72,6 +72,19 @@ public sealed partial class MvccStore
             return deleted;
         }
 
+        /// <summary>Deletes one key without building a range's result, and returns its live version; null if there is none. O(log n).</summary>
+        internal KeyVersion? Delete(ReadOnlySpan<byte> key)
+        {
+            RequireOpen();
+            var victim = Get(key);
+            if (victim is not null)
+            {
+                _store.Delete(victim.Key, new Revision(_begin + 1, _changes++));
+            }
+
+            return victim;
+        }
+
         /// <summary>Ends the transaction and returns the store's revision: one more than before if anything changed.</summary>
         public long End()
         {

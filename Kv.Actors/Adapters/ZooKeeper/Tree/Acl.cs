@@ -21,6 +21,23 @@ internal readonly record struct AclEntry(Permissions Permissions, string Scheme,
     /// <summary>The entry that gives everyone all permissions.</summary>
     public static AclEntry Open { get; } = new(Permissions.All, Schemes.World, "anyone");
 
+    private static readonly AclEntry[] _openList = [Open];
+
+    /// <summary>The encoded list of <see cref="Open"/> alone, which most requests have.</summary>
+    private static ReadOnlySpan<byte> OpenListBytes => "\0\0\0\u0001\0\0\0\u001f\0\0\0\u0005world\0\0\0\u0006anyone"u8;
+
+    /// <summary>Reads the list of a request, without allocating for the most common one.</summary>
+    public static IReadOnlyList<AclEntry> ReadRequested(ref JuteReader reader)
+    {
+        if (!reader.Rest.Span.StartsWith(OpenListBytes))
+        {
+            return ReadList(ref reader);
+        }
+
+        reader.Take(OpenListBytes.Length);
+        return _openList;
+    }
+
     /// <summary>Reads a list. Null strings are read as empty, because kazoo sends an empty string as null.</summary>
     public static List<AclEntry> ReadList(ref JuteReader reader)
     {

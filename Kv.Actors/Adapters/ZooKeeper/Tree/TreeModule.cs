@@ -63,24 +63,8 @@ internal sealed class TreeModule : IStateModule
         }
     }
 
-    /// <summary>Ends the session of a lease: deletes its ephemeral nodes and updates their parents.</summary>
-    public void OnRevoke(IModuleHost host, MvccStore.WriteTxn txn, IReadOnlyList<byte[]> keys)
-    {
-        var tree = new TreeTxn(host, txn, TreeState.Read(txn).GetValueOrDefault());
-        foreach (var key in keys)
-        {
-            if (TreeKeys.Sessions.Contains(key) && txn.Get(key) is { } session)
-            {
-                host.Emit(new TreeEvent.SessionEnded(session.Lease.Value));
-            }
-            else if (TreeKeys.Nodes.Contains(key))
-            {
-                TryDelete(tree, TreeKeys.PathOfNode(key), static _ => true);
-            }
-        }
-
-        tree.Commit();
-    }
+    /// <inheritdoc/>
+    public void OnRevoke(IModuleHost host, MvccStore.WriteTxn txn, IReadOnlyList<byte[]> keys) => new SessionEnd(host, txn).Apply(keys);
 
     private static TreeResponse Open(IModuleHost host, MvccStore.WriteTxn txn, JuteReader entry)
     {
@@ -203,17 +187,17 @@ internal sealed class TreeModule : IStateModule
         }
 
         var tree = new TreeTxn(host, txn, state);
-        paths.ForEach(path => TryDelete(tree, path, node => node.IsDue(time)));
+        paths.ForEach(path => DeleteIfDue(tree, path, time));
         tree.Commit();
         return new TreeResponse();
     }
 
-    /// <summary>Deletes a node if it meets a condition. A damaged node is skipped, so that it does not keep the others from being deleted.</summary>
-    private static bool TryDelete(TreeTxn tree, string path, Func<TreeNode, bool> condition)
+    /// <summary>Deletes a node if it is due. A damaged node is skipped, so that it does not keep the others from being deleted.</summary>
+    private static bool DeleteIfDue(TreeTxn tree, string path, long time)
     {
         try
         {
-            if (tree.Find(path) is not { } node || !condition(node))
+            if (tree.Find(path) is not { } node || !node.IsDue(time))
             {
                 return false;
             }

@@ -8,7 +8,11 @@ namespace Kv.Actors.Adapters.ZooKeeper.Tree;
 /// <remarks>Each touched key is written once, in the order in which the nodes were first used.</remarks>
 internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeState state)
 {
-    private readonly OrderedDictionary<string, Slot> _slots = new(StringComparer.Ordinal);
+    /// <summary>A single write uses at most this many nodes. Only a multi needs an index.</summary>
+    private const int FewSlots = 2;
+
+    private readonly List<Slot> _slots = new(FewSlots);
+    private Dictionary<string, Slot>? _index;
     private List<TreeEvent>? _events;
 
     /// <summary>The zxid that the changes get.</summary>
@@ -55,11 +59,11 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
     /// <summary>Writes the changes into the store's transaction and emits the events.</summary>
     public void Commit()
     {
-        foreach (var (path, slot) in _slots)
+        foreach (var slot in _slots)
         {
             if (slot.IsChanged)
             {
-                Write(path, slot);
+                Write(slot.Path, slot);
             }
         }
 
@@ -105,17 +109,31 @@ internal sealed class TreeTxn(IModuleHost host, MvccStore.WriteTxn txn, TreeStat
 
     private Slot? SlotOf(string path)
     {
-        if (!_slots.TryGetValue(path, out var slot) && path.Length > 0 && TreeKeys.Node(path) is { } key)
+        if (_slots.Count > FewSlots)
         {
-            _slots.Add(path, slot = new Slot(key, txn.Get(key) is { } record ? TreeNode.Read(record) : null));
+            _index ??= _slots.ToDictionary(static slot => slot.Path, StringComparer.Ordinal);
         }
 
-        return slot;
+        var found = _index?.GetValueOrDefault(path);
+        for (var i = 0; _index is null && found is null && i < _slots.Count; i++)
+        {
+            found = _slots[i].Path == path ? _slots[i] : null;
+        }
+
+        if (found is null && path.Length > 0 && TreeKeys.Node(path) is { } key)
+        {
+            _slots.Add(found = new Slot(path, key, txn.Get(key) is { } record ? TreeNode.Read(record) : null));
+            _index?.Add(path, found);
+        }
+
+        return found;
     }
 
     private sealed class Slot
     {
-        public Slot(byte[] key, TreeNode? stored) => (Key, Stored, Node) = (key, stored, stored);
+        public Slot(string path, byte[] key, TreeNode? stored) => (Path, Key, Stored, Node) = (path, key, stored, stored);
+
+        public string Path { get; }
 
         public byte[] Key { get; }
 

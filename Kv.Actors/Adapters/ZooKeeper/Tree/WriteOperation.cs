@@ -76,14 +76,14 @@ internal sealed class WriteOperation
         switch (type)
         {
             case var _ when IsCreate(type):
-                (operation.Data, operation.Acl, operation.Mode) = (body.ReadBuffer(), AclEntry.ReadList(ref body), body.ReadInt());
+                (operation.Data, operation.Acl, operation.Mode) = (body.ReadBuffer(), AclEntry.ReadRequested(ref body), body.ReadInt());
                 operation.Ttl = type == OpCode.CreateTtl ? body.ReadLong() : -1;
                 break;
             case OpCode.SetData:
                 (operation.Data, operation.Version) = (body.ReadBuffer(), body.ReadInt());
                 break;
             case OpCode.SetAcl:
-                (operation.Acl, operation.Version) = (AclEntry.ReadList(ref body), body.ReadInt());
+                (operation.Acl, operation.Version) = (AclEntry.ReadRequested(ref body), body.ReadInt());
                 break;
             case OpCode.Delete or OpCode.Check:
                 operation.Version = body.ReadInt();

@@ -58,7 +58,7 @@ public sealed class TreeModuleTests
     public void Revoking_a_sessions_lease_deletes_its_nodes_and_updates_their_parent_in_one_revision()
     {
         var session = _tree.Open();
-        _tree.Write(session, Create("/p"), Create("/p/a", Ephemeral, dataBytes: 1000), Create("/p/b", Ephemeral));
+        _tree.Write(session, Create("/p"), Create("/p/a", Ephemeral, dataBytes: 1000), Create("/p/b", Ephemeral), Create("/q", Ephemeral));
         _tree.Machine.Apply(new InternalRaftRequest { Put = new PutRequest { Key = ByteString.CopyFromUtf8("other"), Lease = session.Id } });
         var before = _tree.View.Zxid;
 
@@ -67,6 +67,7 @@ public sealed class TreeModuleTests
         var (view, parent) = (_tree.View, _tree.View.Find("/p")!);
         Assert.Equal((before + 1, before + 1, 0, 4), (view.Zxid, parent.Pzxid, parent.Children, parent.Cversion));
         Assert.Equal(["node\0p"], _tree.Keys());
+        Assert.Equal(2, view.Find("/")!.Children);
         Assert.Null(view.Root.Kv.Get("other"u8));
         Assert.Contains(new TreeEvent.SessionEnded(session.Id), _tree.Machine.TakeModuleEvents());
     }
