@@ -33,7 +33,7 @@ internal sealed class ProtocolList : IAsyncDisposable
         _all.AddRange([Etcd, undo]);
         if (context.Options.EnableUi)
         {
-            _all.Add(new UiProtocol(context, Etcd, undo.UseChecked(json.Handle), new ConsulInventory()));
+            _all.Add(new UiProtocol(context, Etcd, undo.UseChecked(json.Handle), new ConsulInventory(), new ZooKeeperNodeTree()));
         }
 
         if (context.Options.Consul is { } consul)

@@ -64,7 +64,11 @@ internal sealed class ClusterEndpoints
         var user = await UiUser.FindAsync(http, _setup, needsUser: false).ConfigureAwait(false);
         var members = await _members.GetAsync().ConfigureAwait(false);
         var node = _setup.Node();
-        await UiResponse.WriteAsync(http, json => Write(json, node, user, members, _setup.Clock.GetUtcNow())).ConfigureAwait(false);
+        await UiResponse.WriteAsync(http, json =>
+        {
+            Write(json, node, user, members, _setup.Clock.GetUtcNow());
+            json.WriteBoolean("nodeTree", !user.IsAnonymous && _setup.Tree.Exists(user.Root));
+        }).ConfigureAwait(false);
     }
 
     private ArrayBufferWriter<byte> Hour(MemberReport[] members) => UiResponse.Document(json =>

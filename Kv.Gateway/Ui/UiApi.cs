@@ -10,13 +10,14 @@ internal sealed class UiApi
     private readonly SearchEndpoint _search;
     private readonly LeaseEndpoints _leases;
     private readonly ServiceEndpoints _services;
+    private readonly NodeEndpoints _nodes;
 
     /// <summary>Creates the endpoints; nothing is fetched until the first request.</summary>
     public UiApi(UiSetup setup, MemberReports reports)
     {
         (_cluster, _keys, _search) = (new ClusterEndpoints(setup, reports), new KeyEndpoints(setup, reports), new SearchEndpoint(setup));
         var lists = new UiScans(setup.Clock, "too many lists are being read: try again");
-        (_leases, _services) = (new LeaseEndpoints(setup, reports, lists), new ServiceEndpoints(setup, lists));
+        (_leases, _services, _nodes) = (new LeaseEndpoints(setup, reports, lists), new ServiceEndpoints(setup, lists), new NodeEndpoints(setup, lists));
     }
 
     /// <summary>Frees the indexes of views that no user has open. Call it periodically.</summary>
@@ -50,6 +51,9 @@ internal sealed class UiApi
             "instances" => _services.InstancesAsync(http),
             "leases" => _leases.LeasesAsync(http),
             "locks" => _leases.LocksAsync(http),
+            "node" => _nodes.NodeAsync(http),
+            "children" => _nodes.ChildrenAsync(http),
+            "sessions" => _nodes.SessionsAsync(http),
             _ => throw new RpcException(new Status(StatusCode.NotFound, $"unknown endpoint {name}")),
         };
     }

@@ -5,7 +5,8 @@ namespace Kv.Gateway.Ui;
 /// <param name="etcd">The web UI shows its calls and watches.</param>
 /// <param name="calls">Serves the calls under <c>/v3/</c> through which the web UI makes changes, without checking their origin.</param>
 /// <param name="inventory">Reads the services, sessions and locks that the web UI lists.</param>
-internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, RequestDelegate calls, IInventory inventory) : IProtocol
+/// <param name="tree">Reads the tree of nodes.</param>
+internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, RequestDelegate calls, IInventory inventory, INodeTree tree) : IProtocol
 {
     private readonly UiPages _pages = new(new UiSetup
     {
@@ -16,6 +17,7 @@ internal sealed class UiProtocol(ProtocolContext context, EtcdProtocol etcd, Req
         CallsOf = path => etcd.Calls.Find(path)?.Calls ?? 0,
         Authors = context.Authors,
         Inventory = inventory,
+        Tree = tree,
         Authorizer = () => context.Authorizer,
         Calls = calls,
         HostWhitelist = context.Options.HostWhitelist,

@@ -33,6 +33,9 @@ internal sealed record UiSetup
     /// <summary>Reads services, sessions and their locks.</summary>
     public required IInventory Inventory { get; init; }
 
+    /// <summary>Reads the tree of nodes and its sessions.</summary>
+    public required INodeTree Tree { get; init; }
+
     /// <summary>Identifies the caller.</summary>
     public required Func<RequestAuthorizer> Authorizer { get; init; }
 

@@ -12,6 +12,7 @@ const makers = {
   keys: async () => (await import('./keys.js')).keysView,
   services: async () => (await import('./services.js')).servicesView,
   locks: async () => (await import('./locks.js')).locksView,
+  zookeeper: async () => (await import('./zookeeper.js')).zookeeperView,
   admin: async () => (await import('./admin.js')).adminView,
 };
 let current = null;
@@ -82,6 +83,7 @@ function tools() {
     trouble.dataset.level = verdict.level;
     put(trouble, verdict.headline);
     put(host, state.host && silentSince === null ? `served by ${state.host.name}` : '');
+    document.querySelector('[data-view=zookeeper]').hidden = !overview?.nodeTree;
     editing.hidden = !state.canWrite;
     edit.checked = state.isEditing;
     document.documentElement.classList.toggle('editing', state.isEditing);

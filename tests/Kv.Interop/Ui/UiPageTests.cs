@@ -60,6 +60,14 @@ public sealed class UiPageTests : IDisposable
         (await Command.RunAsync("node", [Script("certificate.js"), server.Url, root.Cert, root.Key, alice.Cert, alice.Key])).Succeeded();
     }
 
+    [InteropFact("chromium")]
+    public async Task The_web_ui_shows_ZooKeepers_tree()
+    {
+        var port = FreePorts.Next();
+        await using var server = await KvServer.StartAsync("--enable-zookeeper", $"--listen-zookeeper-urls=http://127.0.0.1:{port}");
+        (await Command.RunAsync("node", [Script("zookeeper.js"), server.Url, $"{port}"], limit: _patience)).Succeeded();
+    }
+
     private async Task VisitAsync(string plan, KvServer[] members)
     {
         var setting = JsonSerializer.Serialize(new

@@ -151,7 +151,7 @@ internal readonly record struct ReadRequests(TreeView Tree, Identities Caller, J
     /// <summary>Hides the hashes of passwords from a caller who may not change the list.</summary>
     private void WriteAcl(Acl acl) => AclEntry.WriteList(Output, acl.Allows(Caller, Permissions.Admin)
         ? acl.Entries()
-        : acl.Entries().ConvertAll(static entry => entry.Scheme == Schemes.Digest ? entry with { Id = $"{entry.Id.Split(':')[0]}:x" } : entry));
+        : acl.Entries().ConvertAll(static entry => entry.WithoutHash()));
 
     /// <summary>Writes a list, but stops once the reply is too large.</summary>
     private void WriteList<T>(IEnumerable<T> items, Action<JuteWriter, T> write)

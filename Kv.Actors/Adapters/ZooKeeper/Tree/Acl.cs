@@ -71,6 +71,9 @@ internal readonly record struct AclEntry(Permissions Permissions, string Scheme,
         Schemes.Sasl => true,
         _ => false,
     };
+
+    /// <summary>Replaces the password hash of a digest entry with <c>x</c>.</summary>
+    public AclEntry WithoutHash() => Scheme == Schemes.Digest ? this with { Id = $"{Id.Split(':')[0]}:x" } : this;
 }
 
 /// <summary>A node's access control list, as it is stored: a Jute list, or no bytes for <see cref="AclEntry.Open"/> alone, which most nodes have.</summary>

@@ -55,6 +55,13 @@ internal sealed class TreeView(StoreRoot root)
     /// <summary>Counts the ephemeral nodes of all sessions: the keys on their leases, apart from their records. O(sessions).</summary>
     public long CountEphemerals() => Records(TreeKeys.Sessions).Sum(session => Math.Max(0L, root.LeaseKeys.KeysOf(session.Lease).Count - 1));
 
+    /// <summary>Counts the ephemeral nodes of a session in the newest state. O(1).</summary>
+    public int CountEphemerals(long session) => Math.Max(0, root.LeaseKeys.KeysOf(new LeaseId(session)).Count - 1);
+
+    /// <summary>Enumerates the sessions by id.</summary>
+    public IEnumerable<SessionRecord> Sessions() =>
+        Records(TreeKeys.Sessions).Select(record => SessionRecord.Read(root.Kv, record.Lease.Value)).OfType<SessionRecord>();
+
     /// <summary>Enumerates the paths of a session's ephemeral nodes that exist both in this state and in the newest one.</summary>
     public IEnumerable<string> Ephemerals(long session) => Ephemerals(session, root.LeaseKeys.KeysOf(new LeaseId(session)));
 
