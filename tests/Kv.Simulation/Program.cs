@@ -32,6 +32,11 @@ internal static class Program
             result,
             result.Tokens is [var kinds] && kinds.Value.Split(',') is { Length: > 1 } names && names.Contains("recovery"),
             "cannot combine recovery with other kinds"));
+        faults.Validators.Add(static result => Refuse(
+            result,
+            result.Tokens is [var kinds] && Enum.TryParse<FaultKinds>(kinds.Value, ignoreCase: true, out var all)
+                && all.HasFlag(FaultKinds.ZooKeeper) && !SimPlan.ZooKeeper.Faults.HasFlag(all),
+            "can combine zookeeper only with 'all' and its kinds"));
         threads.Validators.Add(static result => Refuse(result, result.GetValueOrDefault<int>() < 1, "must be at least 1"));
 
         var run = new Command("run", "Runs seeds and prints progress and a summary of simulated time, events and faults. Exit code 1 if a seed fails.")

@@ -86,6 +86,9 @@ internal enum FaultKinds
     /// </summary>
     Backup = 65536,
 
+    /// <summary>Not a fault: ZooKeeper's clients replace most of etcd's. Not in <see cref="All"/>, and combined only with its kinds.</summary>
+    ZooKeeper = 131072,
+
     /// <summary>All faults that a member must tolerate without help.</summary>
     All = Crashes | Disks | Network | Time | Members | Stops,
 }
@@ -123,6 +126,9 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>Three members that back up continuously under all faults.</summary>
     public static SimPlan Backup { get; } = Cluster with { Faults = FaultKinds.All | FaultKinds.Backup };
+
+    /// <summary>Three members that serve ZooKeeper's clients under all faults.</summary>
+    public static SimPlan ZooKeeper { get; } = Cluster with { Faults = FaultKinds.All | FaultKinds.ZooKeeper };
 
     /// <summary>Three members that detect diverged data by themselves.</summary>
     public static SimPlan Differing { get; } = Cluster with { Faults = FaultKinds.Managed | FaultKinds.Memory };

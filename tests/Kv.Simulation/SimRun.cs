@@ -8,6 +8,7 @@ using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
+using Kv.Simulation.ZooKeeper;
 using Kv.Testing.History;
 
 namespace Kv.Simulation;
@@ -34,6 +35,7 @@ internal sealed class SimRun
     private readonly List<LostEnd> _lost = [];
     private readonly Absences? _absences;
     private readonly BackupScenario? _continuous;
+    private readonly ZooScenario? _zooKeeper;
     private BackupClient? _backups;
     private bool _workEnds;
     private bool _watchEnds;
@@ -57,6 +59,7 @@ internal sealed class SimRun
         _hardware = new Hardware(_world, _random.Fork());
         _absences = plan.Faults.HasFlag(FaultKinds.Absences) ? new Absences(_world, _faults, _random.Fork()) : null;
         _continuous = plan.Faults.HasFlag(FaultKinds.Backup) ? new BackupScenario(_world, _checker, _random.Fork()) : null;
+        _zooKeeper = plan.Faults.HasFlag(FaultKinds.ZooKeeper) ? new ZooScenario(_world, _random.Fork()) : null;
         _checker.LostEnd = (leader, index, kept, lost) =>
         {
             _lost.Add(new LostEnd(_history.Mark(), kept, lost));
@@ -151,6 +154,17 @@ internal sealed class SimRun
         }
 
         var number = 0;
+        if (_zooKeeper is not null)
+        {
+            // The bursts leave gaps between the zxids. The operator compacts, and requests checkpoints and snapshots.
+            _backups = new BackupClient(new SimCaller(_world, ++number, _random.Fork()), _checker);
+            _working.Add(_backups.RunAsync(() => _workEnds));
+            _working.Add(new BurstClient(Caller()).RunAsync(() => _workEnds));
+            _working.Add(new AdminClient(Caller()).RunAsync(() => _workEnds));
+            _working.AddRange(_zooKeeper.StartClients(() => _workEnds));
+            return;
+        }
+
         for (var i = 0; i < 3; i++)
         {
             _working.Add(new KeyClient(Caller()).RunAsync(() => _workEnds));
@@ -224,6 +238,7 @@ internal sealed class SimRun
         _workEnds = true;
         _world.Trace?.Write("the faults end, clients finish");
         Must(() => AllServe() && _faults.IsMended && _working.TrueForAll(static task => task.IsCompleted), "does not serve and answer");
+        _zooKeeper?.AwaitCleanup();
         Must(() => Running().All(static node => node.PublishedState.Current.Leases.Count == 0), "does not end leases that nobody keeps");
         Must(() => Same(static root => root.AppliedIndex) && Same(static root => (ulong)root.Kv.CurrentRevision), "does not bring its members to one index");
         var last = Running().First().PublishedState.Current.Kv.CurrentRevision;
@@ -234,6 +249,12 @@ internal sealed class SimRun
 
     private void Check()
     {
+        if (_zooKeeper is not null)
+        {
+            _zooKeeper.Check();                                // etcd's model cannot explain the tree's revisions
+            return;
+        }
+
         var leader = Running().First().PublishedState.Current;
         IReadOnlyList<LeaseLog> leases = [.. _lessees.SelectMany(static lessee => lessee.Leases)];
         var whole = _lost.Count == 0;            // otherwise watches and leases may refer to lost data

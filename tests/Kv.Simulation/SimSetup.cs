@@ -109,6 +109,7 @@ internal sealed record SimSetup(
         """,
         process.Machine.World.UserHocon,
         process.Machine.World.Bucket?.Hocon ?? "",
+        process.Machine.World.ZooKeeper?.Hocon ?? "",
         $$"""
         kv {
           corruption.keys-per-second = {{(Seed % 2 == 0 || Plan.Faults.HasFlag(FaultKinds.Memory) ? 5 : 0)}}

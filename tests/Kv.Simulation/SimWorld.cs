@@ -9,6 +9,7 @@ using Kv.Simulation.ContinuousBackups;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Recovery;
+using Kv.Simulation.ZooKeeper;
 
 namespace Kv.Simulation;
 
@@ -101,6 +102,9 @@ internal sealed class SimWorld
 
     /// <summary>The bucket that the members back up to; null for none.</summary>
     public SimBucket? Bucket { get; set; }
+
+    /// <summary>ZooKeeper's protocol and its clients; null while it is off.</summary>
+    public ZooScenario? ZooKeeper { get; set; }
 
     /// <summary>Checks what users are shown; null while auth is off.</summary>
     public PermissionChecker? Permissions { get; set; }

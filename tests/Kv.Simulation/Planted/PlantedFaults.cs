@@ -68,6 +68,7 @@ internal static class PlantedFaults
         .. PlantedPipelineFaults.All,
         .. PlantedStorageFaults.All,
         .. PlantedBackupFaults.All,
+        .. PlantedZooKeeperFaults.All,
         .. PlantedRecoveryFaults.All,
     ];
 

@@ -1,0 +1,37 @@
+using System.Buffers.Binary;
+using Kv.Simulation.ZooKeeper;
+
+namespace Kv.Simulation.Planted;
+
+/// <summary>Deliberate bugs of ZooKeeper's protocol, in the frames between the clients and the members.</summary>
+internal static class PlantedZooKeeperFaults
+{
+    /// <summary>All of them.</summary>
+    public static IReadOnlyList<PlantedFault> All { get; } =
+    [
+        new("a ZooKeeper reply overtakes a notification", "a socket that moves notifications to the end of each send",
+            With(static zoo => zoo.ToClient = static frames => frames.OrderBy(frame => XidOf(frame) == ReplyReader.NotificationXid
+                && !frames.Exists(static other => XidOf(other) == RequestWriter.SetWatchesXid))), 1) { Rule = ZooRules.Notifications },
+        new("ZooKeeper's setWatches ignores missed changes", "requests whose zxid is raised to the maximum",
+            With(static zoo => zoo.ToMember = WithoutMissedChanges), 2) { Rule = ZooRules.Reconnects },
+    ];
+
+    private static SimPlan With(Action<ZooScenario> plant) => SimPlan.ZooKeeper with
+    {
+        Faults = FaultKinds.Network | FaultKinds.ZooKeeper,
+        FaultTime = TimeSpan.FromSeconds(8),
+        Plant = world => plant(world.ZooKeeper!),
+    };
+
+    private static int XidOf(byte[] frame) => BinaryPrimitives.ReadInt32BigEndian(frame);
+
+    private static byte[] WithoutMissedChanges(byte[] frame)
+    {
+        if (XidOf(frame) == RequestWriter.SetWatchesXid)
+        {
+            BinaryPrimitives.WriteInt64BigEndian(frame.AsSpan(8), long.MaxValue);
+        }
+
+        return frame;
+    }
+}

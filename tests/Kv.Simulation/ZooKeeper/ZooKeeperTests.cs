@@ -1,0 +1,27 @@
+using Kv.Testing;
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Simulation.ZooKeeper;
+
+/// <summary>ZooKeeper's guarantees under all faults.</summary>
+[Heavy]
+public sealed class ZooKeeperTests
+{
+    [Fact]
+    public void Clients_get_the_six_guarantees_under_all_faults()
+    {
+        var reports = Enumerable.Range(1, TestLength.Of(2, 100)).Select(static seed => SimRun.Run((ulong)seed, SimPlan.ZooKeeper)).ToList();
+        Assert.All(
+            [ZooEvents.Resumed, ZooEvents.Notification, ZooEvents.MissedChange, ZooEvents.UnansweredWrite],
+            name => Assert.True(reports.Sum(report => report.Served.GetValueOrDefault(name)) > 0, $"never happened: {name}"));
+    }
+
+    [Fact]
+    public void A_seed_gives_the_same_history_every_time()
+    {
+        var plan = SimPlan.ZooKeeper with { FaultTime = TimeSpan.FromSeconds(8) };
+        var (once, again) = (SimRun.Run(1, plan), SimRun.Run(1, plan));
+        Assert.Equal((once.Hash, once.Events), (again.Hash, again.Events));
+    }
+}
