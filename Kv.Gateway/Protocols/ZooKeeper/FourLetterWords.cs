@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Actors.Adapters.ZooKeeper;
-using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Node;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
