@@ -7,7 +7,7 @@ namespace Kv.Interop;
 /// <summary>A PostgreSQL server with its own Patroni. Neither runs as root, because PostgreSQL refuses that.</summary>
 internal sealed class PatroniServer
 {
-    /// <summary>How long the primary's lock outlives it.</summary>
+    /// <summary>The time by which the primary's lock outlives it.</summary>
     public static readonly TimeSpan Ttl = TimeSpan.FromSeconds(20);
 
     private static readonly HttpClient _http = new();

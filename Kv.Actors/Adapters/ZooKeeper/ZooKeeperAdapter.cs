@@ -17,11 +17,10 @@ internal sealed class ZooKeeperAdapter
     public ZooKeeperAdapter(StoreClient store, ZooKeeperSettings settings, IConnectionLog log, Func<int, byte[]> randomBytes)
     {
         Services = new ConnectionServices(store, settings, log, randomBytes);
-        var registry = store.Node.Metrics.Registry;
-        registry.GaugeFrom("kvactors_zookeeper_connections", "ZooKeeper clients connected to this member.", () => Services.Dispatcher.Connections().Length);
-        registry.GaugeFrom("kvactors_zookeeper_watches", "Watches of the ZooKeeper clients on this member.", () => Services.Dispatcher.Watches.Count);
-        registry.GaugeFrom("kvactors_zookeeper_sessions", "ZooKeeper sessions in the cluster.", () => Tree.SessionCount);
-        registry.GaugeFrom("kvactors_zookeeper_nodes", "Nodes in ZooKeeper's tree.", () => Tree.NodeCount);
+        Services.Metrics.Connections.From(() => Services.Dispatcher.Connections().Length);
+        Services.Metrics.Watches.From(() => Services.Dispatcher.Watches.Count);
+        Services.Metrics.Sessions.From(() => Tree.SessionCount);
+        Services.Metrics.Nodes.From(() => Tree.NodeCount);
         MaintenanceActorSetup.Start(Services);
     }
 

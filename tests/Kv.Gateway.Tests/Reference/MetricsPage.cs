@@ -1,3 +1,4 @@
+using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Metrics;
 using Kv.Gateway.Audit;
 using Kv.Gateway.Config;
@@ -39,6 +40,7 @@ internal static class MetricsPage
         [
             ("--metrics=extensive", static metrics => _ = new GrpcMetrics(metrics, extensive: true, static () => [])),
             ("--audit-log-path", OpenAuditLog),
+            ("--enable-zookeeper", static metrics => _ = new ConnectionMetrics(metrics.Registry)),
         ];
         return
         [

@@ -1,6 +1,6 @@
 namespace Kv.Interop.ZooKeeper;
 
-/// <summary>What happens to three members while clients use them.</summary>
+/// <summary>A fault of three members while clients use them.</summary>
 internal enum Fault
 {
     /// <summary>The leader gets SIGKILL, and starts again later.</summary>

@@ -1,6 +1,6 @@
 namespace Kv.Simulation.ZooKeeper;
 
-/// <summary>What the clients sent and received, and the states that the members went through.</summary>
+/// <summary>The clients' requests and replies, and the states that the members went through.</summary>
 internal sealed class ZooHistory
 {
     /// <summary>Each state that differs from the one before it, by rising zxid. The first has zxid 0.</summary>

@@ -15,7 +15,19 @@ internal sealed class ConnectionMetrics
         Notifications = registry.Counter("kvactors_zookeeper_notifications_total", "Watch notifications sent to ZooKeeper clients.");
         Dropped = registry.Counter(
             "kvactors_zookeeper_dropped_connections_total", "ZooKeeper connections that this member has closed or refused because of a fault or a limit.");
+        Connections = registry.Gauge("kvactors_zookeeper_connections", "ZooKeeper clients connected to this member.");
+        Watches = registry.Gauge("kvactors_zookeeper_watches", "Watches of the ZooKeeper clients on this member.");
+        Sessions = registry.Gauge("kvactors_zookeeper_sessions", "ZooKeeper sessions in the cluster.");
+        Nodes = registry.Gauge("kvactors_zookeeper_nodes", "Nodes in ZooKeeper's tree.");
     }
+
+    public Gauge Connections { get; }
+
+    public Gauge Watches { get; }
+
+    public Gauge Sessions { get; }
+
+    public Gauge Nodes { get; }
 
     /// <summary>Durations of the requests that this member answers without the log, including pings.</summary>
     public Histogram Reads { get; }

@@ -29,7 +29,7 @@ internal sealed class SavedNode
 
     public int Aversion { get; set; }
 
-    /// <summary>How many children were ever created. It is the next sequential number.</summary>
+    /// <summary>The number of children ever created. It is the next sequential number.</summary>
     public int Creations { get; set; }
 
     /// <summary>The session of an ephemeral node; otherwise 0.</summary>
