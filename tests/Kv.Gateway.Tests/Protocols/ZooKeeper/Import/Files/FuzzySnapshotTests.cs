@@ -73,7 +73,13 @@ public sealed class FuzzySnapshotTests
                     var owner = random.Next(5) == 0 ? Session : 0;
                     _nodes[child] = new SavedNode
                     {
-                        Acl = SavedNode.OpenAcl, Czxid = zxid, Mzxid = zxid, Pzxid = zxid, Ctime = zxid, Mtime = zxid, Session = owner,
+                        Acl = SavedNode.OpenAcl,
+                        Czxid = zxid,
+                        Mzxid = zxid,
+                        Pzxid = zxid,
+                        Ctime = zxid,
+                        Mtime = zxid,
+                        Session = owner,
                     };
                     node.Pzxid = zxid;
                     return Transaction(zxid, 1, child, null, SavedNode.OpenAcl, owner != 0, ++node.Creations);
