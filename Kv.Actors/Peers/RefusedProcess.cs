@@ -37,7 +37,9 @@ internal sealed class RefusedProcess(ulong incarnation)
     public RunningMember? Instead(int others, MonotonicTime now)
     {
         Lapse(now);
-        var lasting = _refusals.Values.Where(refusal => now.Since(refusal.Since) >= Patience).ToList();
+
+        // Only the time up to the last refusal counts. The member may have accepted this process since, while the network holds back its answers.
+        var lasting = _refusals.Values.Where(static refusal => refusal.Last.Since(refusal.Since) >= Patience).ToList();
         return lasting.Find(refusal => refusal.Instead.Incarnation < incarnation)?.Instead ?? (lasting.Count * 2 > others ? lasting[0].Instead : null);
     }
 

@@ -36,6 +36,22 @@ public sealed class RefusedProcessTests
         Assert.True(process.Refused(new NodeId(1), _first, At(21)));
     }
 
+    /// <summary>
+    /// Found by seed 10 of the simulation's accidents. After a power failure the others refuse the new process until the old one has been silent for
+    /// 5 s. The network delayed the last refusal, and then held back all answers.
+    /// </summary>
+    [Fact]
+    public void A_restarted_process_continues_when_the_refusals_end_before_its_patience()
+    {
+        var process = new RefusedProcess(9);
+        foreach (var second in (int[])[0, 1, 2, 3, 4, 7])
+        {
+            process.Refused(new NodeId(1), _first, At(second));
+        }
+
+        Assert.Null(process.Instead(others: 2, At(10)));
+    }
+
     /// <summary>Makes members refuse a process every second.</summary>
     /// <returns>The seconds after which it ends, and the process that replaces it.</returns>
     private static (int Second, RunningMember? Instead) Refuse(RefusedProcess process, RunningMember instead, params ulong[] by)
