@@ -57,7 +57,7 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
             var faults = new FaultInjector(world, _plan.Faults, random.Fork());
             faults.Begin();
             var work = scenario(new KvSimulation(new SimCaller(world, 1, random.Fork())));
-            world.RunUntil(() => work.IsCompleted, _longestFaults);            // some seeds have no majority for long enough to make progress
+            RunUntil(() => work.IsCompleted, _longestFaults);                  // some seeds have no majority for long enough to make progress
             faults.End();
             trace?.Write("the faults end");
             Must(() => work.IsCompleted, _longest, "bring the scenario to its end");
@@ -92,11 +92,18 @@ internal sealed class ScenarioRun(ulong seed, Type extension, string hocon, Func
             }
         }
 
+        // Work that has left the simulation's thread may never complete, so the run ends as soon as that is noticed.
+        bool RunUntil(Func<bool> so, TimeSpan within)
+        {
+            var isReached = world.RunUntil(() => world.Timeline.Stray is not null || so(), within);
+            ThrowIfStray();
+            return isReached;
+        }
+
         void Must(Func<bool> so, TimeSpan within, string what)
         {
-            if (!world.RunUntil(so, within))
+            if (!RunUntil(so, within))
             {
-                ThrowIfStray();
                 throw new ViolationException($"seed {seed}: within {within} of simulated time the members did not {what}");
             }
         }
