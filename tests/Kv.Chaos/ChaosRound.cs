@@ -2,7 +2,9 @@ using System.Diagnostics;
 using Kv.Chaos.Clients;
 using Kv.Chaos.Faults;
 using Kv.Chaos.Servers;
+using Kv.Testing;
 using Kv.Testing.History;
+using Kv.Testing.Processes;
 
 namespace Kv.Chaos;
 
@@ -62,7 +64,7 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         var isOurs = options.Kind == ServerKind.KvActors;
         var plan = new FaultPlan(Seed("faults"), cluster.Fillable is not null, canGoBack: isOurs, canRenew: isOurs && options.PeerTls);
         IDisturbance nemesis = options.UpdateTo is { } build
-            ? new RollingUpdate(cluster, options.Kind.Start(options.Build)[^1], build, Event)
+            ? new RollingUpdate(cluster, options.Build ?? KvServer.Assembly(), build, Event)
             : new Nemesis(cluster, plan, Seed("nemesis"), Event);
         var watches = watchers.Select(w => w.RunAsync(watching.Token)).ToArray();
         Task[] clients =
@@ -84,7 +86,7 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         await Task.WhenAll(watches);
 
         _found.AddRange(nemesis.Complaints.Select(static c => new Violation("fault", c)));
-        _found.AddRange(cluster.Members.SelectMany(static m => m.UnexpectedEnds.Select(e => new Violation("member ended", $"{e}\n{m.LogTail(15)}"))));
+        _found.AddRange(cluster.Members.SelectMany(static m => m.UnexpectedExits.Select(e => new Violation("member ended", $"{e}\n{m.LogTail(15)}"))));
         _run = new RunHistory
         {
             Operations = [.. late, .. _history.Operations()],
@@ -135,24 +137,17 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         foreach (var member in cluster.Members)
         {
             using var client = new MemberClient("check", member);
-            while (true)
+            Operation? read = null;
+            var serves = await Eventually.HoldsWithinAsync(s_convergence - clock.Elapsed, async () =>
             {
-                var read = await client.DoAsync(_history, new KvRequest.Range("k", "l"), ClientContext.Patience);
-                if (read.Fate == Fate.Answered)
-                {
-                    break;
-                }
-
-                if (clock.Elapsed > s_convergence)
-                {
-                    _found.Add(
-                        new Violation(
-                            "no service",
-                            $"{member.Name} serves no read {s_convergence.TotalSeconds}s after all was well: {read.Note}\n{cluster.LogTails(15)}"));
-                    return false;
-                }
-
-                await ClientContext.RestAsync(Random.Shared, TimeSpan.FromMilliseconds(200), CancellationToken.None);
+                read = await client.DoAsync(_history, new KvRequest.Range("k", "l"), ClientContext.Patience);
+                return read.Fate == Fate.Answered;
+            });
+            if (!serves)
+            {
+                var problem = $"{member.Name} serves no read {s_convergence.TotalSeconds}s after all was well: {read?.Note}";
+                _found.Add(new Violation("no service", $"{problem}\n{cluster.Members.LogTails(15)}"));
+                return false;
             }
         }
 
@@ -162,14 +157,14 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
     /// <summary>Waits after recovery until leases have ended, watchers have caught up and members are equal; then reads everything from each member.</summary>
     private async Task<(IReadOnlyList<MemberState> Members, Moment? LeasesEnded, bool CaughtUp)> HealAsync(ClientContext context, Watcher[] watchers)
     {
-        await cluster.ReviveAsync();
+        cluster.Members.Revive();
         if (!await ServesAsync(context))
         {
             return ([], null, false);
         }
 
         using var client = new MemberClient("auditor", cluster.Members[0]);
-        var leasesGone = await UntilAsync(s_leaseGrace + TimeSpan.FromSeconds(5), async () =>
+        var leasesGone = await Eventually.HoldsWithinAsync(s_leaseGrace + TimeSpan.FromSeconds(5), async () =>
             (await client.DoAsync(_history, new KvRequest.Range("l", "m"), ClientContext.Patience)).Answer is KvAnswer.Range { Count: 0 });
         var leasesEnded = _history.Mark();
         Event(leasesGone ? "all leases have ended" : "leases are left over");
@@ -182,7 +177,8 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         }
 
         var lastOfFirst = last - KvWorker.AllKeys.Count() + 1;      // the key of the single-key watcher: put it first
-        var caughtUp = await UntilAsync(s_convergence, () => Task.FromResult(watchers.All(w => w.Next > (w.Log.End is null ? lastOfFirst : last))));
+        var caughtUp = await Eventually.HoldsWithinAsync(
+            s_convergence, () => Task.FromResult(watchers.All(w => w.Next > (w.Log.End is null ? lastOfFirst : last))));
         if (!caughtUp)
         {
             _found.Add(new Violation("watch complete", $"{s_convergence.TotalSeconds}s after all was well, watchers still wait: "
@@ -191,7 +187,7 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
 
         var reader = new MemberReader(context, _history);
         var members = new List<MemberState>();
-        var equal = await UntilAsync(s_convergence, async () =>
+        var equal = await Eventually.HoldsWithinAsync(s_convergence, async () =>
         {
             members = await reader.ReadAsync();
             return members.Count == cluster.Members.Count && members.Select(static m => m.Revision).Distinct().Count() == 1;
@@ -206,21 +202,6 @@ internal sealed class ChaosRound(ChaosOptions options, ChaosCluster cluster, KvS
         }
 
         return (members, leasesEnded, caughtUp);
-    }
-
-    private static async Task<bool> UntilAsync(TimeSpan patience, Func<Task<bool>> done)
-    {
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < patience;)
-        {
-            if (await done())
-            {
-                return true;
-            }
-
-            await ClientContext.RestAsync(Random.Shared, TimeSpan.FromMilliseconds(200), CancellationToken.None);
-        }
-
-        return await done();
     }
 
     private async Task<ulong> TermAsync() => (await MemberStatus.AskAllAsync(cluster.Members)).Select(static s => s.Term).DefaultIfEmpty(0UL).Max();

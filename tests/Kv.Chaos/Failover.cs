@@ -5,6 +5,7 @@ using Grpc.Core;
 using Kv.Chaos.Clients;
 using Kv.Chaos.Servers;
 using Kv.Testing.History;
+using Kv.Testing.Processes;
 
 namespace Kv.Chaos;
 
@@ -32,7 +33,7 @@ internal static class Failover
             var resumed = await writers.FirstAcknowledgedAsync(clock, s_patience);
             times.Add(resumed - killed);
             log(string.Create(CultureInfo.InvariantCulture, $"kill {kill} of {kills}: {leader.Name}, writes again after {times[^1].TotalMilliseconds:F0} ms"));
-            await leader.StartAsync();
+            leader.EnsureStarted();
         }
 
         return times;
@@ -51,7 +52,7 @@ internal static class Failover
     }
 
     /// <summary>Sends a write to each surviving member every few milliseconds, without waiting for answers.</summary>
-    private sealed class Writers(MemberProcess[] members) : IAsyncDisposable
+    private sealed class Writers(KvServer[] members) : IAsyncDisposable
     {
         private readonly MemberClient[] _clients = [.. members.Select(static m => new MemberClient("writer", m))];
         private readonly ConcurrentBag<Task> _sent = [];

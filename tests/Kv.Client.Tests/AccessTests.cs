@@ -63,7 +63,7 @@ public sealed class AccessTests
     }
 
     /// <summary>Revokes the granted permissions, as root.</summary>
-    private static async Task AdministerAsync(Server server)
+    private static async Task AdministerAsync(KvServer server)
     {
         await using var root = Connect(server, "root", "root");
         Assert.True((await root.Auth.GetStatusAsync()).IsEnabled);
@@ -160,7 +160,7 @@ public sealed class AccessTests
         }
     }
 
-    private static KvClient Connect(Server server, string user, string password) =>
+    private static KvClient Connect(KvServer server, string user, string password) =>
         new(new KvClientOptions { Endpoints = [server.Url], User = user, Password = password });
 
     private static async Task ExpectAsync(IAsyncEnumerator<KvEvent> watch, KvEventKind kind)

@@ -56,37 +56,27 @@ public sealed class ExamplesTests(SharedServers servers)
     [Fact]
     public async Task The_slow_consumer_ships_each_order_once_although_its_member_and_then_its_own_process_are_killed()
     {
-        var members = await KvServer.StartClusterAsync(3);
-        try
-        {
-            var urls = string.Join(',', members.Select(static member => member.Url));
-            await using var kv = new KvClient(urls);
-            Task OrderAsync(int from) =>
-                kv.Transaction().Then([.. Enumerable.Range(from, 4).Select(static i => KvOperation.Put($"orders/{i:00}", "book"))]).CommitOnceAsync();
-            await OrderAsync(0);
-            await using var first = new Example("stream", urls);
-            await first.ReadAsync("shipped orders/00");
-            await OrderAsync(4);
-            await first.ReadAsync("shipped orders/04");
-            var watchers = await Task.WhenAll(members.Select(static member => KvSourceTests.WatchersAsync(member.Url)));
-            await members[Array.IndexOf(watchers, 1)].KillAsync();
-            await OrderAsync(8);
-            await first.ReadAsync("shipped orders/08");
-            await first.DisposeAsync();
+        await using var members = await ProcessCluster.StartAsync(3);
+        var urls = string.Join(',', members.Select(static member => member.Url));
+        await using var kv = new KvClient(urls);
+        Task OrderAsync(int from) =>
+            kv.Transaction().Then([.. Enumerable.Range(from, 4).Select(static i => KvOperation.Put($"orders/{i:00}", "book"))]).CommitOnceAsync();
+        await OrderAsync(0);
+        await using var first = new Example("stream", urls);
+        await first.ReadAsync("shipped orders/00");
+        await OrderAsync(4);
+        await first.ReadAsync("shipped orders/04");
+        var watchers = await Task.WhenAll(members.Select(static member => KvSourceTests.WatchersAsync(member.Url)));
+        await members[Array.IndexOf(watchers, 1)].KillAsync();
+        await OrderAsync(8);
+        await first.ReadAsync("shipped orders/08");
+        await first.DisposeAsync();
 
-            await OrderAsync(12);
-            await using var second = new Example("stream", urls);
-            await second.ReadAsync("continuing after offset");
-            await second.ReadAsync("shipped orders/15");
-            Assert.Equal(Enumerable.Repeat(1L, 16), (await kv.ListAsync(KvRange.Prefix("shipped/"))).Select(static entry => entry.Version));
-        }
-        finally
-        {
-            foreach (var member in members)
-            {
-                await member.DisposeAsync();
-            }
-        }
+        await OrderAsync(12);
+        await using var second = new Example("stream", urls);
+        await second.ReadAsync("continuing after offset");
+        await second.ReadAsync("shipped orders/15");
+        Assert.Equal(Enumerable.Repeat(1L, 16), (await kv.ListAsync(KvRange.Prefix("shipped/"))).Select(static entry => entry.Version));
     }
 
     private async Task<Example> StartAsync(ServerKind kind, string name) => new(name, await servers.UrlAsync(kind));

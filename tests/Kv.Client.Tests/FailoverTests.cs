@@ -30,37 +30,27 @@ public sealed class FailoverTests(SharedServers servers)
     [Fact]
     public async Task Clients_continue_when_the_cluster_loses_a_member()
     {
-        var members = await KvServer.StartClusterAsync(3);
-        try
+        await using var members = await ProcessCluster.StartAsync(3);
+        await using var kv = new KvClient([.. members.Select(static member => member.Url)]);
+        await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(20));
+        var from = await kv.PutAsync("k", "0", lease);
+        await using var watch = kv.WatchAsync("k", new KvWatchOptions { FromRevision = from + 1 }).GetAsyncEnumerator();
+        for (var i = 0; i < members.Count; i++)              // each member in turn, including the one that the client uses
         {
-            await using var kv = new KvClient([.. members.Select(static member => member.Url)]);
-            await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(20));
-            var from = await kv.PutAsync("k", "0", lease);
-            await using var watch = kv.WatchAsync("k", new KvWatchOptions { FromRevision = from + 1 }).GetAsyncEnumerator();
-            for (var i = 0; i < members.Count; i++)              // each member in turn, including the one that the client uses
-            {
-                var next = watch.MoveNextAsync().AsTask();
-                await members[i].KillAsync();
-                await PutAsync(kv, $"{i + 1}", lease);
-                Assert.True(await next.WaitAsync(TimeSpan.FromMinutes(1)));
-                Assert.Equal($"{i + 1}", watch.Current.Value.ToString());
-                await members[i].LaunchAsync();
-            }
+            var next = watch.MoveNextAsync().AsTask();
+            await members[i].KillAsync();
+            await PutAsync(kv, $"{i + 1}", lease);
+            Assert.True(await next.WaitAsync(TimeSpan.FromMinutes(1)));
+            Assert.Equal($"{i + 1}", watch.Current.Value.ToString());
+            await members[i].LaunchAsync();
+        }
 
-            Assert.True(lease.IsHeld);
-            var status = await kv.Maintenance.GetStatusAsync();
-            var successor = (await kv.Cluster.ListMembersAsync()).First(member => member.Id != status.LeaderId);
-            await kv.Cluster.MoveLeaderAsync(successor.Id);
-            Assert.Equal(successor.Id, (await kv.Maintenance.GetStatusAsync(successor.ClientUrls[0])).LeaderId);
-            Assert.Equal("3", (await kv.GetAsync("k"))!.Value.ToString());
-        }
-        finally
-        {
-            foreach (var member in members)
-            {
-                await member.DisposeAsync();
-            }
-        }
+        Assert.True(lease.IsHeld);
+        var status = await kv.Maintenance.GetStatusAsync();
+        var successor = (await kv.Cluster.ListMembersAsync()).First(member => member.Id != status.LeaderId);
+        await kv.Cluster.MoveLeaderAsync(successor.Id);
+        Assert.Equal(successor.Id, (await kv.Maintenance.GetStatusAsync(successor.ClientUrls[0])).LeaderId);
+        Assert.Equal("3", (await kv.GetAsync("k"))!.Value.ToString());
     }
 
     /// <summary>Writes as a careful caller does: retries only if the value is missing.</summary>

@@ -2,28 +2,48 @@ using Kv.Testing.Processes;
 
 namespace Kv.Client.Tests;
 
-/// <summary>A server of either kind in a separate process, which a test may kill and restart.</summary>
-public sealed class Server : IAsyncDisposable
+/// <summary>Starts processes of either <see cref="ServerKind"/>.</summary>
+internal static class Server
 {
-    private readonly KvServer? _ours;
-    private readonly EtcdServer? _etcd;
+    /// <summary>Starts a single member, and waits until it is ready.</summary>
+    public static Task<KvServer> StartAsync(ServerKind kind, params string[] flags) => KvServer.StartBuildAsync(BuildOf(kind), flags);
 
-    private Server(KvServer? ours, EtcdServer? etcd) => (_ours, _etcd) = (ours, etcd);
+    /// <summary>Starts three members that can be cut off from each other, and waits until they are ready.</summary>
+    public static Task<ProcessCluster> StartClusterAsync(ServerKind kind)
+    {
+        var cluster = new ProcessCluster(3, hasProxies: true, member =>
+        {
+            member.Build = BuildOf(kind);
+            member.UseFlags("--pre-vote");
+        });
+        return cluster.StartAsync();
+    }
 
-    /// <summary>Address for clients.</summary>
-    public string Url => $"http://{_ours?.Endpoint ?? _etcd!.Endpoint}";
+    /// <summary>Pauses a member with SIGSTOP. Returns the action that resumes it.</summary>
+    /// <remarks>An etcd is restarted instead: a resumed leader of etcd sometimes revokes all leases that have expired by its own outdated deadlines.</remarks>
+    public static Func<Task> Pause(KvServer member)
+    {
+        member.Pause();
+        return async () =>
+        {
+            if (member.IsEtcd)
+            {
+                await member.KillAsync();
+                member.EnsureStarted();
+            }
 
-    /// <summary>Starts a server.</summary>
-    public static async Task<Server> StartAsync(ServerKind kind, params string[] flags) => kind == ServerKind.Etcd
-        ? new Server(null, await EtcdServer.StartAsync(flags))
-        : new Server(await KvServer.StartAsync(flags), null);
+            member.Resume();
+        };
+    }
 
-    /// <summary>Kills the process with SIGKILL.</summary>
-    public Task KillAsync() => _ours?.KillAsync() ?? _etcd!.KillAsync();
+    private static string? BuildOf(ServerKind kind)
+    {
+        if (kind == ServerKind.KvActors)
+        {
+            return null;
+        }
 
-    /// <summary>Starts it again after <see cref="KillAsync"/>, on the same data and port.</summary>
-    public Task LaunchAsync() => _ours?.LaunchAsync() ?? _etcd!.LaunchAsync();
-
-    /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _ours?.DisposeAsync() ?? _etcd!.DisposeAsync();
+        Prerequisites.Require(KvServer.Etcd);
+        return KvServer.Etcd;
+    }
 }

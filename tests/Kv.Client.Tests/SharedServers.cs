@@ -9,8 +9,8 @@ namespace Kv.Client.Tests;
 /// <summary>One server of each kind for all tests that leave it running. Each test uses keys of its own.</summary>
 public sealed class SharedServers : IAsyncDisposable
 {
-    private readonly Dictionary<ServerKind, Lazy<Task<Server>>> _servers =
-        Enum.GetValues<ServerKind>().ToDictionary(static kind => kind, static kind => new Lazy<Task<Server>>(() => Server.StartAsync(kind)));
+    private readonly Dictionary<ServerKind, Lazy<Task<KvServer>>> _servers =
+        Enum.GetValues<ServerKind>().ToDictionary(static kind => kind, static kind => new Lazy<Task<KvServer>>(() => Server.StartAsync(kind)));
 
     /// <summary>Returns the URL of the server of a kind, and starts it at the first call. Ends the test if etcd is needed and not installed.</summary>
     public async Task<string> UrlAsync(ServerKind kind)
@@ -29,7 +29,7 @@ public sealed class SharedServers : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        foreach (var server in _servers.Values.Where(static server => server.IsValueCreated))
+        foreach (var server in _servers.Values.Where(static server => server is { IsValueCreated: true, Value.IsCompletedSuccessfully: true }))
         {
             await (await server.Value).DisposeAsync();
         }

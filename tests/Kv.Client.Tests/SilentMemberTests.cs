@@ -4,6 +4,8 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Kv.Client.Akka;
 using Kv.Client.Locks;
+using Kv.Testing.Network;
+using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -21,14 +23,14 @@ public sealed class SilentMemberTests
     public async Task Leases_watches_reads_and_session_writes_leave_a_silent_endpoint_and_other_writes_are_not_repeated(ServerKind kind)
     {
         await using var server = await Server.StartAsync(kind);  // other tests compact the shared servers, which would reset the watch
-        await using Cable one = new(server.Url), other = new(server.Url);
+        await using TcpProxy one = new(server.Url), other = new(server.Url);
         await using var kv = new KvClient(new KvClientOptions { Endpoints = [one.Url, other.Url], Timeout = Timeout.InfiniteTimeSpan });
         await using var lease = await kv.GrantLeaseAsync(TimeSpan.FromSeconds(3));
         var from = await kv.Transaction().Then(KvOperation.Put("silent/once", "1", lease)).CommitOnceAsync();
         await using var watch = kv.WatchAsync("silent/once", new KvWatchOptions { FromRevision = from.Revision }).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
 
-        var plugIn = (kv.Connection.Current == 0 ? one : other).Unplug();
+        var silence = (kv.Connection.Current == 0 ? one : other).Hold();
         var plain = kv.PutAsync("silent/plain", "v");
         var read = kv.Transaction().Then(KvOperation.Get("silent/plain")).CommitAsync();
         var once = kv.Transaction().Then(KvOperation.Put("silent/once", "2", lease)).CommitOnceAsync();
@@ -39,7 +41,7 @@ public sealed class SilentMemberTests
         Assert.False(plain.IsCompleted);
         Assert.Null(await kv.GetAsync("silent/plain"));
 
-        plugIn();
+        silence.Dispose();
         await plain.WaitAsync(_patience);
         Assert.Equal(1, (await kv.GetAsync("silent/plain"))!.Version);
         Assert.Equal(2, (await kv.GetAsync("silent/once"))!.Version);
@@ -48,16 +50,16 @@ public sealed class SilentMemberTests
 
     [Theory, EachServer(IsSlow = true)]
     public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader(ServerKind kind) =>
-        SurviveAsync(kind, rounds: 20, static (cluster, leader) => cluster.Pause(leader));
+        SurviveAsync(kind, rounds: 20, static (_, leader) => Server.Pause(leader));
 
     [Theory, EachServer(IsSlow = true)]
     public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) =>
-        SurviveAsync(kind, rounds: 6, static (cluster, leader) => cluster.CutOff(leader));
+        SurviveAsync(kind, rounds: 6, CutOff);
 
     [Theory, EachServer(IsSlow = true)]
     public async Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute(ServerKind kind)
     {
-        await using var cluster = await FaultyCluster.StartAsync(kind);
+        await using var cluster = await Server.StartClusterAsync(kind);
         await using var user = await User.StartAsync(cluster.Urls, 0);
         await using var watcher = new KvClient(cluster.Urls);
         await using var watch = watcher.WatchAsync("back", new KvWatchOptions { IncludeExisting = true }).GetAsyncEnumerator();
@@ -67,7 +69,7 @@ public sealed class SilentMemberTests
         await using var waiting = new KvClient(new KvClientOptions { Endpoints = cluster.Urls, Timeout = TimeSpan.FromMinutes(1) });
         await Assert.ThrowsAsync<KvUnavailableException>(() => waiting.GetAsync("back"));
 
-        cluster.Launch();
+        cluster.Revive();
         await waiting.GetAsync("back");
         var back = Stopwatch.StartNew();
         await Task.WhenAll(user.WorkAsync(), waiting.PutAsync("back", "v"), next).WaitAsync(_patience);
@@ -75,9 +77,9 @@ public sealed class SilentMemberTests
     }
 
     /// <summary>Each round has one client that starts at each member, and the fault lasts until an abandoned lease has expired under the new leader.</summary>
-    private static async Task SurviveAsync(ServerKind kind, int rounds, Func<FaultyCluster, int, Action> fault)
+    private static async Task SurviveAsync(ServerKind kind, int rounds, Func<ProcessCluster, KvServer, Func<Task>> fault)
     {
-        await using var cluster = await FaultyCluster.StartAsync(kind);
+        await using var cluster = await Server.StartClusterAsync(kind);
         await using var kv = new KvClient(cluster.Urls);
         await using var held = await new KvLockProvider(kv, ttl: TimeSpan.FromSeconds(7)).CreateLock("lock").AcquireAsync();
         var (longest, repeatedElections) = (TimeSpan.Zero, 0);
@@ -94,14 +96,15 @@ public sealed class SilentMemberTests
             }
 
             var heal = fault(cluster, leader);
-            var (stall, election) = (Stopwatch.StartNew(), cluster.ElectionAsync(leader));
+            var stall = Stopwatch.StartNew();
+            var election = TimeElectionAsync(cluster, leader);
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
             var stalled = stall.Elapsed;
             await kv.WatchAsync("abandoned", new KvWatchOptions { FromRevision = abandoned + 1 }).FirstAsync().AsTask().WaitAsync(_patience);
             var elected = await election;
-            heal();
+            await heal();
             await Task.WhenAll(a.WorkAsync(), b.WorkAsync(), c.WorkAsync()).WaitAsync(_patience);
-            var report = $"round {round}: leader {leader}, elected after {elected}, stalled for {stalled}";
+            var report = $"round {round}: leader {leader.Name}, elected after {elected}, stalled for {stalled}";
             TestContext.Current.TestOutputHelper?.WriteLine(report);
             Assert.True(stalled <= _longestStall, report);
 
@@ -116,6 +119,23 @@ public sealed class SilentMemberTests
         Assert.False(held.HandleLostToken.IsCancellationRequested);
         Assert.True((await kv.Transaction().If(held.StillHeld).CommitAsync()).Succeeded);
         TestContext.Current.TestOutputHelper?.WriteLine($"longest stall: {longest}");
+    }
+
+    private static Func<Task> CutOff(ProcessCluster cluster, KvServer member)
+    {
+        var cut = cluster.CutOff(member);
+        return () =>
+        {
+            cut.Dispose();
+            return Task.CompletedTask;
+        };
+    }
+
+    private static async Task<TimeSpan> TimeElectionAsync(ProcessCluster cluster, KvServer oldLeader)
+    {
+        var clock = Stopwatch.StartNew();
+        await cluster.LeaderAsync(except: oldLeader);
+        return clock.Elapsed;
     }
 
     /// <summary>An application with a short lease, a watch and a persistent actor.</summary>

@@ -42,7 +42,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             await host.StartAsync();
             var system = host.Services.GetRequiredService<ActorSystem>();
             var cluster = AkkaCluster.Get(system);
-            await UntilAsync(() => cluster.State.Members.Count(static member => member.Status == MemberStatus.Up) == 4);
+            await Eventually.HoldsAsync(() => cluster.State.Members.Count(static member => member.Status == MemberStatus.Up) == 4);
 
             var singleton = system.ActorOf(
                 ClusterSingletonProxy.Props(
@@ -84,7 +84,8 @@ public sealed class ClusterTests(ITestOutputHelper output)
             Assert.Equal(2, await SubscribersAsync(system, 2));
 
             await killed.LaunchAsync();
-            await UntilAsync(() => cluster.State.Members.Count(static member => member.Status == MemberStatus.Up) == 4 && cluster.State.Unreachable.IsEmpty);
+            await Eventually.HoldsAsync(
+                () => cluster.State.Members.Count(static member => member.Status == MemberStatus.Up) == 4 && cluster.State.Unreachable.IsEmpty);
             await host.StopAsync();
         }
         catch (Exception failed) when (failed is not OperationCanceledException)
@@ -148,16 +149,6 @@ public sealed class ClusterTests(ITestOutputHelper output)
             {
                 // The mediators exchange their subscriber lists once a second.
             }
-        }
-    }
-
-    private static async Task UntilAsync(Func<bool> holds)
-    {
-        using var patience = new CancellationTokenSource(PatientTestKit.Patience);
-        while (!holds())
-        {
-            Assert.False(patience.IsCancellationRequested, $"the condition was not met within {PatientTestKit.Patience}");
-            await Task.Delay(TimeSpan.FromMilliseconds(50));
         }
     }
 }

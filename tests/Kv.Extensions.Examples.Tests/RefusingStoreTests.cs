@@ -4,8 +4,8 @@ using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Kv.Client;
 using Kv.Client.Administration;
-using Kv.Extensions.Examples.Tests.Pauses;
 using Kv.Hosting;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -68,7 +68,7 @@ public sealed class RefusingStoreTests
         await node.UntilHealthyAsync();
     }
 
-    private static Task UntilLoggedAsync(string pattern, params Node[] nodes) => Deployment.UntilAsync(pattern, () =>
+    private static Task UntilLoggedAsync(string pattern, params Node[] nodes) => Eventually.HoldsAsync(() =>
         Task.FromResult(nodes.SelectMany(static node => node.Lines).Any(line => Regex.IsMatch(line, pattern))));
 
     /// <summary>An application, and its log.</summary>
@@ -94,7 +94,7 @@ public sealed class RefusingStoreTests
         public async Task<HealthReportEntry> CheckAsync() =>
             (await _host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["kv-cluster"];
 
-        public Task UntilHealthyAsync() => Deployment.UntilAsync("the node is healthy", async () => (await CheckAsync()).Status == HealthStatus.Healthy);
+        public Task UntilHealthyAsync() => Eventually.HoldsAsync(async () => (await CheckAsync()).Status == HealthStatus.Healthy);
 
         public ILogger CreateLogger(string categoryName) => this;
 

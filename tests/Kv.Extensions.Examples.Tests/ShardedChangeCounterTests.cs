@@ -3,6 +3,7 @@ using Kv.Actors.Extensions;
 using Kv.Actors.Model;
 using Kv.Client;
 using Kv.Simulation.Extensions;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
@@ -45,12 +46,12 @@ public class ShardedChangeCounterTests : KvExtensionTest
         try
         {
             await using var kv = new KvClient([.. servers.Select(static server => server.Url)]);
-            await UntilAsync(async () => await kv.CountAsync(KvRange.Prefix("count-members/")) == servers.Count);
+            await Eventually.HoldsAsync(async () => await kv.CountAsync(KvRange.Prefix("count-members/")) == servers.Count);
             await ChangeAllAsync(1);
             foreach (var server in servers)
             {
                 // One write joins; those after it are counts.
-                await UntilAsync(async () => await WritesAsync(server) > 1);
+                await Eventually.HoldsAsync(async () => await WritesAsync(server) > 1);
             }
 
             await servers[0].KillAsync();
@@ -63,7 +64,8 @@ public class ShardedChangeCounterTests : KvExtensionTest
                     await kv.Transaction().Then(KvOperation.Put($"stock/{i}", $"{count}")).CommitOnceAsync();
                 }
 
-                await UntilAsync(async () => (await kv.ListAsync(KvRange.Prefix("count/"))).Count(entry => entry.Value.ToString() == $"{count}") == Keys);
+                await Eventually.HoldsAsync(
+                    async () => (await kv.ListAsync(KvRange.Prefix("count/"))).Count(entry => entry.Value.ToString() == $"{count}") == Keys);
             }
         }
         finally
@@ -85,14 +87,5 @@ public class ShardedChangeCounterTests : KvExtensionTest
             .Single(static line =>
                 line.StartsWith($"kvactors_extension_writes_total{{extension=\"{nameof(ShardedChangeCounter)}\"}}", StringComparison.Ordinal));
         return long.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
-    }
-
-    /// <summary>Polls until a condition holds.</summary>
-    private static async Task UntilAsync(Func<Task<bool>> isSo)
-    {
-        for (var end = DateTime.UtcNow + Patience; !await isSo(); await Task.Delay(50))
-        {
-            Assert.True(DateTime.UtcNow < end, $"the condition was not met within {Patience}");
-        }
     }
 }

@@ -3,8 +3,8 @@ using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Kv.Client;
 using Kv.Client.Administration;
-using Kv.Extensions.Examples.Tests.Pauses;
 using Kv.Hosting;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -48,11 +48,11 @@ public sealed class SharedStoreTests
             await Task.WhenAll(hosts.Select(static host => host.StartAsync()));
             foreach (var host in hosts)
             {
-                await Deployment.UntilAsync("the node is healthy", async () =>
+                await Eventually.HoldsAsync(async () =>
                     (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["kv-cluster"].Status == HealthStatus.Healthy);
             }
 
-            await Deployment.UntilAsync("there are two clusters", () => Task.FromResult(
+            await Eventually.HoldsAsync(() => Task.FromResult(
                 hosts.Select(static host => AkkaCluster.Get(host.Services.GetRequiredService<ActorSystem>()).State.Members.Count).SequenceEqual([2, 1, 2])));
             var keys = await hosts[0].Services.GetRequiredService<KvClient>().ListAsync(KvRange.Prefix("akka/nodes/"));
             Assert.Equal(3, keys.Count(static key => key.Value.ToString().Contains("\"down-after\":300000", StringComparison.Ordinal)));

@@ -86,24 +86,14 @@ public sealed partial class ShopExampleTests
 
         async Task<T> UntilAsync<T>(Func<Task<T>> read, Predicate<T> isSo)
         {
-            using var patience = new CancellationTokenSource(PatientTestKit.Patience);
-            while (true)
+            T found = default!;
+            await Eventually.AnswersAsync(async () =>
             {
-                try
-                {
-                    if (await read() is var found && isSo(found))
-                    {
-                        return found;
-                    }
-                }
-                catch (HttpRequestException) when (shop.IsRunning)
-                {
-                    // Not open yet.
-                }
-
-                Assert.False(patience.IsCancellationRequested, $"the condition was not met within {PatientTestKit.Patience}");
-                await Task.Delay(TimeSpan.FromMilliseconds(50));
-            }
+                shop.ThrowIfExited("the shop", static () => "");
+                found = await read();
+                return isSo(found);
+            });
+            return found;
         }
     }
 

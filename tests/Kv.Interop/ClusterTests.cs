@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -91,7 +92,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await leader.KillAsync();
         var others = string.Join(',', _servers.Where(server => server != leader).Select(static server => server.Endpoint));
         // As with etcd, a request that is forwarded to a leader that has just died times out, and the client must retry.
-        await UntilAsync(() => RunAt(others, "put", "after", "2"), static put => put.ExitCode == 0);
+        await Eventually.ReturnsAsync(() => RunAt(others, "put", "after", "2"), static put => put.ExitCode == 0);
         leader.UseFlags();
         await leader.LaunchAsync();
         Assert.Equal("after\n2\n", (await RunAt(leader.Endpoint, "get", "after")).Succeeded());
@@ -109,7 +110,7 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.NotEqual(0, write.ExitCode);
         Assert.Matches("etcdserver: request timed out|context deadline exceeded", write.Error);
         using var http = new HttpClient();
-        var reason = await UntilAsync(
+        var reason = await Eventually.ReturnsAsync(
             async () => await (await http.GetAsync(new Uri($"http://{_servers[0].Endpoint}/health"))).Content.ReadAsStringAsync(),
             static body => body.Contains("RAFT NO LEADER", StringComparison.Ordinal));
         Assert.Equal("{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}\n", reason);
@@ -159,7 +160,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var (next, kept) = (watchAny.NextAsync(), keepAny.NextAsync());
         await Task.WhenAll(_servers[1].LaunchAsync(), _servers[2].LaunchAsync());
         Assert.False(next.IsCompleted || kept.IsCompleted);
-        await UntilAsync(() => RunAt(endpoint, "put", "k", "w"), static put => put.ExitCode == 0);
+        await Eventually.ReturnsAsync(() => RunAt(endpoint, "put", "k", "w"), static put => put.ExitCode == 0);
         Assert.Equal("w", WatchResponse.Parser.ParseFrom(await next).Events.Single().Kv.Value.ToStringUtf8());
         await keepAny.SendAsync(renew);
         Assert.Equal(1000, LeaseKeepAliveResponse.Parser.ParseFrom(await kept).TTL);
@@ -180,7 +181,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var other = _servers.First(server => server != killed);
         await killed.KillAsync();
         // Detection takes some milliseconds on a busy machine. PeerTransportTests check that it does not wait for a time-out.
-        await UntilAsync(
+        await Eventually.ReturnsAsync(
             async () =>
             {
                 await RunAt(other.Endpoint, "endpoint", "status");
@@ -206,7 +207,8 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.All(members, member => Assert.True(
             listed.Contains(member.Gone, StringComparison.Ordinal) && listed.Contains(member.Server.PeerUrl, StringComparison.Ordinal), listed));
         var learner = string.Join(',', $"http://127.0.0.1:{FreePorts.Next()}", $"http://127.0.0.1:{FreePorts.Next()}");
-        var added = await UntilAsync(() => RunAt(endpoint, "member", "add", "w", "--learner", $"--peer-urls={learner}"), static result => result.ExitCode == 0);
+        var added = await Eventually.ReturnsAsync(
+            () => RunAt(endpoint, "member", "add", "w", "--learner", $"--peer-urls={learner}"), static result => result.ExitCode == 0);
         Assert.Contains("added to cluster", added.Output, StringComparison.Ordinal);
     }
 
@@ -221,7 +223,7 @@ public sealed class ClusterTests : IAsyncLifetime
         {
             // A member returns this error until it has been connected to the others for 5 s.
             Assert.Contains("etcdserver: unhealthy cluster", early.Error, StringComparison.Ordinal);
-            early = await UntilAsync(
+            early = await Eventually.ReturnsAsync(
                 () => RunAt(_servers[0].Endpoint, "member", "add", "d", "--learner", $"--peer-urls={learner.PeerUrl}"), static added => added.ExitCode == 0);
         }
 
@@ -239,16 +241,18 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.Contains("etcdserver: rpc not supported for learner", put.Error, StringComparison.Ordinal);
         Assert.Contains("etcdserver: rpc not supported for learner", (await RunAt(learner.Endpoint, "get", "k")).Error, StringComparison.Ordinal);
         Assert.Equal(
-            "k\nv\n", await UntilAsync(async () => (await RunAt(learner.Endpoint, "get", "k", "--consistency=s")).Output, static read => read.Length > 0));
+            "k\nv\n", await Eventually.ReturnsAsync(
+                async () => (await RunAt(learner.Endpoint, "get", "k", "--consistency=s")).Output, static read => read.Length > 0));
         Assert.True((await StatusAsync(learner.Endpoint)).Single().IsLearner);
 
-        var promoted = await UntilAsync(() => RunAt(_servers[2].Endpoint, "member", "promote", id), static result => result.ExitCode == 0);
+        var promoted = await Eventually.ReturnsAsync(() => RunAt(_servers[2].Endpoint, "member", "promote", id), static result => result.ExitCode == 0);
         Assert.Matches($"^Member +{id} promoted in cluster +[0-9a-f]+\n", promoted.Output);
-        Assert.Equal("OK\n", await UntilAsync(async () => (await RunAt(learner.Endpoint, "put", "k", "w")).Output, static output => output.Length > 0));
+        Assert.Equal("OK\n", await Eventually.ReturnsAsync(
+            async () => (await RunAt(learner.Endpoint, "put", "k", "w")).Output, static output => output.Length > 0));
         Assert.Contains(
             "etcdserver: can only promote a learner member", (await RunAt(learner.Endpoint, "member", "promote", id)).Error, StringComparison.Ordinal);
 
-        var removed = await UntilAsync(() => RunAt(_servers[0].Endpoint, "member", "remove", id), static result => result.ExitCode == 0);
+        var removed = await Eventually.ReturnsAsync(() => RunAt(_servers[0].Endpoint, "member", "remove", id), static result => result.ExitCode == 0);
         Assert.Matches($"^Member +{id} removed from cluster +[0-9a-f]+\n", removed.Output);
         Assert.Equal(0, await learner.EndAsync());
         Assert.Contains("the member has been permanently removed from the cluster", learner.Log, StringComparison.Ordinal);
@@ -262,22 +266,6 @@ public sealed class ClusterTests : IAsyncLifetime
 
     private static Task<CommandResult> RunAt(string endpoints, params string[] arguments) =>
         Command.RunAsync("etcdctl", ["--endpoints", endpoints, .. arguments], variables: _api3);
-
-    /// <summary>Repeats a command until it gives the expected answer, for state that converges asynchronously.</summary>
-    private static async Task<T> UntilAsync<T>(Func<Task<T>> ask, Func<T, bool> wanted)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(40));
-        while (true)
-        {
-            var answer = await ask();
-            if (wanted(answer))
-            {
-                return answer;
-            }
-
-            Assert.False(patience.IsCancellationRequested, $"still {answer} after 40 s");
-        }
-    }
 
     private sealed record MemberStatus(string Endpoint, ulong Id, ulong Leader, ulong RaftIndex, ulong Applied, bool IsLearner);
 

@@ -72,32 +72,22 @@ public sealed partial class KubernetesTests : IDisposable
     [InteropFact("kube-apiserver", IsSlow = true)]
     public async Task An_api_server_keeps_writing_and_watching_while_each_of_three_members_is_killed_in_turn()
     {
-        var members = await KvServer.StartClusterAsync(3, StoreFlags());
-        try
+        await using var members = await ProcessCluster.StartAsync(3, StoreFlags());
+        await using var kube = await KubeApiServer.StartAsync(ClientFlags([.. members]));
+        await CreateAsync(kube, "/api/v1/namespaces", "work");
+        using var watch = await KubeWatch.OpenAsync(kube, Maps);
+        for (var i = 0; i < members.Count; i++)
         {
-            await using var kube = await KubeApiServer.StartAsync(ClientFlags([.. members]));
-            await CreateAsync(kube, "/api/v1/namespaces", "work");
-            using var watch = await KubeWatch.OpenAsync(kube, Maps);
-            for (var i = 0; i < members.Count; i++)
-            {
-                var creating = CreateMapsAsync(kube, i * ManyMaps / members.Count, ManyMaps / members.Count);
-                await members[i].KillAsync();
-                await creating;
-                await members[i].LaunchAsync();
-            }
+            var creating = CreateMapsAsync(kube, i * ManyMaps / members.Count, ManyMaps / members.Count);
+            await members[i].KillAsync();
+            await creating;
+            await members[i].LaunchAsync();
+        }
 
-            var all = Enumerable.Range(0, ManyMaps).Select(MapName).ToList();
-            Assert.Equal(all, await ListAsync(kube, Many));
-            Assert.Equal(all, (await watch.AddedAsync(ManyMaps)).Order(StringComparer.Ordinal));
-            await AssertHealthyAsync(kube);
-        }
-        finally
-        {
-            foreach (var member in members)
-            {
-                await member.DisposeAsync();
-            }
-        }
+        var all = Enumerable.Range(0, ManyMaps).Select(MapName).ToList();
+        Assert.Equal(all, await ListAsync(kube, Many));
+        Assert.Equal(all, (await watch.AddedAsync(ManyMaps)).Order(StringComparer.Ordinal));
+        await AssertHealthyAsync(kube);
     }
 
     [InteropFact("kube-apiserver", "etcd", IsSlow = true)]
@@ -223,17 +213,8 @@ public sealed partial class KubernetesTests : IDisposable
     /// <summary>Repeats a request until it returns the given status code, to wait for controllers and compactions.</summary>
     private static async Task<JsonNode> UntilAsync(int wanted, Func<Task<(int Status, JsonNode Answer)>> send)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (true)
-        {
-            var (status, answer) = await send();
-            if (status == wanted)
-            {
-                return answer;
-            }
-
-            Assert.False(patience.IsCancellationRequested, $"still {status}: {answer}");
-        }
+        var response = await Eventually.ReturnsAsync(send, response => response.Status == wanted);
+        return response.Answer;
     }
 
     /// <summary>Runs the manual's script for a deleted namespace, and returns its output followed by what kubectl sees.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -55,43 +56,29 @@ public sealed class MemberStartTests : IAsyncLifetime
     {
         foreach (var isManaged in (bool[])[false, true])
         {
-            var members = await KvServer.StartClusterAsync(3, $"--manage-members={(isManaged ? "true" : "false")}");
-            try
+            await using var members = await ProcessCluster.StartAsync(3, $"--manage-members={(isManaged ? "true" : "false")}");
+            var lost = members[2];
+            await RunAsync(lost, "put", "k", "v");
+            await lost.KillAsync();
+            Directory.Delete(lost.DataDir, recursive: true);
+            await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("STOP")));
+            var starts = Founded(lost);
+            var start = lost.LaunchAsync();
+            await Eventually.HoldsAsync(() => Founded(lost) > starts);
+            await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("CONT")));
+            Assert.Equal(1, await lost.EndAsync());
+            await start.ContinueWith(static _ => { }, TaskScheduler.Default);           // it may have become ready without a leader
+            Assert.Contains("has already been bootstrapped, and ", lost.Log, StringComparison.Ordinal);
+            if (isManaged)
             {
-                var lost = members[2];
-                await RunAsync(lost, "put", "k", "v");
-                await lost.KillAsync();
-                Directory.Delete(lost.DataDir, recursive: true);
-                await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("STOP")));
-                var starts = Founded(lost);
-                var start = lost.LaunchAsync();
-                using (var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1)))
-                {
-                    while (Founded(lost) == starts)
-                    {
-                        await Task.Delay(TimeSpan.FromMilliseconds(20), patience.Token);
-                    }
-                }
-
-                await Task.WhenAll(members.Take(2).Select(static member => member.SignalAsync("CONT")));
-                Assert.Equal(1, await lost.EndAsync());
-                await start.ContinueWith(static _ => { }, TaskScheduler.Default);           // it may have become ready without a leader
-                Assert.Contains("has already been bootstrapped, and ", lost.Log, StringComparison.Ordinal);
-                if (isManaged)
-                {
-                    await lost.LaunchAsync();
-                    Assert.Equal("k\nv\n", await RunAsync(members[0], "get", "k"));
-                    Assert.Equal(3, (await RunAsync(members[0], "member", "list")).TrimEnd().Split('\n').Length);
-                }
-                else
-                {
-                    Assert.Contains(
-                        "etcdctl member remove ", (await Assert.ThrowsAsync<InvalidOperationException>(lost.LaunchAsync)).Message, StringComparison.Ordinal);
-                }
+                await lost.LaunchAsync();
+                Assert.Equal("k\nv\n", await RunAsync(members[0], "get", "k"));
+                Assert.Equal(3, (await RunAsync(members[0], "member", "list")).TrimEnd().Split('\n').Length);
             }
-            finally
+            else
             {
-                await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
+                Assert.Contains(
+                    "etcdctl member remove ", (await Assert.ThrowsAsync<InvalidOperationException>(lost.LaunchAsync)).Message, StringComparison.Ordinal);
             }
         }
     }

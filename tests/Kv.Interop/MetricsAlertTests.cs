@@ -31,46 +31,39 @@ public sealed partial class MetricsAlertTests : IDisposable
     public async Task Queries_find_their_series_and_alerts_fire_when_members_fail()
     {
         (await Command.RunAsync("promtool", ["check", "rules", In("alerts.yaml")])).Succeeded();
-        var members = await KvServer.StartClusterAsync(3, "--metrics=extensive");
-        try
+        await using var members = await ProcessCluster.StartAsync(3, "--metrics=extensive");
+        await using var prometheus = await StartPrometheusAsync(members.Select(static member => member.Endpoint));
+        using var over = new CancellationTokenSource();
+        var traffic = WriteAsync(members[0].Url, over.Token);
+        await _http.GetAsync($"{members[0].Url}/readyz");
+        foreach (var series in (await File.ReadAllLinesAsync(In("etcd-series.txt"))).Where(static line => line is not ['#', ..]))
         {
-            await using var prometheus = await StartPrometheusAsync(members.Select(static member => member.Endpoint));
-            using var over = new CancellationTokenSource();
-            var traffic = WriteAsync(members[0].Url, over.Token);
-            await _http.GetAsync($"{members[0].Url}/readyz");
-            foreach (var series in (await File.ReadAllLinesAsync(In("etcd-series.txt"))).Where(static line => line is not ['#', ..]))
-            {
-                await prometheus.FindsAsync(series);
-            }
-
-            var queries = JsonNode.Parse(await File.ReadAllTextAsync(In("dashboard.json")))!["panels"]!.AsArray()
-                .SelectMany(static panel => panel!["targets"]!.AsArray())
-                .Select(static target =>
-                    ((string)target!["expr"]!).Replace("$job", ".*", StringComparison.Ordinal)
-                        .Replace("$__rate_interval", "10s", StringComparison.Ordinal)).ToList();
-            Assert.True(queries.Count > 25);
-            foreach (var query in queries.Where(static query =>
-                !query.Contains("certificate", StringComparison.Ordinal) && !query.Contains("> 1", StringComparison.Ordinal)))
-            {
-                await prometheus.FindsAsync(query);
-            }
-
-            await over.CancelAsync();
-            await traffic;
-            for (var i = 0; i < 5; i++)
-            {
-                await MoveLeaderAsync(members);
-            }
-
-            await members[1].KillAsync();
-            await prometheus.FiredAsync("KvLeaderChanges", "KvMemberDown", "KvPeerLost");
-            await members[2].KillAsync();
-            await prometheus.FiredAsync("KvNoLeader");
+            await prometheus.FindsAsync(series);
         }
-        finally
+
+        var queries = JsonNode.Parse(await File.ReadAllTextAsync(In("dashboard.json")))!["panels"]!.AsArray()
+            .SelectMany(static panel => panel!["targets"]!.AsArray())
+            .Select(static target =>
+                ((string)target!["expr"]!).Replace("$job", ".*", StringComparison.Ordinal)
+                    .Replace("$__rate_interval", "10s", StringComparison.Ordinal)).ToList();
+        Assert.True(queries.Count > 25);
+        foreach (var query in queries.Where(static query =>
+            !query.Contains("certificate", StringComparison.Ordinal) && !query.Contains("> 1", StringComparison.Ordinal)))
         {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
+            await prometheus.FindsAsync(query);
         }
+
+        await over.CancelAsync();
+        await traffic;
+        for (var i = 0; i < 5; i++)
+        {
+            await MoveLeaderAsync(members);
+        }
+
+        await members[1].KillAsync();
+        await prometheus.FiredAsync("KvLeaderChanges", "KvMemberDown", "KvPeerLost");
+        await members[2].KillAsync();
+        await prometheus.FiredAsync("KvNoLeader");
     }
 
     [InteropFact("prometheus", IsSlow = true)]
@@ -123,42 +116,35 @@ public sealed partial class MetricsAlertTests : IDisposable
     [InteropFact("prometheus")]
     public async Task Alerts_fire_when_members_differ_and_when_one_is_replaced()
     {
-        var members = await KvServer.StartClusterAsync(3, "--manage-members");
-        try
+        await using var members = await ProcessCluster.StartAsync(3, "--manage-members");
+        await using var prometheus = await StartPrometheusAsync(members.Select(static member => member.Endpoint));
+        for (var i = 0; i < 9; i++)
         {
-            await using var prometheus = await StartPrometheusAsync(members.Select(static member => member.Endpoint));
-            for (var i = 0; i < 9; i++)
-            {
-                await PutAsync(members[0].Url, bytes: 100, key: $"app/{i}");
-            }
-
-            await prometheus.FindsAsync("kvactors_differing_members_total == 0");      // increase() needs a first sample
-            var differing = members[2];
-            await CheckpointAsync(differing);
-            await differing.TerminateAsync();
-            new DataFiles(differing.DataDir).ChangeValue("app/4");
-            await differing.LaunchAsync();
-            Assert.Equal(1, await differing.EndAsync());
-            Assert.Contains("its next start sets the data aside", differing.Log, StringComparison.Ordinal);
-            Assert.Matches(
-                "found data inconsistency: raising the CORRUPT alarm for member [0-9a-f]+: the first keys that differ are from "
-                    + ".{1,3}app/4.{1,3} to before .{1,3}app/5", string.Join('\n', members.Select(static member => member.Log)));
-            await differing.LaunchAsync();
-            await prometheus.FiredAsync("KvMembersDiffer", "KvMemberReplaced");
-
-            // An operator assumes that the others are lost, and recovers one member alone.
-            await members[0].KillAsync();
-            members[0].UseFlags("--force-new-cluster");
-            await members[0].LaunchAsync();
-            Assert.Equal(1, await members[1].EndAsync());
-            Assert.Contains($"and member a ({members[0].PeerUrl}, id ", members[1].Log.Split('\n')[^1], StringComparison.Ordinal);
-            await prometheus.FindsAsync("kvactors_lineage_conflicts_total > 0");
-            await prometheus.FiredAsync("KvClusterSplit");
+            await PutAsync(members[0].Url, bytes: 100, key: $"app/{i}");
         }
-        finally
-        {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
-        }
+
+        await prometheus.FindsAsync("kvactors_differing_members_total == 0");      // increase() needs a first sample
+        var differing = members[2];
+        await CheckpointAsync(differing);
+        await differing.TerminateAsync();
+        new DataFiles(differing.DataDir).ChangeValue("app/4");
+        await differing.LaunchAsync();
+        Assert.Equal(1, await differing.EndAsync());
+        Assert.Contains("its next start sets the data aside", differing.Log, StringComparison.Ordinal);
+        Assert.Matches(
+            "found data inconsistency: raising the CORRUPT alarm for member [0-9a-f]+: the first keys that differ are from "
+                + ".{1,3}app/4.{1,3} to before .{1,3}app/5", string.Join('\n', members.Select(static member => member.Log)));
+        await differing.LaunchAsync();
+        await prometheus.FiredAsync("KvMembersDiffer", "KvMemberReplaced");
+
+        // An operator assumes that the others are lost, and recovers one member alone.
+        await members[0].KillAsync();
+        members[0].UseFlags("--force-new-cluster");
+        await members[0].LaunchAsync();
+        Assert.Equal(1, await members[1].EndAsync());
+        Assert.Contains($"and member a ({members[0].PeerUrl}, id ", members[1].Log.Split('\n')[^1], StringComparison.Ordinal);
+        await prometheus.FindsAsync("kvactors_lineage_conflicts_total > 0");
+        await prometheus.FiredAsync("KvClusterSplit");
     }
 
     /// <summary>The store is small, so the value is still in memory.</summary>

@@ -9,26 +9,19 @@ public sealed class RecoverCommandTests
     [InteropFact("etcdctl")]
     public async Task A_member_continues_alone_after_the_operator_confirms_the_loss()
     {
-        var members = await KvServer.StartClusterAsync(3);
-        try
-        {
-            await CtlAsync("--endpoints", members[0].Endpoint, "put", "kept", "yes");
-            Assert.Contains("nothing was changed: ", (await RecoverAsync("yes", $"--data-dir={members[0].DataDir}")).Output, StringComparison.Ordinal);
-            await Task.WhenAll(members.Select(static member => member.KillAsync()));
+        await using var members = await ProcessCluster.StartAsync(3);
+        await CtlAsync("--endpoints", members[0].Endpoint, "put", "kept", "yes");
+        Assert.Contains("nothing was changed: ", (await RecoverAsync("yes", $"--data-dir={members[0].DataDir}")).Output, StringComparison.Ordinal);
+        await Task.WhenAll(members.Select(static member => member.KillAsync()));
 
-            var refused = await RecoverAsync("no", $"--data-dir={members[0].DataDir}", "--name=a");
-            Assert.Equal(1, refused.ExitCode);
-            Assert.Contains($"{members[0].DataDir} holds revision 2, 1 keys.", refused.Output, StringComparison.Ordinal);
-            Assert.Contains("the other members (b, c) are removed permanently", refused.Output, StringComparison.Ordinal);
-            (await RecoverAsync("YES\r", $"--data-dir={members[0].DataDir}", "--name=a")).Succeeded();
-            await members[0].LaunchAsync();
-            Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", members[0].Endpoint, "get", "kept"));
-            Assert.Single((await CtlAsync("--endpoints", members[0].Endpoint, "member", "list")).TrimEnd().Split('\n'));
-        }
-        finally
-        {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
-        }
+        var refused = await RecoverAsync("no", $"--data-dir={members[0].DataDir}", "--name=a");
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains($"{members[0].DataDir} holds revision 2, 1 keys.", refused.Output, StringComparison.Ordinal);
+        Assert.Contains("the other members (b, c) are removed permanently", refused.Output, StringComparison.Ordinal);
+        (await RecoverAsync("YES\r", $"--data-dir={members[0].DataDir}", "--name=a")).Succeeded();
+        await members[0].LaunchAsync();
+        Assert.Equal("kept\nyes\n", await CtlAsync("--endpoints", members[0].Endpoint, "get", "kept"));
+        Assert.Single((await CtlAsync("--endpoints", members[0].Endpoint, "member", "list")).TrimEnd().Split('\n'));
     }
 
     /// <summary>The member was started on an empty volume and waited for the others. The command must not wait for them too.</summary>

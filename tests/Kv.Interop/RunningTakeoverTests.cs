@@ -347,14 +347,7 @@ public sealed class RunningTakeoverTests : IDisposable
         }
     }
 
-    private static async Task UntilAsync(Func<Task<bool>> ask, string otherwise)
-    {
-        using var patience = new CancellationTokenSource(_patience);
-        while (!await ask())
-        {
-            Assert.False(patience.IsCancellationRequested, otherwise);
-        }
-    }
+    private static Task UntilAsync(Func<Task<bool>> ask, string otherwise) => Eventually.HoldsAsync(ask, text: otherwise);
 
     private static string Json(params (string Name, string Value)[] fields) =>
         new JsonObject(fields.Select(static field => KeyValuePair.Create(field.Name, (JsonNode?)field.Value))).ToJsonString();

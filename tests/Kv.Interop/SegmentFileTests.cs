@@ -83,29 +83,22 @@ public sealed partial class SegmentFileTests : IDisposable
     [InteropFact("etcdctl", IsSlow = true)]
     public async Task A_member_with_a_damaged_segment_is_repaired_by_the_others()
     {
-        var members = await KvServer.StartClusterAsync(3, "--manage-members", "--snapshot-catchup-entries=1", _withoutMemory);
-        try
-        {
-            var damaged = members[2];
-            await WriteTwoCheckpointsAsync(damaged);
-            await CtlAsync(damaged, "defrag", "--cluster");    // the others truncate their logs, so the repair needs their segments
-            var segment = new DataFiles(damaged.DataDir).DamageValue("old");
-            var read = await TryCtlAsync(damaged, "--command-timeout=2s", "get", "old");
-            Assert.Equal((true, ""), (read.ExitCode != 0, read.Output));
-            Assert.Equal(1, await damaged.EndAsync());
-            Assert.Equal(AllKeys, await CtlAsync(members[0], "--command-timeout=60s", "get", "", "--prefix"));
+        await using var members = await ProcessCluster.StartAsync(3, "--manage-members", "--snapshot-catchup-entries=1", _withoutMemory);
+        var damaged = members[2];
+        await WriteTwoCheckpointsAsync(damaged);
+        await CtlAsync(damaged, "defrag", "--cluster");    // the others truncate their logs, so the repair needs their segments
+        var segment = new DataFiles(damaged.DataDir).DamageValue("old");
+        var read = await TryCtlAsync(damaged, "--command-timeout=2s", "get", "old");
+        Assert.Equal((true, ""), (read.ExitCode != 0, read.Output));
+        Assert.Equal(1, await damaged.EndAsync());
+        Assert.Equal(AllKeys, await CtlAsync(members[0], "--command-timeout=60s", "get", "", "--prefix"));
 
-            await damaged.LaunchAsync();
-            await damaged.LogHasAsync("applied snapshot");
-            Assert.Contains($"admit it without data: {segment} is damaged", damaged.Log, StringComparison.Ordinal);
-            Assert.DoesNotContain("etcdctl member remove", damaged.Log, StringComparison.Ordinal);
-            Assert.Equal(AllKeys, await CtlAsync(damaged, "get", "", "--prefix", "--consistency=s"));
-            Assert.True(File.Exists($"{segment}.set-aside"));
-        }
-        finally
-        {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
-        }
+        await damaged.LaunchAsync();
+        await damaged.LogHasAsync("applied snapshot");
+        Assert.Contains($"admit it without data: {segment} is damaged", damaged.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("etcdctl member remove", damaged.Log, StringComparison.Ordinal);
+        Assert.Equal(AllKeys, await CtlAsync(damaged, "get", "", "--prefix", "--consistency=s"));
+        Assert.True(File.Exists($"{segment}.set-aside"));
     }
 
     /// <summary>Afterwards the log no longer has the key <c>old</c>, and both checkpoints list its segment.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -107,14 +108,8 @@ public sealed class UndoCommandTests
         Command.RunAsync(KvServer.Host, [KvServer.Assembly(), "undo", $"--endpoints={member.Url}", .. arguments]);
 
     /// <summary>Repeats a preview of <c>app/</c> until it succeeds with the expected output.</summary>
-    private static async Task PreviewUntilAsync(KvServer member, string[] arguments, Func<string, bool> isExpected)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (await UndoAsync(member, [.. arguments, "--prefix=app/", "--dry-run"]) is var preview && !(preview.ExitCode == 0 && isExpected(preview.Output)))
-        {
-            Assert.False(patience.IsCancellationRequested, preview.ToString());
-        }
-    }
+    private static Task<CommandResult> PreviewUntilAsync(KvServer member, string[] arguments, Func<string, bool> isExpected) => Eventually.ReturnsAsync(
+        () => UndoAsync(member, [.. arguments, "--prefix=app/", "--dry-run"]), preview => preview.ExitCode == 0 && isExpected(preview.Output));
 
     /// <summary>Runs the command, and lets something happen between its preview and the confirmation.</summary>
     private static async Task<CommandResult> ConfirmLaterAsync(string[] arguments, Dictionary<string, string>? variables, Func<Task> meanwhile)

@@ -27,7 +27,7 @@ public abstract class PatientTestKit : Akka.TestKit.Xunit.TestKit
     {
     }
 
-    /// <summary>Waits until a condition holds, polling every 10 ms. Akka's own method would poll only every 6 seconds with this time-out.</summary>
-    protected Task UntilAsync(Func<bool> condition) =>
-        AwaitConditionAsync(() => Task.FromResult(condition()), Patience, TimeSpan.FromMilliseconds(10), null, Xunit.TestContext.Current.CancellationToken);
+    /// <summary>Waits until a condition holds. Akka's own method would poll only every 6 seconds with this time-out.</summary>
+    [System.Diagnostics.CodeAnalysis.SuppressMessage("Performance", "CA1822", Justification = "released as an instance method")]
+    protected Task UntilAsync(Func<bool> condition) => Eventually.HoldsAsync(condition);
 }

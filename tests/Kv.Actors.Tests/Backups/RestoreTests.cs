@@ -28,7 +28,7 @@ public sealed class RestoreTests : IDisposable
                 await KvNodeTests.PutAsync(node, $"k{i % 7}", $"{i}");
                 if (i is 20 or 49)
                 {
-                    await UntilAsync(() => Directory.GetFiles(backups, $"*-{i + 2}-*.db").Length > 0);
+                    await Eventually.HoldsAsync(() => Directory.GetFiles(backups, $"*-{i + 2}-*.db").Length > 0);
                 }
             }
 
@@ -72,7 +72,7 @@ public sealed class RestoreTests : IDisposable
             hocon: $"kv.backup {{ directory = \"{backups}\", interval = 1s, keep = 2 }}", names: ["a", "b", "c"]))
         {
             await old.PutAsync(await old.LeaderAsync(), "kept", "yes");
-            await UntilAsync(() => Directory.GetFiles(backups, "*-2.db").Length > 0);
+            await Eventually.HoldsAsync(() => Directory.GetFiles(backups, "*-2.db").Length > 0);
         }
 
         var file = Directory.GetFiles(backups, "*-2.db")[0];
@@ -91,14 +91,14 @@ public sealed class RestoreTests : IDisposable
         await using (var old = await KvNodeTests.StartAsync(Path.Combine(_folder, "old"), setting))
         {
             await KvNodeTests.PutAsync(old, "kept", "yes");
-            await UntilAsync(() => Directory.GetFiles(backups, "*-2-*.db").Length > 0);
+            await Eventually.HoldsAsync(() => Directory.GetFiles(backups, "*-2-*.db").Length > 0);
         }
 
         string[] names = ["a", "b", "c"];
         await using var restored = new TestCluster(hocon: $"{setting}\nkv.cluster.restore-from = \"{backups}\"");
         await Task.WhenAll(restored.StartAsync("a", names), restored.StartAsync("b", names));
         Assert.Equal(3, await restored.PutAsync("a", "more", "1"));
-        await UntilAsync(() => Directory.GetFiles(backups, "*-3.db").Length > 0);
+        await Eventually.HoldsAsync(() => Directory.GetFiles(backups, "*-3.db").Length > 0);
         await restored.StartAsync("c", names);
         Assert.Equal(("yes", "1"), (await restored.GetAsync("c", "kept"), await restored.GetAsync("c", "more")));
     }
@@ -124,13 +124,4 @@ public sealed class RestoreTests : IDisposable
             .Select(static record =>
                 $"{record.Revision} {Convert.ToHexString(record.Key)}={Convert.ToHexString(record.ReadValue().Span)} {record.Version} "
                 + $"{record.CreateRevision} {record.Lease}")];
-
-    private static async Task UntilAsync(Func<bool> isSo)
-    {
-        using var patience = new CancellationTokenSource(PatientTestKit.Patience);
-        while (!isSo())
-        {
-            await Task.Delay(50, patience.Token);
-        }
-    }
 }

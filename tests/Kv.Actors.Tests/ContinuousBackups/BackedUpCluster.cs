@@ -28,7 +28,7 @@ internal static class BackedUpCluster
     }
 
     /// <summary>Waits until every member sees all that it has applied as restorable.</summary>
-    public static Task UploadedAsync(this TestCluster cluster) => TestCluster.UntilAsync(() => cluster.Nodes.Values.All(static node =>
+    public static Task UploadedAsync(this TestCluster cluster) => Eventually.HoldsAsync(() => cluster.Nodes.Values.All(static node =>
         node.ContinuousBackup.Status is { Newest: { } newest, Error: null } && newest.Index >= node.PublishedState.Current.AppliedIndex));
 
     /// <summary>Applies a request, and returns the state after it.</summary>

@@ -1,6 +1,7 @@
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
+using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 using static Kv.Actors.Tests.ContinuousBackups.BackedUpCluster;
@@ -27,7 +28,7 @@ public sealed class DamagedBackupTests : IDisposable
         {
             var root = await cluster.ApplyAsync("a", Put($"k{i}", "secret value"));
             states[root.Kv.CurrentRevision] = Describe(root);
-            await (i == 1 ? TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count > 1) : cluster.UploadedAsync());
+            await (i == 1 ? Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count > 1) : cluster.UploadedAsync());
         }
 
         await cluster.StopAsync("a");
@@ -79,7 +80,7 @@ public sealed class DamagedBackupTests : IDisposable
 
         File.Move(KeyFile("next", $"{_newKey}\n{_key}"), keys, overwrite: true);
         var id = BackupKeys.Parse("", System.Text.Encoding.ASCII.GetBytes(_newKey)).Current;
-        await TestCluster.UntilAsync(() => cluster.Objects($"-{id:x}.manifest").Count > 0);
+        await Eventually.HoldsAsync(() => cluster.Objects($"-{id:x}.manifest").Count > 0);
         var latest = Describe(await cluster.ApplyAsync("a", Put("k", "new")));
         await cluster.UploadedAsync();
         Assert.Equal(latest, await cluster.RebuildAsync(RestorePoint.Latest, onlyNew));
@@ -99,7 +100,7 @@ public sealed class DamagedBackupTests : IDisposable
         await cluster.UploadedAsync();
         File.Delete(keys);
         await cluster.PutAsync("a", "k", "v");
-        await TestCluster.UntilAsync(() => cluster["a"].ContinuousBackup.Status!.Error?.Contains(keys, StringComparison.Ordinal) == true);
+        await Eventually.HoldsAsync(() => cluster["a"].ContinuousBackup.Status!.Error?.Contains(keys, StringComparison.Ordinal) == true);
         Assert.All(cluster.Bucket.Values, static content => Assert.NotEqual(new byte[4], content[8..12]));
     }
 

@@ -41,7 +41,7 @@ public class PointInTimeRestoreTests
 
             if (step == 45)
             {
-                await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count > 1);
+                await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count > 1);
             }
         }
 
@@ -213,7 +213,7 @@ public class PointInTimeRestoreTests
         Assert.Contains("unrelated histories", await one.RefusalAsync(RestorePoint.Latest), StringComparison.Ordinal);
         Assert.Equal(Describe(states.Item1), await one.RebuildAsync(RestorePoint.Latest, from: one["a"].ContinuousBackup.Status!.Location));
         Assert.Equal(Describe(states.Item2), await one.RebuildAsync(RestorePoint.Latest, from: two["a"].ContinuousBackup.Status!.Location + "/"));
-        await TestCluster.UntilAsync(() => two["a"].Metrics.ContinuousBackup.UnrelatedTimelines.Value == 1);
+        await Eventually.HoldsAsync(() => two["a"].Metrics.ContinuousBackup.UnrelatedTimelines.Value == 1);
     }
 
     [Fact]
@@ -275,7 +275,7 @@ public class PointInTimeRestoreTests
     private static async Task<long> PassMillisecondAsync()
     {
         var time = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        await TestCluster.UntilAsync(() => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() > time);
+        await Eventually.HoldsAsync(() => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() > time);
         return time;
     }
 }

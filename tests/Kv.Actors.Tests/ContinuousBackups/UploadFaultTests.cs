@@ -2,6 +2,7 @@ using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Settings;
 using Kv.Actors.Tests.Node;
 using Kv.Persistence.Threading;
+using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 using static Kv.Actors.Tests.ContinuousBackups.BackedUpCluster;
@@ -19,11 +20,11 @@ public class UploadFaultTests
         cluster.CutOff(true, uploader);
         var first = await cluster.PutAsync(uploader, "k", "1");
         var last = await cluster.PutAsync(uploader, "k", "2");
-        await TestCluster.UntilAsync(() => Tail(cluster).Last.Revision >= last);
+        await Eventually.HoldsAsync(() => Tail(cluster).Last.Revision >= last);
 
         Assert.NotEqual(cluster[uploader].Status.Self, Tail(cluster).Member);
         Assert.StartsWith($"{first}: 6B=", await cluster.RebuildAsync(At(first)), StringComparison.Ordinal);
-        await TestCluster.UntilAsync(() => cluster[uploader].ContinuousBackup.Status is { Error: "the bucket is down", Lag.Ticks: > 0 });
+        await Eventually.HoldsAsync(() => cluster[uploader].ContinuousBackup.Status is { Error: "the bucket is down", Lag.Ticks: > 0 });
         cluster.CutOff(false, uploader);
         await cluster.UploadedAsync();
         Assert.Single(cluster.Objects("/bases/"));
@@ -34,12 +35,12 @@ public class UploadFaultTests
     public async Task Another_member_uploads_a_missing_base_although_nothing_is_written()
     {
         await using var cluster = await StartAsync("kv.backup.continuous.base-interval = 1s", "a", "b", "c");
-        await TestCluster.UntilAsync(() => cluster.Objects($"/bases/{cluster["a"].PublishedState.Current.AppliedIndex:x16}").Count > 0);
+        await Eventually.HoldsAsync(() => cluster.Objects($"/bases/{cluster["a"].PublishedState.Current.AppliedIndex:x16}").Count > 0);
         await cluster.UploadedAsync();
         cluster.CutOff(true, cluster.Nodes.Single(node => node.Value.Status.Self == Tail(cluster).Member).Key);
         cluster.Objects("/bases/").ForEach(name => cluster.Bucket.TryRemove(name, out _));
 
-        await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count > 0);
+        await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count > 0);
         Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
     }
 
@@ -141,12 +142,12 @@ public class UploadFaultTests
         for (var bases = 2; bases <= 3; bases++)
         {
             await cluster.PutAsync("a", $"k{bases}", "v");
-            await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count >= bases);
+            await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count >= bases);
         }
 
         Assert.Equal(cluster.Objects("/segments/"), puts);
         Assert.True(cluster.Bucket.TryRemove(puts[0], out _));
-        await TestCluster.UntilAsync(() => cluster.Objects("/bases/").Count == 4);
+        await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count == 4);
         Assert.Equal([puts[0], puts[1], puts[0]], puts);
     }
 
@@ -159,12 +160,12 @@ public class UploadFaultTests
         foreach (var value in new[] { "1", "2" })
         {
             var revision = await cluster.PutAsync("a", "k", value);
-            await TestCluster.UntilAsync(() => Tail(cluster).Last.Revision == revision);
+            await Eventually.HoldsAsync(() => Tail(cluster).Last.Revision == revision);
         }
 
         Assert.True(cluster.Bucket.TryRemove(cluster.Objects("/log/")[^2], out _));
         deleted.SetResult();
-        await TestCluster.UntilAsync(() => cluster["a"].Metrics.ContinuousBackup.Gaps.Value == 1);
+        await Eventually.HoldsAsync(() => cluster["a"].Metrics.ContinuousBackup.Gaps.Value == 1);
         Assert.Equal(Describe(cluster["a"].PublishedState.Current), await cluster.RebuildAsync(RestorePoint.Latest));
     }
 
@@ -173,13 +174,13 @@ public class UploadFaultTests
     {
         await using var cluster = await StartAsync("kv.backup.continuous.retention = 1s", "a");
         var first = await cluster.ApplyAsync("a", Put("k", "first"));
-        await TestCluster.UntilAsync(() => cluster.Objects("/segments/").Count > 0);
+        await Eventually.HoldsAsync(() => cluster.Objects("/segments/").Count > 0);
         string[] early = [cluster.Objects("/bases/")[0], cluster.Objects("/log/")[0], cluster.Objects("/segments/")[0]];
         while (early.Any(cluster.Bucket.ContainsKey))
         {
             var bases = cluster.Objects("/bases/")[^1];
             await cluster.ApplyAsync("a", Compact(await cluster.PutAsync("a", "k", "later"), physical: true));
-            await TestCluster.UntilAsync(() => cluster.Objects("/bases/")[^1] != bases);
+            await Eventually.HoldsAsync(() => cluster.Objects("/bases/")[^1] != bases);
         }
 
         var last = Describe(cluster["a"].PublishedState.Current);
@@ -197,7 +198,7 @@ public class UploadFaultTests
         var (node, name) = (cluster["a"], TimelineName.TryParse(cluster.Objects("/")[0].Split('/')[0])!.Value);
         var (_, learner) = await node.Membership.AddAsync([cluster.Url("b")], isLearner: true);
         Assert.True((await node.Membership.RemoveAsync(learner)).Ok);
-        await TestCluster.UntilAsync(() => cluster.Objects($"/bases/{node.PublishedState.Current.AppliedIndex:x16}").Count > 0);
+        await Eventually.HoldsAsync(() => cluster.Objects($"/bases/{node.PublishedState.Current.AppliedIndex:x16}").Count > 0);
         var part = $"{name}/{new SegmentFolder(learner, BackupKeys.NoKey).Path}first.kvseg.0";
         cluster.Bucket[part] = [];
 

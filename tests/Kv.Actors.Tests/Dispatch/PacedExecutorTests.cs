@@ -62,7 +62,7 @@ public sealed class PacedExecutorTests : IDisposable
         Assert.Equal(before, _processor.Messages);
 
         _clock.Advance(ActorPacer.CheckInterval);
-        await TestCluster.UntilAsync(() => _held.Value == 2);
+        await Eventually.HoldsAsync(() => _held.Value == 2);
         Assert.Equal(before + 1, _processor.Messages);
     }
 
@@ -71,7 +71,7 @@ public sealed class PacedExecutorTests : IDisposable
     {
         await StartBusyAsync("akka.actor.default-dispatcher", messages: 1000);
         IdleStore();
-        await TestCluster.UntilAsync(() => _processor.Messages == 1000);
+        await Eventually.HoldsAsync(() => _processor.Messages == 1000);
         Assert.Equal(1, _held.Value);
     }
 
@@ -85,7 +85,7 @@ public sealed class PacedExecutorTests : IDisposable
         }
 
         _clock.Advance(_longestWait);
-        await TestCluster.UntilAsync(() => _processor.Messages == 80);
+        await Eventually.HoldsAsync(() => _processor.Messages == 80);
         Assert.Equal(1, _held.Value);
     }
 
@@ -116,7 +116,7 @@ public sealed class PacedExecutorTests : IDisposable
     {
         var busy = _system.ActorOf(Props.Create(() => new Worker(_processor)).WithDispatcher(dispatcher));
         busy.Tell(messages);
-        await TestCluster.UntilAsync(() => _held.Value == 1);
+        await Eventually.HoldsAsync(() => _held.Value == 1);
         return busy;
     }
 

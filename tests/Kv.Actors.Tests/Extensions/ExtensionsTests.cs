@@ -19,8 +19,6 @@ public sealed class ExtensionsTests : IDisposable
     private static string Hocon(params string[] classes) =>
         $"kv.extensions = [{string.Join(", ", classes.Select(static name => $"\"Kv.Actors.Tests.Extensions.{name}, Kv.Actors.Tests\""))}]";
 
-    private static Task UntilAsync(Func<bool> so) => TestCluster.UntilAsync(so);
-
     private static string? Get(KvNode node, string key) => Value(node.PublishedState.Current, key);
 
     /// <summary>The value of a metric; "0" before the extension has started.</summary>
@@ -34,7 +32,7 @@ public sealed class ExtensionsTests : IDisposable
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Copier"));
         await Task.WhenAll(Enumerable.Range(0, 50).Select(i => KvNodeTests.PutAsync(node, $"from/{i}", "1")));
         await KvNodeTests.PutAsync(node, "from/0", "2");
-        await UntilAsync(() => Get(node, "to/0") == "1>2");
+        await Eventually.HoldsAsync(() => Get(node, "to/0") == "1>2");
         Assert.Equal(50, node.Context.State.Count(KeyRange.Prefix("to/")));
     }
 
@@ -52,14 +50,14 @@ public sealed class ExtensionsTests : IDisposable
     public async Task An_extension_whose_stream_throws_is_counted_and_restarted_and_the_node_continues()
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Thrower", "Copier"));
-        await UntilAsync(static () => Thrower.Starts.Count == 1);
+        await Eventually.HoldsAsync(static () => Thrower.Starts.Count == 1);
         await KvNodeTests.PutAsync(node, "bad", "1");
-        await UntilAsync(static () => Thrower.Starts.Count == 2);
+        await Eventually.HoldsAsync(static () => Thrower.Starts.Count == 2);
         Assert.All(Thrower.Starts, static path => Assert.EndsWith("/user/extensions/Thrower", path, StringComparison.Ordinal));
         Assert.Equal("1", Metric(node, "kvactors_extension_failures_total", "Thrower"));
         Assert.Equal("0", Metric(node, "kvactors_extension_failures_total", "Copier"));
         await KvNodeTests.PutAsync(node, "from/x", "1");
-        await UntilAsync(() => Get(node, "to/x") is not null);
+        await Eventually.HoldsAsync(() => Get(node, "to/x") is not null);
     }
 
     [Fact]
@@ -67,10 +65,10 @@ public sealed class ExtensionsTests : IDisposable
     {
         // Akka waits for a top-level stream supervisor to start. Regression: that supervisor needed the waiting thread.
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("LateStreamer") + BusyGuardian.Hocon);
-        await UntilAsync(() => Metric(node, "kvactors_extension_running", "LateStreamer") == "1");
+        await Eventually.HoldsAsync(() => Metric(node, "kvactors_extension_running", "LateStreamer") == "1");
         using var busy = await BusyGuardian.HoldAsync(node.System);
         await KvNodeTests.PutAsync(node, "go", "1");
-        await UntilAsync(() => Get(node, "ran") is not null || Metric(node, "kvactors_extension_failures_total", "LateStreamer") != "0");
+        await Eventually.HoldsAsync(() => Get(node, "ran") is not null || Metric(node, "kvactors_extension_failures_total", "LateStreamer") != "0");
         Assert.Equal("1", Get(node, "ran"));
     }
 
@@ -82,8 +80,8 @@ public sealed class ExtensionsTests : IDisposable
         try
         {
             await KvNodeTests.PutAsync(node, "from/x", "1");
-            await UntilAsync(() => Get(node, "to/x") is not null);
-            await UntilAsync(() =>
+            await Eventually.HoldsAsync(() => Get(node, "to/x") is not null);
+            await Eventually.HoldsAsync(() =>
                 double.Parse(Metric(node, "kvactors_extension_blocked_seconds", "Blocker"), System.Globalization.CultureInfo.InvariantCulture) > 0);
             Assert.Equal("0", Metric(node, "kvactors_extension_blocked_seconds", "Copier"));
         }
@@ -133,7 +131,7 @@ public sealed class ExtensionsTests : IDisposable
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("SlowReader") + LogLines.Hocon);
         var log = new LogLines(node.System);
-        await UntilAsync(() => Metric(node, "kvactors_extension_running", "SlowReader") == "1");
+        await Eventually.HoldsAsync(() => Metric(node, "kvactors_extension_running", "SlowReader") == "1");
         await node.Context.ReadAsync();
         var last = 0L;
         for (var i = 0; i < 5000; i++)
@@ -144,7 +142,7 @@ public sealed class ExtensionsTests : IDisposable
         await node.ProposeAsync<CompactionResponse>(Compact(last));
         SlowReader.Release.SetResult();
         await log.HasAsync("/user/extensions/SlowReader reads changes too slowly: the changes from revision");
-        await UntilAsync(() => Get(node, "gap")?.EndsWith(" 10", StringComparison.Ordinal) == true);
+        await Eventually.HoldsAsync(() => Get(node, "gap")?.EndsWith(" 10", StringComparison.Ordinal) == true);
     }
 
     [Fact]
@@ -162,10 +160,10 @@ public sealed class ExtensionsTests : IDisposable
     public async Task An_unhandled_exception_restarts_the_extension_that_threw_it()
     {
         await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Copier"));
-        await UntilAsync(() => Metric(node, "kvactors_extension_running", "Copier") == "1");
+        await Eventually.HoldsAsync(() => Metric(node, "kvactors_extension_running", "Copier") == "1");
         var ofExtension = Record.Exception(static () => Copier.Fail("x"))!;
         Assert.True(node.TakeUnhandled(ofExtension));
-        await UntilAsync(() => Metric(node, "kvactors_extension_failures_total", "Copier") == "1");
+        await Eventually.HoldsAsync(() => Metric(node, "kvactors_extension_failures_total", "Copier") == "1");
         Assert.False(node.TakeUnhandled(new InvalidOperationException("the service's own")));
     }
 
@@ -174,15 +172,15 @@ public sealed class ExtensionsTests : IDisposable
     {
         await using var cluster = await TestCluster.BootstrapAsync(hocon: Hocon("Holder"), names: ["a", "b", "c"]);
         var leader = await cluster.LeaderAsync();
-        await UntilAsync(() => Get(cluster[leader], "holder") is not null);
+        await Eventually.HoldsAsync(() => Get(cluster[leader], "holder") is not null);
         var (first, lease) = (Get(cluster[leader], "holder"), cluster[leader].Context.State.Get("holder")!.Value.Lease);
         Assert.All(cluster.Nodes, node => Assert.Equal(node.Key == leader ? "1" : "0", Metric(node.Value, "kvactors_extension_running", "Holder")));
 
         var heir = cluster.Nodes.Keys.First(name => name != leader);
         Assert.Equal(KvError.None, await cluster[leader].TransferLeaderAsync(cluster[heir].Status.Self, CancellationToken.None));
-        await UntilAsync(() => Get(cluster[heir], "holder") is { } now && now != first);
-        await UntilAsync(() => !cluster[heir].PublishedState.Current.Leases.InOrder().Any(held => held.Id == lease));
-        await UntilAsync(() => Metric(cluster[leader], "kvactors_extension_running", "Holder") == "0");
+        await Eventually.HoldsAsync(() => Get(cluster[heir], "holder") is { } now && now != first);
+        await Eventually.HoldsAsync(() => !cluster[heir].PublishedState.Current.Leases.InOrder().Any(held => held.Id == lease));
+        await Eventually.HoldsAsync(() => Metric(cluster[leader], "kvactors_extension_running", "Holder") == "0");
     }
 
     [Fact]

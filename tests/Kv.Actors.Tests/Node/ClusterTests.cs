@@ -5,6 +5,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
+using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
@@ -43,7 +44,7 @@ public sealed class ClusterTests
         await cluster.LeaderAsync(others);
         await cluster.PutAsync(others[0], "after", "2");
         await cluster.PutAsync(others[1], "after", "3");
-        await TestCluster.UntilAsync(() => !cluster[leader].Status.Raft.IsLeader);
+        await Eventually.HoldsAsync(() => !cluster[leader].Status.Raft.IsLeader);
         cluster.Isolate(leader, cut: false);
         Assert.Equal("3", await cluster.GetAsync(leader, "after"));
         await cluster.ConvergedAsync();
@@ -137,7 +138,7 @@ public sealed class ClusterTests
             var id = name[0];
             var told = (await cluster[name].ProposeAsync<LeaseGrantResponse>(Grant(id, 1))).Value!.TTL;
             Assert.Equal(name == "a" ? 6 : 1, told);
-            await TestCluster.UntilAsync(() => cluster.Nodes.Values.Select(static node => node.Status.AppliedIndex).Distinct().Count() == 1);
+            await Eventually.HoldsAsync(() => cluster.Nodes.Values.Select(static node => node.Status.AppliedIndex).Distinct().Count() == 1);
             Assert.All(
                 cluster.Nodes.Values,
                 node => Assert.Equal(told, Assert.Single(node.PublishedState.Current.Leases.InOrder(), lease => lease.Id.Value == id).TtlSeconds));
@@ -176,11 +177,11 @@ public sealed class ClusterTests
         var leader = await cluster.LeaderAsync();
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(8, 60));
-        await TestCluster.UntilAsync(() =>
+        await Eventually.HoldsAsync(() =>
             cluster[leader].Leases.Lessor.TryRemaining(new LeaseId(7), out var left, out _) && left < TimeSpan.FromSeconds(57.5));
         if (checkpoints)
         {
-            await TestCluster.UntilAsync(() =>
+            await Eventually.HoldsAsync(() =>
                 cluster.Nodes.Values.All(static node => Checkpointed(node, 7) is > 0 and <= 58 && Checkpointed(node, 8) is > 0 and <= 58));
         }
 
@@ -190,7 +191,7 @@ public sealed class ClusterTests
 
         var next = cluster.Follower(leader);
         Assert.Equal(KvError.None, await cluster[leader].TransferLeaderAsync(cluster[next].Status.Self, CancellationToken.None));
-        await TestCluster.UntilAsync(() => cluster[next].Leases.Lessor.IsPrimary);
+        await Eventually.HoldsAsync(() => cluster[next].Leases.Lessor.IsPrimary);
         Assert.True(cluster[next].Leases.Lessor.TryRemaining(new LeaseId(7), out var idle, out _));
         Assert.True(cluster[next].Leases.Lessor.TryRemaining(new LeaseId(8), out var kept, out _));
         Assert.True(checkpoints == idle < TimeSpan.FromSeconds(58 + ElectionSeconds + 0.1), $"{idle} left of an idle lease");
@@ -235,11 +236,11 @@ public sealed class ClusterTests
         }
 
         cluster.Isolate(follower, cut: false);
-        await TestCluster.UntilAsync(() => cluster[follower].Status.AppliedIndex >= cluster[leader].Status.AppliedIndex);
+        await Eventually.HoldsAsync(() => cluster[follower].Status.AppliedIndex >= cluster[leader].Status.AppliedIndex);
         Assert.EndsWith("199", await cluster.GetAsync(follower, "k49"), StringComparison.Ordinal);
         await cluster.ConvergedAsync();
         var label = cluster[follower].Status.Self.ToString();
-        await TestCluster.UntilAsync(() => cluster.Nodes.Values.Any(node => node.Metrics.Peers.SnapshotSendSuccesses.With(label).Value > 0));
+        await Eventually.HoldsAsync(() => cluster.Nodes.Values.Any(node => node.Metrics.Peers.SnapshotSendSuccesses.With(label).Value > 0));
         await cluster.PutAsync(follower, "k1", "after");
         await cluster.StopAsync(follower);
         await cluster.StartAsync(follower);
@@ -273,7 +274,7 @@ public sealed class ClusterTests
         }
 
         cluster.Isolate(follower, cut: false);
-        await TestCluster.UntilAsync(() => cluster[follower].Status.AppliedIndex >= cluster[leader].Status.AppliedIndex);
+        await Eventually.HoldsAsync(() => cluster[follower].Status.AppliedIndex >= cluster[leader].Status.AppliedIndex);
         await cluster.ConvergedAsync();
         Assert.True(pieces > 0);
     }

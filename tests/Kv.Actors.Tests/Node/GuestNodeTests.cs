@@ -29,7 +29,7 @@ public sealed class GuestNodeTests : IDisposable
             var node = await KvNode.StartAsync(system, new NodeMetrics(new MetricsRegistry()), HostServices.Real);
             Assert.Equal(KvError.None, await node.PublishAsync());
             await node.Context.CommitAsync(new KvTxn().Put("from/a", $"{run}"));
-            await TestCluster.UntilAsync(() => node.Context.State.Get("to/a")?.Value.ToString().EndsWith($">{run}", StringComparison.Ordinal) == true);
+            await Eventually.HoldsAsync(() => node.Context.State.Get("to/a")?.Value.ToString().EndsWith($">{run}", StringComparison.Ordinal) == true);
             await node.DisposeAsync();
             Assert.False(system.WhenTerminated.IsCompleted);
             var echo = system.ActorOf(Props.Create(static () => new Echo()));

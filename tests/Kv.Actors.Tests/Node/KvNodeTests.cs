@@ -7,6 +7,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Persistence.Io;
+using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
@@ -295,7 +296,7 @@ public sealed class KvNodeTests : IDisposable
         await using (var node = await StartAsync(_dir))
         {
             Assert.Single(Directory.GetFiles(SnapDir, "*.broken"));
-            await TestCluster.UntilAsync(() => Directory.GetFiles(SnapDir, "*.manifest").Length == 2);
+            await Eventually.HoldsAsync(() => Directory.GetFiles(SnapDir, "*.manifest").Length == 2);
         }
 
         await DamageAsync(Directory.GetFiles(SnapDir, "*.manifest").Max(StringComparer.Ordinal)!);

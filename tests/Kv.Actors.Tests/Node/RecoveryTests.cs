@@ -119,7 +119,7 @@ public sealed class RecoveryTests
         await cluster.StartAsync("a", ["a"], more: backups);
         var old = await cluster.BackUpAsync("a");
         await cluster.PutAsync("a", "k", "newer");
-        await TestCluster.UntilAsync(() => Directory.GetFiles(directory, "*Z-2-*.db").Length > 0);
+        await Eventually.HoldsAsync(() => Directory.GetFiles(directory, "*Z-2-*.db").Length > 0);
         await cluster.StopAllAsync();
         cluster.LoseData("a");
         Assert.Contains(

@@ -4,6 +4,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
+using Kv.Testing;
 using Kv.Testing.Scheduling;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
@@ -25,7 +26,7 @@ public sealed class RemoteClusterTests
             Assert.Equal(name, await cluster.GetAsync(cluster.Follower(name), $"on-{name}"));
         }
 
-        await TestCluster.UntilAsync(() => cluster.Nodes.Values.All(static node => node.Peers.ConnectedCount == 2));
+        await Eventually.HoldsAsync(() => cluster.Nodes.Values.All(static node => node.Peers.ConnectedCount == 2));
         Assert.All(cluster.Nodes.Values, static node => Assert.All(node.Peers.Members, peer => Assert.NotNull(node.Peers.ConnectedSince(peer))));
         await cluster.StopAsync(leader);
         var heir = await cluster.LeaderAsync();
@@ -101,7 +102,7 @@ public sealed class RemoteClusterTests
             node.System.EventStream.Subscribe(node.System.ActorOf(Props.Create(() => new Listener(first)), "listener"), typeof(Debug));
             return first.Task;
         }).ToList();
-        await TestCluster.UntilAsync(() => cluster.Nodes.Values.All(static node =>
+        await Eventually.HoldsAsync(() => cluster.Nodes.Values.All(static node =>
             Akka.Cluster.Cluster.Get(node.System).State.Members.Count(static member => member.Status == Akka.Cluster.MemberStatus.Up) == 3));
         Assert.All(
             await Task.WhenAll(heard).WaitAsync(TestCluster.Patience),

@@ -4,6 +4,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Actors.Tests.Apply;
 using Kv.Persistence.Io;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Node;
@@ -24,7 +25,7 @@ public sealed class SegmentNodeTests : IDisposable
         Format1Directory.Convert(DataDir);
         await using (await KvNodeTests.StartAsync(DataDir))
         {
-            await TestCluster.UntilAsync(() => Files("*.manifest").Length > 0);
+            await Eventually.HoldsAsync(() => Files("*.manifest").Length > 0);
         }
 
         await using var node = await KvNodeTests.StartAsync(DataDir);
@@ -55,7 +56,7 @@ public sealed class SegmentNodeTests : IDisposable
         var revision = await KvNodeTests.PutAsync(node, "k", "new");
         var compaction = new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision, Physical = true } };
         Assert.True((await node.ProposeAsync<CompactionResponse>(compaction)).Ok);
-        await TestCluster.UntilAsync(() =>
+        await Eventually.HoldsAsync(() =>
         {
             GC.Collect();
             return !removed.IsAlive;

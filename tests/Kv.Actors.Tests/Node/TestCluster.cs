@@ -163,7 +163,7 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         var names = among.Length > 0 ? among : [.. _nodes.Keys];
         string? leader = null;
-        await UntilAsync(() =>
+        await Eventually.HoldsAsync(() =>
         {
             var ids = names.Select(name => _nodes[name].Status.Raft.Leader).Distinct().ToList();
             leader = ids is [not 0] ? names.FirstOrDefault(name => _nodes[name].Status.Self.Value == ids[0]) : null;
@@ -225,22 +225,11 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Waits until these members have applied the same index, and checks that their states are equal.</summary>
     public async Task ConvergedAsync()
     {
-        await UntilAsync(() => _nodes.Values.Select(static node => node.Status.AppliedIndex).Distinct().Count() == 1);
+        await Eventually.HoldsAsync(() => _nodes.Values.Select(static node => node.Status.AppliedIndex).Distinct().Count() == 1);
         var states = _nodes.Values.Select(static node => node.PublishedState.Current).Select(static root =>
             (root.Kv.CurrentRevision, string.Join(',', root.Kv.Range(new RangeQuery(KeyRange.All)).Value!.Kvs.ToArray().Select(static kv =>
                 $"{Convert.ToHexString(kv.Key)}={Convert.ToHexString(kv.ReadValue().Span)}@{kv.Revision}")))).Distinct().ToList();
         Assert.Single(states);
-    }
-
-    /// <summary>Waits for background work of the nodes.</summary>
-    public static async Task UntilAsync(Func<bool> holds)
-    {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!holds())
-        {
-            Assert.False(patience.IsCancellationRequested, $"not so after {Patience}");
-            await Task.Delay(TimeSpan.FromMilliseconds(5));
-        }
     }
 
     public async ValueTask DisposeAsync()

@@ -2,6 +2,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Tests.Node;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Requests;
@@ -34,7 +35,7 @@ public sealed class MembershipServiceTests
         Assert.Equal(KvError.MemberNotLearner, (await cluster["d"].Membership.PromoteAsync(id)).Error);
         Assert.Equal(KvError.MemberNotFound, (await cluster["d"].Membership.PromoteAsync(new NodeId(99))).Error);
         Assert.Equal("v", await cluster.GetAsync("d", "k"));
-        await TestCluster.UntilAsync(() => !cluster["d"].Status.Raft.IsLearner);
+        await Eventually.HoldsAsync(() => !cluster["d"].Status.Raft.IsLearner);
     }
 
     [Fact]

@@ -182,7 +182,7 @@ public sealed class WatchActorTests : PatientTestKit
         dispatcher.Schedule(() => found.SetResult(System.Threading.Thread.CurrentThread));
         var stream = await WatchHubActor.OpenAsync(hub, _ => Task.FromResult(writer.TrySetResult(System.Threading.Thread.CurrentThread))).WaitAsync(Patience);
         var thread = await found.Task.WaitAsync(Patience);
-        await TestCluster.UntilAsync(() => thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
+        await Eventually.HoldsAsync(() => thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
         busy.Dispose();
 
         await stream.CreateAsync(Spec("a")).WaitAsync(Patience);

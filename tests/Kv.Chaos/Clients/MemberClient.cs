@@ -5,6 +5,7 @@ using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Chaos.Servers;
 using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Testing.History;
+using Kv.Testing.Processes;
 
 namespace Kv.Chaos.Clients;
 
@@ -15,10 +16,10 @@ internal sealed class MemberClient : IDisposable
     private readonly string _client;
 
     /// <summary>Connects when first used.</summary>
-    public MemberClient(string client, MemberProcess member)
+    public MemberClient(string client, KvServer member)
     {
         (_client, Member) = (client, member);
-        _channel = GrpcChannel.ForAddress(member.ClientUrl, new GrpcChannelOptions
+        _channel = GrpcChannel.ForAddress(member.Url, new GrpcChannelOptions
         {
             HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true, ConnectTimeout = TimeSpan.FromSeconds(1) },
             DisposeHttpClient = true,
@@ -29,10 +30,10 @@ internal sealed class MemberClient : IDisposable
     }
 
     /// <summary>The member at the other end.</summary>
-    public MemberProcess Member { get; }
+    public KvServer Member { get; }
 
     /// <summary>Identifies this connection and this start of the member.</summary>
-    public string Connection => $"{_client}@{Member.Name}#{Member.Incarnation}";
+    public string Connection => $"{_client}@{Member.Name}#{Member.Starts}";
 
     public KV.KVClient Kv { get; }
 

@@ -61,12 +61,12 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
             case Fault.Kill:
                 await victim!.KillAsync();
                 await PauseAsync(planned.Lasts, cancellation);
-                await victim.StartAsync();
+                victim.EnsureStarted();
                 break;
             case Fault.KillAll:
-                await Task.WhenAll(cluster.Members.Select(static m => m.KillAsync()));
+                await cluster.Members.KillAsync();
                 await PauseAsync(planned.Lasts / 2, cancellation);
-                await Task.WhenAll(cluster.Members.Select(static m => m.StartAsync()));
+                cluster.Members.Revive();
                 break;
             case Fault.Pause:
                 victim!.Pause();
@@ -79,7 +79,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
                     _complaints.Add($"{victim.Name} did not end within {s_patience.TotalSeconds}s of SIGTERM");
                 }
 
-                await victim.StartAsync();
+                victim.EnsureStarted();
                 break;
             case Fault.GoBack back:
                 await GoBackAsync(victim!, back.KeepsTimes, planned.Lasts, cancellation);
@@ -109,7 +109,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         log($"healed: {fault.Kind}{(victim is null ? "" : $" ({victim.Name})")}");
     }
 
-    private IEnumerable<IDisposable> Cut(Fault fault, MemberProcess? victim)
+    private IEnumerable<IDisposable> Cut(Fault fault, KvServer? victim)
     {
         var others = cluster.Members.Where(m => m != victim).Select(static m => m.Name).ToArray();
         return fault switch
@@ -128,28 +128,30 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
     private async Task FillDiskAsync(TimeSpan lasts, CancellationToken cancellation)
     {
         var (member, disk) = cluster.Fillable ?? throw new InvalidOperationException("there is no disk to fill");
-        member.ExpectEnd();
+        member.ExpectExit();
         disk.Fill();
         await PauseAsync(lasts, cancellation);
         disk.Free();
         await member.KillAsync();                                  // it may have exited; its behaviour on a full disk is known, so restart it
-        await member.StartAsync();
+        member.EnsureStarted();
     }
 
     /// <summary>Completes when the member has caught up. Two members with lost data at once would be a majority, and writes could be lost.</summary>
-    private async Task GoBackAsync(MemberProcess member, bool keepsTimes, TimeSpan lasts, CancellationToken cancellation)
+    private async Task GoBackAsync(KvServer member, bool keepsTimes, TimeSpan lasts, CancellationToken cancellation)
     {
-        var (copy, format, kept) = ($"{member.LogFile}.copy", Path.Combine(member.DataFolder, "member", "kvactors-format"), $"{member.DataFolder}.format");
+        var copy = Path.Combine(member.Scratch, "copy");
+        var format = Path.Combine(member.DataDir, "member", "kvactors-format");
+        var kept = $"{member.DataDir}.format";
         await member.KillAsync();
-        await CopyAsync(member.DataFolder, copy);
-        await member.StartAsync();
+        await CopyAsync(member.DataDir, copy);
+        member.EnsureStarted();
         await PauseAsync(lasts, cancellation);
         await member.KillAsync();
         File.Move(format, kept);                                   // a member detects a copy by this file's timestamp
-        var created = Path.Combine(member.DataFolder, "member", "kvactors-created");
+        var created = Path.Combine(member.DataDir, "member", "kvactors-created");
         var times = File.Exists(created) ? await File.ReadAllBytesAsync(created, CancellationToken.None) : null;
-        Directory.Delete(member.DataFolder, recursive: true);
-        await CopyAsync(copy, member.DataFolder);
+        Directory.Delete(member.DataDir, recursive: true);
+        await CopyAsync(copy, member.DataDir);
         if (keepsTimes)
         {
             File.Move(kept, format, overwrite: true);
@@ -161,7 +163,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
 
         File.Delete(kept);
         Directory.Delete(copy, recursive: true);
-        await member.StartAsync();
+        member.EnsureStarted();
         if (!await MemberStatus.HasCaughtUpAsync(cluster, member, s_patience))
         {
             _complaints.Add($"{member.Name} has not caught up within {s_patience.TotalSeconds}s of its start on an old copy");
@@ -211,7 +213,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         }
     }
 
-    private async Task<MemberProcess?> ChooseAsync(Fault fault)
+    private async Task<KvServer?> ChooseAsync(Fault fault)
     {
         Target? target = fault switch
         {
@@ -232,7 +234,7 @@ internal sealed class Nemesis(ChaosCluster cluster, FaultPlan plan, int seed, Ac
         }
 
         var leader = target == Target.Any ? null : await MemberStatus.LeaderAsync(cluster.Members);
-        MemberProcess[] candidates = (target, leader) switch
+        KvServer[] candidates = (target, leader) switch
         {
             (Target.Leader, not null) => [leader],
             (Target.Follower, not null) => [.. cluster.Members.Where(m => m != leader)],

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using Kv.Chaos.Clients;
 using Kv.Chaos.Servers;
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Chaos.Faults;
@@ -38,8 +38,8 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
     public async Task RunAsync(CancellationToken cancellation)
     {
         var leader = await MemberStatus.LeaderAsync(cluster.Members);
-        MemberProcess[] order = [.. cluster.Members.OrderBy(member => member == leader)];
-        var files = order.Select(static member => new DataFiles(member.DataFolder)).ToArray();
+        KvServer[] order = [.. cluster.Members.OrderBy(member => member == leader)];
+        var files = order.Select(static member => new DataFiles(member.DataDir)).ToArray();
         var format = files[0].Format;
         (string Step, int Member, string Build, bool NeedsSnapshot)[] reversible =
             [("update", 0, to, true), ("update", 1, to, false), ("go back", 1, from, false), ("update", 1, to, false), ("restart", 2, from, true)];
@@ -64,13 +64,16 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
         await ChangeAsync("restart", await MemberStatus.LeaderAsync(cluster.Members) ?? order[0], to, needsSnapshot: true, cancellation);
     }
 
-    private static int AppliedSnapshots(MemberProcess member) => member.LogTail(int.MaxValue).AsSpan().Count("applied snapshot");
+    private static int AppliedSnapshots(KvServer member) => member.LogTail(int.MaxValue).AsSpan().Count("applied snapshot");
 
-    private static async Task<long> RevisionAsync(IEnumerable<MemberProcess> members) =>
+    private static async Task<long> RevisionAsync(IEnumerable<KvServer> members) =>
         (await MemberStatus.AskAllAsync(members)).Select(static status => status.Revision).DefaultIfEmpty().Max();
 
+    private static Task<bool> ReachAsync(IReadOnlyList<KvServer> members, long revision) =>
+        Eventually.HoldsWithinAsync(s_patience, async () => await RevisionAsync(members) >= revision);
+
     /// <summary>Repeats a step that needs a snapshot until it gets one. A leader that has just sent a snapshot keeps its log for a while.</summary>
-    private async Task ChangeAsync(string step, MemberProcess member, string build, bool needsSnapshot, CancellationToken cancellation)
+    private async Task ChangeAsync(string step, KvServer member, string build, bool needsSnapshot, CancellationToken cancellation)
     {
         var snapshots = AppliedSnapshots(member);
         do
@@ -88,7 +91,7 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
         _done[step] = _done.GetValueOrDefault(step) + 1;
     }
 
-    private async Task RestartAsync(MemberProcess member, string build, int missedRevisions)
+    private async Task RestartAsync(KvServer member, string build, int missedRevisions)
     {
         if (!await member.StopAsync(s_patience))
         {
@@ -96,31 +99,16 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
         }
 
         var revision = await RevisionAsync(cluster.Members) + missedRevisions;
-        if (!await UntilAsync(async () => await RevisionAsync(cluster.Members) >= revision))
+        if (!await ReachAsync(cluster.Members, revision))
         {
             _complaints.Add($"the others have not reached revision {revision} within {s_patience.TotalSeconds}s without {member.Name}");
         }
 
-        member.UseBuild(build);
-        await member.StartAsync();
-        if (!await MemberStatus.HasCaughtUpAsync(cluster, member, s_patience) || !await UntilAsync(async () => await RevisionAsync([member]) >= revision))
+        member.Build = build;
+        member.EnsureStarted();
+        if (!await MemberStatus.HasCaughtUpAsync(cluster, member, s_patience) || !await ReachAsync([member], revision))
         {
             _complaints.Add($"{member.Name} has not caught up within {s_patience.TotalSeconds}s of its start with {build}\n{member.LogTail(15)}");
         }
-    }
-
-    private static async Task<bool> UntilAsync(Func<Task<bool>> isSo)
-    {
-        for (var clock = Stopwatch.StartNew(); !await isSo();)
-        {
-            if (clock.Elapsed > s_patience)
-            {
-                return false;
-            }
-
-            await ClientContext.RestAsync(Random.Shared, TimeSpan.FromMilliseconds(200), CancellationToken.None);
-        }
-
-        return true;
     }
 }

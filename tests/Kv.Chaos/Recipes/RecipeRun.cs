@@ -1,6 +1,7 @@
 using Kv.Chaos.Clients;
 using Kv.Chaos.Faults;
 using Kv.Chaos.Servers;
+using Kv.Testing;
 using Kv.Testing.History;
 
 namespace Kv.Chaos.Recipes;
@@ -23,7 +24,7 @@ internal static class RecipeRun
             options.Kind, proxies: true, smallDisk: false, peerTls: false, slowSyncs: false, options.Build);
         await MemberStatus.WholeAsync(cluster);                     // a fault may need the members' files
         options.Log($"seed {options.Seed}, {options.Kind}, {options.Time.TotalSeconds:F0}s of faults");
-        var (endpoints, seed) = (cluster.Members.Select(static member => member.ClientUrl).ToArray(), options.Seed);
+        var (endpoints, seed) = (cluster.Members.Urls, options.Seed);
         IReadOnlyList<Trial> trials =
         [
             new VisitorsTrial(
@@ -51,7 +52,7 @@ internal static class RecipeRun
         await Task.WhenAny([UntilShownAsync(trials, options.Time, faults.Token), breaking, .. running.Values]);        // a trial that ends early has failed
         await faults.CancelAsync();
         await breaking;
-        await cluster.ReviveAsync();
+        cluster.Members.Revive();
         await Task.WhenAny(Task.WhenAll(running.Values), Task.Delay(_recovery, CancellationToken.None));
         return (trials,
         [
@@ -64,10 +65,6 @@ internal static class RecipeRun
     private static async Task UntilShownAsync(IReadOnlyList<Trial> trials, TimeSpan time, CancellationToken stop)
     {
         await Task.Delay(time, stop);
-        for (var began = TimeProvider.System.GetTimestamp();
-            trials.Any(static trial => trial.Shown == 0) && TimeProvider.System.GetElapsedTime(began) < _extension;)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(100), stop);
-        }
+        await Eventually.HoldsWithinAsync(_extension, () => Task.FromResult(stop.IsCancellationRequested || trials.All(static trial => trial.Shown > 0)));
     }
 }

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using Kv.Testing;
+using Kv.Testing.Processes;
 
 namespace Kv.Chaos.Servers;
 
@@ -54,16 +54,11 @@ internal sealed class PeerCertificates : IDisposable
 
     /// <summary>Connects to a member as a peer: first with a certificate of the current CA, then with a certificate of the previous CA.</summary>
     /// <returns>The problem; null if the first connection was served and the second refused.</returns>
-    public async Task<string?> WhyNotRenewedAsync(MemberProcess member, TimeSpan patience)
+    public async Task<string?> WhyNotRenewedAsync(KvServer member, TimeSpan patience)
     {
-        for (var since = Stopwatch.StartNew(); !await ServesAsync(member, _current);)
+        if (!await Eventually.HoldsWithinAsync(patience, () => ServesAsync(member, _current)))
         {
-            if (since.Elapsed > patience)
-            {
-                return $"{member.Name} has not served its peers with the renewed certificates within {patience.TotalSeconds}s";
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(100));
+            return $"{member.Name} has not served its peers with the renewed certificates within {patience.TotalSeconds}s";
         }
 
         return _before is { } before && await ServesAsync(member, before) ? $"{member.Name} still accepts the certificates of before the renewal" : null;
@@ -78,7 +73,7 @@ internal sealed class PeerCertificates : IDisposable
 
     private string In(string member, string file) => Path.Combine(_folder, member, file);
 
-    private async Task<bool> ServesAsync(MemberProcess member, Certificates issuer)
+    private async Task<bool> ServesAsync(KvServer member, Certificates issuer)
     {
         using var client = new HttpClient(new SocketsHttpHandler { SslOptions = _current.ForClient(issuer.Make("asker", "127.0.0.1")) }) { Timeout = s_answer };
         try

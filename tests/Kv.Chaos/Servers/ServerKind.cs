@@ -1,5 +1,3 @@
-using Kv.Testing.Processes;
-
 namespace Kv.Chaos.Servers;
 
 /// <summary>The servers that can be tested. All take the same flags.</summary>
@@ -12,18 +10,9 @@ internal enum ServerKind
     Etcd,
 }
 
-/// <summary>The differences between the servers, and how each is started.</summary>
+/// <summary>The differences between the servers.</summary>
 internal static class ServerKinds
 {
-    /// <summary>The program and its first arguments.</summary>
-    /// <param name="kind">Whose.</param>
-    /// <param name="build">Path of another build's Kv.Gateway.dll or native program. Defaults to this build.</param>
-    public static string[] Start(this ServerKind kind, string? build) =>
-        kind == ServerKind.Etcd ? ["etcd", "--logger=zap"] : Of(build ?? KvServer.Assembly());
-
-    /// <summary>The command of a build: a Kv.Gateway.dll or a native program.</summary>
-    public static string[] Of(string build) => [KvServer.HostOf(build), build];
-
     /// <summary>Whether a manual progress notification on a watch is reliable. etcd before 3.4.25 sends it ahead of events (etcd 15220).</summary>
     public static bool ProgressIsTrue(this ServerKind kind) => kind != ServerKind.Etcd;
 

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Streams.Dsl;
 using Kv.Client.Akka;
+using Kv.Testing;
+using Kv.Testing.Network;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -57,12 +59,13 @@ public sealed class KvFlowTests(SharedServers servers) : IDisposable
     public async Task Every_write_of_a_key_is_applied_exactly_once_although_responses_are_lost(ServerKind kind)
     {
         await using var direct = await servers.ConnectAsync(kind);
-        await using var port = new LossyPort(await servers.UrlAsync(kind), seed: 1);
+        await using var port = new TcpProxy(await servers.UrlAsync(kind));
+        using var losses = new LostResponses(port, seed: 1);
         await using var kv = new KvClient(port.Url);
         await RunAsync(40, KvFlow.Write<int>(kv, static i => i % 4 == 0 ? [] : [KvOperation.Put("flow-once", $"{i}")]));
         var entry = (await direct.GetAsync("flow-once"))!;
         Assert.Equal(("39", 30L, 40), (entry.Value.ToString(), entry.Version, _emitted.Count));
-        Assert.NotEqual(0, port.Losses);
+        Assert.NotEqual(0, losses.Count);
     }
 
     [Theory, EachServer]
@@ -90,19 +93,16 @@ public sealed class KvFlowTests(SharedServers servers) : IDisposable
     [Fact]
     public async Task The_flow_backpressures_during_an_outage_and_then_continues()
     {
-        await using var cable = new Cable(await servers.UrlAsync(ServerKind.KvActors));
+        await using var proxy = new TcpProxy(await servers.UrlAsync(ServerKind.KvActors));
         var log = new LogOfATest();
-        await using var kv = new KvClient(new KvClientOptions { Endpoints = [cable.Url], Timeout = TimeSpan.FromSeconds(1) }, log);
-        var (plugIn, taken) = (cable.Unplug(), 0);
+        await using var kv = new KvClient(new KvClientOptions { Endpoints = [proxy.Url], Timeout = TimeSpan.FromSeconds(1) }, log);
+        var outage = proxy.Hold();
+        var taken = 0;
         var run = RunAsync(1000, KvFlow.Write<int>(kv, i => [KvOperation.Put($"flow-outage/{i}", $"{Interlocked.Increment(ref taken)}")]));
-        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (!kv.Connection.IsLost && !run.IsCompleted)
-        {
-            await poll.WaitForNextTickAsync();
-        }
+        await Eventually.HoldsAsync(() => kv.Connection.IsLost || run.IsCompleted);
 
         Assert.InRange(Volatile.Read(ref taken), 1, 256);
-        plugIn();
+        outage.Dispose();
         await run;
         Assert.Equal(1000, _emitted.Count);
     }

@@ -196,15 +196,7 @@ public sealed class KvSourceTests(SharedServers servers) : IClassFixture<SharedS
         return int.Parse(lines.Single(static line => line.StartsWith(Name, StringComparison.Ordinal))[Name.Length..], CultureInfo.InvariantCulture);
     }
 
-    private static async Task WatchersAsync(string url, int expected)
-    {
-        using var patience = new CancellationTokenSource(_patience);
-        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (await WatchersAsync(url) != expected)
-        {
-            await poll.WaitForNextTickAsync(patience.Token);
-        }
-    }
+    private static Task WatchersAsync(string url, int expected) => Eventually.HoldsAsync(async () => await WatchersAsync(url) == expected);
 
     private static async Task<List<KvSourceEvent>> PullAsync(ISinkQueue<KvSourceEvent> source, int count)
     {

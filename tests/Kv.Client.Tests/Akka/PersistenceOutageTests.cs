@@ -55,21 +55,21 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
     [Theory, EachServer(IsSlow = true)]
     public async Task A_paused_leader_delays_writes_and_live_queries_only_briefly(ServerKind kind)
     {
-        await using var cluster = await FaultyCluster.StartAsync(kind);
-        var leader = await cluster.LeaderAsync();
+        await using var cluster = await Server.StartClusterAsync(kind);
+        var leader = cluster.IndexOf(await cluster.LeaderAsync());
         await using var shop = await PersistentApplication.StartAsync(akka => akka.WithKvPersistence([.. cluster.Urls[leader..], .. cluster.Urls[..leader]]));
         var live = Follow(shop.Queries.AllEvents(Offset.NoOffset()), global::Akka.Streams.ActorMaterializer.Create(shop.System)).Reader;
         var cart = Start(shop.System, "cart");
         for (var number = 1; number <= 6; number++)
         {
-            var resume = number > 1 ? cluster.Pause(await cluster.LeaderAsync()) : null;
+            var resume = number > 1 ? Server.Pause(await cluster.LeaderAsync()) : null;
             var paused = Stopwatch.StartNew();
             await cart.Ask<string>(new Add($"{number}"), Patience);
             Assert.Equal(number, (await live.ReadAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(Patience)).SequenceNr);
             Assert.Equal($"{number}: {string.Join(' ', Enumerable.Range(1, number))}", await shop.ContentOfAsync("cart"));
             output.WriteLine($"event {number} took {paused.Elapsed}");
             Assert.InRange(paused.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
-            resume?.Invoke();
+            await (resume?.Invoke() ?? Task.CompletedTask);
         }
     }
 }

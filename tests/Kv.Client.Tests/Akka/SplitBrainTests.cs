@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using Kv.Client.Akka;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using AkkaCluster = Akka.Cluster.Cluster;
@@ -22,14 +23,14 @@ public sealed class SplitBrainTests(SharedServers servers)
         var nodes = ports.Select(port => ActorSystem.Create(name, Configure(name, url, port, ports[0]))).ToList();
         try
         {
-            await UntilAsync(() => nodes.All(static node => UpIn(node) == 4));
+            await Eventually.HoldsAsync(() => nodes.All(static node => UpIn(node) == 4));
             List<ActorSystem>[] halves = [nodes[..2], nodes[2..]];
             await Task.WhenAll(halves[0].SelectMany(one => halves[1].SelectMany(other => new[] { CutAsync(one, other), CutAsync(other, one) })));
 
             // A downed node terminates its actor system.
-            await UntilAsync(() => nodes.Count(static node => node.WhenTerminated.IsCompleted) == 2);
+            await Eventually.HoldsAsync(() => nodes.Count(static node => node.WhenTerminated.IsCompleted) == 2);
             var left = Assert.Single(halves, static half => half.TrueForAll(static node => !node.WhenTerminated.IsCompleted));
-            await UntilAsync(() => left.TrueForAll(static node => UpIn(node) == 2));
+            await Eventually.HoldsAsync(() => left.TrueForAll(static node => UpIn(node) == 2));
         }
         finally
         {
@@ -62,12 +63,4 @@ public sealed class SplitBrainTests(SharedServers servers)
     private static async Task CutAsync(ActorSystem node, ActorSystem other) =>
         Assert.True(await ((IRemoteActorRefProvider)((ExtendedActorSystem)node).Provider).Transport.ManagementCommand(
             new SetThrottle(AkkaCluster.Get(other).SelfAddress, ThrottleTransportAdapter.Direction.Both, Blackhole.Instance)));
-
-    private static async Task UntilAsync(Func<bool> isSo)
-    {
-        for (var end = DateTime.UtcNow + _patience; !isSo(); await Task.Delay(50))
-        {
-            Assert.True(DateTime.UtcNow < end, $"the condition was not met within {_patience}");
-        }
-    }
 }

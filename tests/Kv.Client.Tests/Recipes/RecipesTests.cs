@@ -1,6 +1,8 @@
 using System.Globalization;
+using System.Text;
 using System.Text.RegularExpressions;
 using Kv.Client.Recipes;
+using Kv.Testing.Network;
 using Xunit;
 
 namespace Kv.Client.Tests.Recipes;
@@ -69,7 +71,14 @@ public sealed class RecipesTests(SharedServers servers)
     public async Task The_last_process_enters_a_double_barrier_when_its_join_is_answered_after_the_others_have_finished(ServerKind kind)
     {
         await using var kv = await servers.ConnectAsync(kind);
-        await using var port = new MutedPort(await servers.UrlAsync(kind), new Regex("barrier/d/[0-9a-f]{32}-"));
+        await using var port = new TcpProxy(await servers.UrlAsync(kind));
+        var hasJoined = false;
+        using var joins = port.Requests.Filter(request =>
+        {
+            hasJoined |= Regex.IsMatch(Encoding.Latin1.GetString(request), "barrier/d/[0-9a-f]{32}-");
+            return ChunkFate.Pass;
+        });
+        var silence = port.Responses.Filter(_ => hasJoined ? ChunkFate.Drop : ChunkFate.Pass);
         await using var cutOff = new KvClient(port.Url);
         var (early, late) = (new KvDoubleBarrier(kv, "barrier/d", count: 2), new KvDoubleBarrier(cutOff, "barrier/d", count: 2));
         var entering = early.EnterAsync();
@@ -79,7 +88,8 @@ public sealed class RecipesTests(SharedServers servers)
         await finished.DisposeAsync();
         var leaving = early.LeaveAsync(finished);
 
-        port.Reset();
+        port.ResetConnections();
+        silence.Dispose();
 
         await late.LeaveAsync(await enteringLate.WaitAsync(_patience));
         await leaving.WaitAsync(_patience);

@@ -1,3 +1,4 @@
+using Kv.Testing.Network;
 using Xunit;
 
 namespace Kv.Client.Tests.Sessions;
@@ -108,7 +109,8 @@ public sealed class WriteSessionTests(SharedServers servers)
     {
         const int seed = 20261223;
         await using var server = await Server.StartAsync(kind);
-        await using var port = new LossyPort(server.Url, seed);
+        await using var port = new TcpProxy(server.Url);
+        using var losses = new LostResponses(port, seed);
         await using var kv = new KvClient(port.Url);
         await using var direct = new KvClient(server.Url);
         var half = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -133,7 +135,7 @@ public sealed class WriteSessionTests(SharedServers servers)
         await server.KillAsync();
         await server.LaunchAsync();
         var told = (await Task.WhenAll(writers)).SelectMany(static one => one).ToList();
-        Assert.True(port.Losses > 0, $"seed {seed} lost no answer");
+        Assert.True(losses.Count > 0, $"seed {seed} lost no answer");
         Assert.Equal(Writers * WritesEach, told.Count);
         var entries = (await direct.ListAsync(KvRange.All)).ToDictionary(static entry => entry.Key.ToString());
         return [.. told.Select(one => (one.Value, entries[one.Key]))];

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests.Pauses;
@@ -34,8 +35,8 @@ internal sealed class Customers : IAsyncDisposable
     public Task AllAnswerAsync(int commands = 3)
     {
         var before = _acknowledged.ToDictionary(static ledger => ledger.Key, static ledger => ledger.Value.Count);
-        return Deployment.UntilAsync(
-            "every ledger answers", () => Task.FromResult(_acknowledged.All(ledger => ledger.Value.Count >= before[ledger.Key] + commands)));
+        return Eventually.HoldsAsync(
+            () => Task.FromResult(_acknowledged.All(ledger => ledger.Value.Count >= before[ledger.Key] + commands)));
     }
 
     /// <summary>The longest time without an acknowledgement, from a timestamp until each ledger's last acknowledgement.</summary>
@@ -58,7 +59,7 @@ internal sealed class Customers : IAsyncDisposable
         foreach (var (id, answers) in _acknowledged)
         {
             var (expected, text) = (answers.Select(static answer => answer.Number).ToList(), (string?)null);
-            await Deployment.UntilAsync($"{id} is shown", async () => (text = await _entrances()[0].AskAsync(HttpMethod.Get, $"/ledgers/{id}")) is not null);
+            await Eventually.HoldsAsync(async () => (text = await _entrances()[0].AskAsync(HttpMethod.Get, $"/ledgers/{id}")) is not null);
             var stored = text!.Split(' ').Select(static number => long.Parse(number, CultureInfo.InvariantCulture)).ToList();
             Assert.Empty(expected.Except(stored));
             Assert.Distinct(stored);

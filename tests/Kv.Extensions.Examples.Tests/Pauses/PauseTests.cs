@@ -32,11 +32,11 @@ public sealed class PauseTests(ITestOutputHelper output)
     {
         var (isEmbedded, fault) = (name.StartsWith("node-", StringComparison.Ordinal), name.Split('-')[^1]);
         var size = fault is "eviction" or "alone" ? 1 : 3;
-        await using var deployment = new Deployment(isEmbedded, size);
+        await using var deployment = new Deployment(isEmbedded, size, hasProxies: fault == "cut");
         IEnumerable<string> silences = [];
         try
         {
-            await deployment.StartStoreAsync(hasProxies: fault == "cut");
+            await deployment.StartStoreAsync();
             var program = fault == "update" ? await ReleasedBuild.ProjectAsync(ReleasedBuild.Latest, "tests/Kv.AkkaApplication") : null;
             var hocon = fault switch
             {
@@ -86,8 +86,8 @@ public sealed class PauseTests(ITestOutputHelper output)
 
     private static void AllRun(Deployment deployment) => Assert.All(deployment.Applications, static application => Assert.True(application.Runs));
 
-    private static Task StatusAsync(Application application, string status) =>
-        Deployment.UntilAsync($"the health check says {status}", async () => await application.AskAsync(HttpMethod.Get, "/status") == status);
+    private static Task<string?> StatusAsync(Application application, string status) =>
+        Eventually.ReturnsAsync(() => application.AskAsync(HttpMethod.Get, "/status"), answer => answer == status);
 
     private static Application HomeOf(Deployment deployment, Customers customers, string ledger) =>
         deployment.Applications.Single(application => application.Id == customers.Homes[ledger]);
@@ -163,13 +163,13 @@ public sealed class PauseTests(ITestOutputHelper output)
         var stalls = new List<TimeSpan>();
         for (var round = 0; round < TestLength.Of(3, 20); round++)
         {
-            var leader = await deployment.LeaderAsync();
+            var leader = deployment.Servers.IndexOf(await deployment.Servers.LeaderAsync());
             var (process, homes, began) = (deployment.ProcessOf(leader), customers.Homes, Stopwatch.GetTimestamp());
             deployment.Unreachable = isEmbedded ? deployment.Applications[leader] : null;
-            var reconnect = isCut ? deployment.CutOff(leader) : null;
+            var cut = isCut ? deployment.Servers.CutOff(deployment.Servers[leader]) : null;
             _ = isCut || Signals.Send(process, Signals.Stop);
             await Task.Delay(TimeSpan.FromSeconds(4 + (round * 3 % 7)));
-            reconnect?.Invoke();
+            cut?.Dispose();
             Signals.Send(process, Signals.Continue);
             var ended = Stopwatch.GetTimestamp();
             deployment.Unreachable = null;

@@ -16,32 +16,25 @@ public sealed class MembershipLogTests
     [Fact]
     public async Task A_restarted_member_logs_only_the_text_that_applies()
     {
-        var servers = await KvServer.StartClusterAsync(3, "--strict-reconfig-check=false");
+        await using var servers = await ProcessCluster.StartAsync(3, "--strict-reconfig-check=false");
         var (first, second, third) = (servers[0], servers[1], servers[2]);
-        try
-        {
-            await Task.WhenAll(servers.Select(static server => server.LogHasAsync(Connected)));
-            Assert.DoesNotContain(OtherCluster, first.Log, StringComparison.Ordinal);
+        await Task.WhenAll(servers.Select(static server => server.LogHasAsync(Connected)));
+        Assert.DoesNotContain(OtherCluster, first.Log, StringComparison.Ordinal);
 
-            await third.TerminateAsync();
-            await RemoveAsync(third.Name, first);
-            var before = third.Log.Length;
-            var restart = third.LaunchAsync();
-            await third.LogHasAsync(Removed);
-            await Task.WhenAny(restart);                       // fails if the member ends before it is ready
-            Assert.DoesNotContain(Connected, third.Log[before..], StringComparison.Ordinal);
+        await third.TerminateAsync();
+        await RemoveAsync(third.Name, first);
+        var before = third.Log.Length;
+        var restart = third.LaunchAsync();
+        await third.LogHasAsync(Removed);
+        await Task.WhenAny(restart);                       // fails if the member ends before it is ready
+        Assert.DoesNotContain(Connected, third.Log[before..], StringComparison.Ordinal);
 
-            // A new cluster takes the second member's URL. It never calls the first member, which has to find out by itself.
-            await second.KillAsync();
-            Directory.Delete(second.DataDir, recursive: true);
-            second.UseFlags($"--initial-cluster={second.Name}={second.PeerUrl}", "--initial-cluster-token=other");
-            await second.LaunchAsync();
-            await first.LogHasAsync(OtherCluster);
-        }
-        finally
-        {
-            await Task.WhenAll(servers.Select(static server => server.DisposeAsync().AsTask()));
-        }
+        // A new cluster takes the second member's URL. It never calls the first member, which has to find out by itself.
+        await second.KillAsync();
+        Directory.Delete(second.DataDir, recursive: true);
+        second.UseFlags($"--initial-cluster={second.Name}={second.PeerUrl}", "--initial-cluster-token=other");
+        await second.LaunchAsync();
+        await first.LogHasAsync(OtherCluster);
     }
 
     private static async Task RemoveAsync(string name, KvServer at)

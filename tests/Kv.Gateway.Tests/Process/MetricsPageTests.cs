@@ -26,20 +26,13 @@ public sealed partial class MetricsPageTests : IDisposable
     public async Task Every_metric_that_etcd_shows_is_there_with_its_type_and_labels()
     {
         var expected = await File.ReadAllLinesAsync(Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Process", "etcd-3.5-metrics.txt"));
-        var servers = await KvServer.StartClusterAsync(3, "--metrics=extensive");
-        try
-        {
-            await PutAsync(servers[0]);
-            await _http.GetStringAsync($"http://{servers[0].Endpoint}/readyz");
-            // The first pings between members are on their way when clients are served.
-            await UntilAsync(servers[0], static page => page.Contains("etcd_network_peer_round_trip_time_seconds_count", StringComparison.Ordinal));
-            var shown = Describe(await PageAsync(servers[0]));
-            Assert.Equal([], expected.Except(shown).ToArray());
-        }
-        finally
-        {
-            await Task.WhenAll(servers.Select(static server => server.DisposeAsync().AsTask()));
-        }
+        await using var servers = await ProcessCluster.StartAsync(3, "--metrics=extensive");
+        await PutAsync(servers[0]);
+        await _http.GetStringAsync($"http://{servers[0].Endpoint}/readyz");
+        // The first pings between members are on their way when clients are served.
+        await PageWhenAsync(servers[0], static page => page.Contains("etcd_network_peer_round_trip_time_seconds_count", StringComparison.Ordinal));
+        var shown = Describe(await PageAsync(servers[0]));
+        Assert.Equal([], expected.Except(shown).ToArray());
     }
 
     /// <summary>The inputs of etcd's own alerts: members down, no leader, failed proposals, failed calls, failed health checks.</summary>
@@ -55,9 +48,9 @@ public sealed partial class MetricsPageTests : IDisposable
             Assert.Equal(0, Sum(await PageAsync(leader), "etcd_network_disconnected_peers_total"));
 
             await down.KillAsync();
-            var before = Sum(await UntilAsync(leader, static page => Sum(page, "etcd_network_active_peers") == 1), "etcd_network_peer_sent_failures_total");
+            var before = Sum(await PageWhenAsync(leader, static page => Sum(page, "etcd_network_active_peers") == 1), "etcd_network_peer_sent_failures_total");
             // etcdMembersDown: rate(etcd_network_peer_sent_failures_total) > 0.01
-            await UntilAsync(leader, page => Sum(page, "etcd_network_peer_sent_failures_total") > before + 1);
+            await PageWhenAsync(leader, page => Sum(page, "etcd_network_peer_sent_failures_total") > before + 1);
             Assert.Equal(1, Sum(await PageAsync(leader), "etcd_network_disconnected_peers_total"));
             await PutAsync(leader);
             Assert.Equal(0, Sum(await PageAsync(leader), "etcd_server_proposals_failed_total"));
@@ -66,7 +59,7 @@ public sealed partial class MetricsPageTests : IDisposable
             await Assert.ThrowsAsync<RpcException>(() => PutAsync(leader));
 
             // A call is counted after its response is sent, which may be after the client has received it.
-            await UntilAsync(leader, static page => Sum(page, "etcd_server_has_leader") == 0
+            await PageWhenAsync(leader, static page => Sum(page, "etcd_server_has_leader") == 0
                 && Sum(page, "etcd_server_proposals_failed_total") >= 1
                 && Sum(page, "grpc_server_handled_total", "grpc_method=\"Put\"", "grpc_code=\"(Unavailable|DeadlineExceeded)\"") >= 1);
             using var health = await _http.GetAsync($"http://{leader.Endpoint}/health");
@@ -87,20 +80,7 @@ public sealed partial class MetricsPageTests : IDisposable
 
     private Task<string> PageAsync(KvServer server) => _http.GetStringAsync($"http://{server.Endpoint}/metrics");
 
-    private async Task<string> UntilAsync(KvServer server, Func<string, bool> wanted)
-    {
-        using var patience = new CancellationTokenSource(PatientTestKit.Patience);
-        while (true)
-        {
-            var page = await PageAsync(server);
-            if (wanted(page))
-            {
-                return page;
-            }
-
-            Assert.False(patience.IsCancellationRequested, page);
-        }
-    }
+    private Task<string> PageWhenAsync(KvServer server, Func<string, bool> wanted) => Eventually.ReturnsAsync(() => PageAsync(server), wanted);
 
     /// <summary>All series of a metric whose labels match every pattern, added up.</summary>
     private static double Sum(string page, string name, params string[] labels) => page.Split('\n')

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Kv.Gateway.Tests.Services;
 using Kv.Gateway.Tests.Ui;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -12,35 +13,25 @@ public sealed class UiClusterTests
     [Fact]
     public async Task A_follower_shows_all_members_and_passes_a_change_of_leader_on()
     {
-        var servers = await KvServer.StartClusterAsync(3);
-        try
-        {
-            using var first = new UiClient(servers[0].Endpoint);
-            var overview = await NodeHost.UntilAsync(() => first.GetAsync("api/overview"), static overview =>
-                Members(overview).All(static member => member["version"] is not null && member["lag"] is not null)
-                    && Members(overview).Count(static member => member["roundTripMs"] is not null) >= 2);
-            Assert.Equal(["a", "b", "c"], Members(overview).Select(static member => (string)member["name"]!).Order(StringComparer.Ordinal));
+        await using var servers = await ProcessCluster.StartAsync(3);
+        using var first = new UiClient(servers[0].Endpoint);
+        var overview = await Eventually.ReturnsAsync(() => first.GetAsync("api/overview"), static overview =>
+            Members(overview).All(static member => member["version"] is not null && member["lag"] is not null)
+                && Members(overview).Count(static member => member["roundTripMs"] is not null) >= 2);
+        Assert.Equal(["a", "b", "c"], Members(overview).Select(static member => (string)member["name"]!).Order(StringComparer.Ordinal));
 
-            var leader = Leader(overview);
-            var (follower, heir) = (servers.First(server => server.Name != leader), servers.Last(server => server.Name != leader));
-            using var page = new UiClient(follower.Endpoint);
-            var target = Convert.ToUInt64((string)Members(overview).Single(member => (string)member["name"]! == heir.Name)["id"]!, 16);
-            var (status, answer) = await page.AskAsync("v3/maintenance/transfer-leadership", $$"""{"targetID":"{{target}}"}""");
-            Assert.True((int)status == 200, $"{answer}");
-            await NodeHost.UntilAsync(() => page.GetAsync("api/overview"), overview => Leader(overview) == heir.Name);
+        var leader = Leader(overview);
+        var (follower, heir) = (servers.First(server => server.Name != leader), servers.Last(server => server.Name != leader));
+        using var page = new UiClient(follower.Endpoint);
+        var target = Convert.ToUInt64((string)Members(overview).Single(member => (string)member["name"]! == heir.Name)["id"]!, 16);
+        var (status, answer) = await page.AskAsync("v3/maintenance/transfer-leadership", $$"""{"targetID":"{{target}}"}""");
+        Assert.True((int)status == 200, $"{answer}");
+        await Eventually.ReturnsAsync(() => page.GetAsync("api/overview"), overview => Leader(overview) == heir.Name);
 
-            await heir.KillAsync();
-            var lost = await NodeHost.UntilAsync(
-                () => page.GetAsync("api/overview"), overview => Members(overview).Any(static member => (string)member["state"]! == "unreachable"));
-            Assert.Null(Members(lost).Single(member => (string)member["name"]! == heir.Name)["version"]);
-        }
-        finally
-        {
-            foreach (var server in servers)
-            {
-                await server.DisposeAsync();
-            }
-        }
+        await heir.KillAsync();
+        var lost = await Eventually.ReturnsAsync(
+            () => page.GetAsync("api/overview"), overview => Members(overview).Any(static member => (string)member["state"]! == "unreachable"));
+        Assert.Null(Members(lost).Single(member => (string)member["name"]! == heir.Name)["version"]);
     }
 
     private static IEnumerable<JsonNode> Members(JsonNode overview) => overview["members"]!.AsArray().Select(static member => member!);

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 using static Kv.Gateway.Tests.Ui.UiClient;
@@ -55,7 +56,7 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
             await node.Kv.PutAsync(new PutRequest { Key = B("past"), Value = B(value) });
         }
 
-        var noted = await UntilAsync(
+        var noted = await Eventually.ReturnsAsync(
             async () => (await _page.AskAsync($"api/revision?at={DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}")).Answer!,
             static answer => answer["revision"] is not null);
         await node.Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = B("past") });
@@ -99,7 +100,7 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
         Assert.Contains(
             usage["clients"]!.AsArray(),
             static client => ((string)client!["client"]!).StartsWith("127.0.0.1", StringComparison.Ordinal) && (double)client["writesPerMinute"]! >= 20);
-        await UntilAsync(
+        await Eventually.ReturnsAsync(
             () => _page.GetAsync("api/usage"),
             static usage => usage["prefixes"]!.AsArray().Any(static prefix => Text(prefix!["prefix"]) == "used/" && (long)prefix["bytes"]! > 200_000));
     }
@@ -114,7 +115,7 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
             await node.Kv.PutAsync(new PutRequest { Key = B("slow/1"), Value = B(new string('x', 100_000)) });
         }
 
-        var usage = await UntilAsync(() => _page.GetAsync("api/usage"), static usage => usage["watchers"]!.AsArray().Count > 0);
+        var usage = await Eventually.ReturnsAsync(() => _page.GetAsync("api/usage"), static usage => usage["watchers"]!.AsArray().Count > 0);
         var slow = usage["watchers"]![0]!;
         Assert.Equal("slow/", Text(slow["prefix"]));
         Assert.True((long)slow["behindRevisions"]! > 0 && (long)slow["queuedBytes"]! > 0);

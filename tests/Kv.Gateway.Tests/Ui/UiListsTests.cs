@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
@@ -173,9 +174,9 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
         }
 
         using var page = new UiClient(_node.Endpoint, member.Root);
-        var services = await UntilAsync(() => page.GetAsync("api/services?text=many&offset=9990"), static list => (int)list["total"]! == entries);
+        var services = await Eventually.ReturnsAsync(() => page.GetAsync("api/services?text=many&offset=9990"), static list => (int)list["total"]! == entries);
         Assert.Equal((10, "many9990"), (services["items"]!.AsArray().Count, (string)services["items"]![0]!["name"]!));
-        var locks = await UntilAsync(() => page.GetAsync("api/locks?text=many/&offset=50"), static list => (int)list["total"]! == entries);
+        var locks = await Eventually.ReturnsAsync(() => page.GetAsync("api/locks?text=many/&offset=50"), static list => (int)list["total"]! == entries);
         Assert.Equal((50, "many/0050"), (locks["items"]!.AsArray().Count, Text(locks["items"]![0]!["key"])));
         var lease = Assert.Single(await ListAsync("leases?text=many/7777", member.Root))!;
         Assert.Equal((2 * entries, 5, "many/7777/e1"), ((int)lease["keyCount"]!, lease["keys"]!.AsArray().Count, Text(lease["keys"]![0]!["key"])));
@@ -213,10 +214,10 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
         using var root = new UiClient(_node.Endpoint, member.Root);
         using var user = new UiClient(_node.Endpoint, await _node.AddUserAsync("reader", "r/"));
         using var stranger = new UiClient(_node.Endpoint);
-        await UntilAsync(() => root.GetAsync("api/overview"), static overview => overview["backup"]?["file"] is not null);
+        await Eventually.ReturnsAsync(() => root.GetAsync("api/overview"), static overview => overview["backup"]?["file"] is not null);
         var backup = (await user.GetAsync("api/overview"))["backup"]!;
         Assert.True(backup["at"] is not null && backup["file"] is null);
-        await UntilAsync(() => root.GetAsync("api/overview"), static overview => overview["continuousBackup"] is { } one && one["at"] is not null);
+        await Eventually.ReturnsAsync(() => root.GetAsync("api/overview"), static overview => overview["continuousBackup"] is { } one && one["at"] is not null);
         Assert.Contains("kv-ui-", (string?)(await root.GetAsync("api/overview"))["continuousBackup"]!["location"], StringComparison.Ordinal);
         var continuous = (await user.GetAsync("api/overview"))["continuousBackup"]!;
         Assert.True(continuous["at"] is not null && continuous["lagMs"] is not null && continuous["location"] is null);
@@ -244,6 +245,6 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
     private async Task<JsonArray> ListAsync(string question, Metadata login, Func<JsonArray, bool>? isCurrent = null)
     {
         using var page = new UiClient(_node.Endpoint, login);
-        return await UntilAsync(async () => (await page.GetAsync($"api/{question}"))["items"]!.AsArray(), isCurrent ?? (static _ => true));
+        return await Eventually.ReturnsAsync(async () => (await page.GetAsync($"api/{question}"))["items"]!.AsArray(), isCurrent ?? (static _ => true));
     }
 }

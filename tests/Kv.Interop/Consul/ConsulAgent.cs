@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Interop.Consul;
@@ -34,21 +35,13 @@ public sealed class ConsulAgent : IAsyncDisposable
     {
         var agent = new ConsulAgent(["-dev"]);
         using var http = new HttpClient { BaseAddress = agent.Address };
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (true)
+        await Eventually.AnswersAsync(async () =>
         {
-            try
-            {
-                if ((await http.GetStringAsync("/v1/health/node/default", patience.Token)).Contains("\"passing\"", StringComparison.Ordinal))
-                {
-                    return agent;
-                }
-            }
-            catch (HttpRequestException) when (agent._process.IsRunning)
-            {
-                await Task.Yield();                              // not listening yet, or without a leader
-            }
-        }
+            agent._process.ThrowIfExited("Consul", static () => "");
+            var health = await http.GetStringAsync("/v1/health/node/default");
+            return health.Contains("\"passing\"", StringComparison.Ordinal);
+        });
+        return agent;
     }
 
     /// <inheritdoc/>

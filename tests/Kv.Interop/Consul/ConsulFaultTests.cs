@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Consul;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -78,10 +79,7 @@ public sealed class ConsulFaultTests
             Assert.Equal(HttpStatusCode.OK, await StatusAsync("small"));
         }
 
-        while (await StatusAsync("large/1") != HttpStatusCode.OK)
-        {
-            await Task.Yield();                                // until the member has seen that the client is gone
-        }
+        await Eventually.HoldsAsync(async () => await StatusAsync("large/1") == HttpStatusCode.OK);       // the member has seen that the client is gone
 
         async Task<HttpStatusCode> StatusAsync(string key)
         {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -52,13 +53,7 @@ public sealed class NomadTests
 
         async Task<int> CountAsync(string path) => JsonNode.Parse(await http.GetStringAsync($"/v1/{path}"))!.AsArray().Count;
 
-        async Task UntilAsync(Func<Task<bool>> isSo)
-        {
-            for (var began = TimeProvider.System.GetTimestamp(); !await isSo(); await Task.Delay(100))
-            {
-                Assert.True(nomad.IsRunning && TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromMinutes(1), string.Join('\n', log.TakeLast(60)));
-            }
-        }
+        Task UntilAsync(Func<Task<bool>> isSo) => Eventually.HoldsAsync(isSo, () => string.Join('\n', log.TakeLast(60)));
     }
 
     private static string AgentConfig(int port, Uri consul) => $$"""

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Consul;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -88,12 +89,7 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         using var application = builder.Build();
         await application.StartAsync();
         var discovery = application.Services.GetServices<IDiscoveryClient>().Single();
-        IList<IServiceInstance> found;
-        while ((found = await discovery.GetInstancesAsync("billing", default)).Count == 0)
-        {
-            await Task.Delay(50);
-        }
-
+        var found = await Eventually.ReturnsAsync(() => discovery.GetInstancesAsync("billing", default), static instances => instances.Count > 0);
         Assert.Equal("https://10.0.0.6:8443/", $"{Assert.Single(found).Uri}");
         await application.StopAsync();
         Assert.Equal("[]", await _http.GetStringAsync(Url("health/service/billing")));
@@ -188,23 +184,5 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
     }
 
     /// <summary>Waits until a newly started program gives the expected answer.</summary>
-    private static async Task UntilAsync(ConcurrentQueue<string> log, Func<Task<bool>> isSo)
-    {
-        for (var began = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromSeconds(30); await Task.Delay(50))
-        {
-            try
-            {
-                if (await isSo())
-                {
-                    return;
-                }
-            }
-            catch (HttpRequestException)
-            {
-                // It does not listen yet, or has no such route yet.
-            }
-        }
-
-        Assert.Fail(string.Join('\n', log));
-    }
+    private static Task UntilAsync(ConcurrentQueue<string> log, Func<Task<bool>> isSo) => Eventually.AnswersAsync(isSo, () => string.Join('\n', log));
 }

@@ -55,7 +55,7 @@ public sealed class LostSiteTests(ITestOutputHelper output)
         Assert.Contains("attached keys([leased])", await cluster.CtlAsync("lease", "timetolive", lease, "--keys"), StringComparison.Ordinal);
         Assert.Equal(("alice\n", ""), (await cluster.CtlAsync("user", "list"), await cluster.CtlAsync("get", "deleted")));
 
-        await cluster.KillAsync();
+        await cluster.Members.KillAsync();
         await cluster.RecoverAsync($"{beforeMistake:O}");
         await cluster.LaunchAsync();
         Assert.Equal("deleted\nby mistake\n", await cluster.CtlAsync("get", "deleted"));

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Interop.ContinuousBackups;
@@ -11,32 +12,31 @@ internal sealed class S3Cluster : IAsyncDisposable
     private static readonly Dictionary<string, string> _version3 = new() { ["ETCDCTL_API"] = "3" };
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
 
-    private S3Cluster(S3Server s3) => S3 = s3;
+    private S3Cluster(S3Server s3, int members)
+    {
+        S3 = s3;
+        Members = new ProcessCluster(members, configure: member => member.Launcher = s3.Launcher);
+    }
 
     public S3Server S3 { get; }
 
-    public IReadOnlyList<KvServer> Members { get; private set; } = [];
+    public ProcessCluster Members { get; }
 
     /// <summary>A folder that is removed with the cluster.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("kv-s3-cluster-").FullName;
 
     private string KeyFlag => $"--backup-key-file={Folder}/keys";
 
-    private string[] Flags =>
-    [
-        $"--initial-cluster={string.Join(',', Members.Select(static member => $"{member.Name}={member.PeerUrl}"))}", $"--backup-to={Location}", KeyFlag,
-        $"--hocon={Folder}/kv.conf",
-    ];
+    private string[] Flags => [$"--initial-cluster={Members.InitialCluster}", $"--backup-to={Location}", KeyFlag, $"--hocon={Folder}/kv.conf"];
 
     /// <summary>Starts the S3 server and the members, and waits for the first base.</summary>
     public static async Task<S3Cluster> StartAsync(int members, string hocon = "")
     {
-        var cluster = new S3Cluster(await S3Server.StartAsync());
+        var cluster = new S3Cluster(await S3Server.StartAsync(), members);
         try
         {
             await File.WriteAllTextAsync($"{cluster.Folder}/keys", new string('7', 64));
             await File.WriteAllTextAsync($"{cluster.Folder}/kv.conf", $"kv.auth.bcrypt-cost = 4\n{hocon}");
-            cluster.Members = [.. Enumerable.Range(0, members).Select(i => KvServer.PrepareUnder(cluster.S3.Launcher, $"{(char)('a' + i)}"))];
             await cluster.LaunchAsync();
             await cluster.UntilAsync("a base", async () => (await cluster.MetricAsync("newest_write_timestamp_seconds")).Max() > 0);
             return cluster;
@@ -55,12 +55,10 @@ internal sealed class S3Cluster : IAsyncDisposable
         return member.LaunchAsync();
     }));
 
-    public Task KillAsync() => Task.WhenAll(Members.Select(static member => member.KillAsync()));
-
     /// <summary>Kills all members with SIGKILL, and deletes their data.</summary>
     public async Task DestroyAsync()
     {
-        await KillAsync();
+        await Members.KillAsync();
         foreach (var member in Members)
         {
             Directory.Delete(member.DataDir, recursive: true);
@@ -112,24 +110,11 @@ internal sealed class S3Cluster : IAsyncDisposable
     public Task UploadedAsync() =>
         UntilAsync("the last write in the bucket", async () => (await MetricAsync("lag_seconds")).Max() + (await MetricAsync("failing")).Max() == 0);
 
-    public async Task UntilAsync(string wanted, Func<Task<bool>> isSo)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(90));
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (!await isSo())
-        {
-            if (patience.IsCancellationRequested)
-            {
-                throw new TimeoutException($"waited in vain for {wanted}:\n{string.Join('\n', Members.Select(static member => member.Log))}");
-            }
-
-            await pace.WaitForNextTickAsync();
-        }
-    }
+    public Task UntilAsync(string wanted, Func<Task<bool>> isSo) => Eventually.HoldsAsync(isSo, () => Members.LogTails(200), wanted);
 
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(Members.Select(static member => member.DisposeAsync().AsTask()));
+        await Members.DisposeAsync();
         await S3.DisposeAsync();
         _http.Dispose();
         Directory.Delete(Folder, recursive: true);

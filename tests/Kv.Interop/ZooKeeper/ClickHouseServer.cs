@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Kv.Testing;
 using Kv.Testing.Processes;
 
 namespace Kv.Interop.ZooKeeper;

@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -6,11 +7,11 @@ namespace Kv.Interop.ZooKeeper;
 /// <summary>Members of the service under test, with ZooKeeper's protocol enabled.</summary>
 internal sealed class ZooKeeperApiCluster : IAsyncDisposable
 {
-    private readonly KvServer[] _members;
+    private readonly ProcessCluster _members;
 
     private ZooKeeperApiCluster(int members)
     {
-        _members = [.. Enumerable.Range(0, members).Select(static i => KvServer.Prepare($"{(char)('a' + i)}"))];
+        _members = new ProcessCluster(members);
         Ports = [.. _members.Select(static _ => FreePorts.Next())];
     }
 
@@ -24,7 +25,7 @@ internal sealed class ZooKeeperApiCluster : IAsyncDisposable
     public string Scratch => _members[0].Scratch;
 
     /// <summary>The logs of all members.</summary>
-    public string Log => string.Join('\n', _members.Select(static member => $"--- member {member.Name}\n{member.Log}"));
+    public string Log => _members.LogTails(int.MaxValue);
 
     /// <summary>Starts a new cluster.</summary>
     /// <param name="settings">HOCON under <c>kv.zookeeper</c>.</param>
@@ -34,13 +35,12 @@ internal sealed class ZooKeeperApiCluster : IAsyncDisposable
         var cluster = new ZooKeeperApiCluster(members);
         var hocon = Path.Combine(cluster.Scratch, "zookeeper.conf");
         await File.WriteAllTextAsync(hocon, $"kv.zookeeper {{\n{settings}\n}}\n");
-        var initial = $"--initial-cluster={string.Join(',', cluster._members.Select(static member => $"{member.Name}={member.PeerUrl}"))}";
         foreach (var (member, port) in cluster._members.Zip(cluster.Ports))
         {
-            member.UseFlags([initial, "--enable-zookeeper", $"--listen-zookeeper-urls={scheme}://127.0.0.1:{port}", $"--hocon={hocon}", .. flags]);
+            member.UseFlags(["--enable-zookeeper", $"--listen-zookeeper-urls={scheme}://127.0.0.1:{port}", $"--hocon={hocon}", .. flags]);
         }
 
-        await Task.WhenAll(cluster._members.Select(static member => member.LaunchAsync()));
+        await cluster._members.StartAsync();
         return cluster;
     }
 
@@ -60,16 +60,16 @@ internal sealed class ZooKeeperApiCluster : IAsyncDisposable
                 await leader.LaunchAsync();
                 break;
             case Fault.ShortPause:
-                await leader.SignalAsync("STOP");
+                leader.Pause();
                 var working = work();
                 await Task.WhenAll(Task.Delay(sessionTimeout / 3), LeaderAsync(except: leader));
-                await leader.SignalAsync("CONT");
+                leader.Resume();
                 await working;
                 break;
             case Fault.LongPause:
-                await leader.SignalAsync("STOP");
+                leader.Pause();
                 await Task.WhenAll(Task.Delay(sessionTimeout * 1.5), work());
-                await leader.SignalAsync("CONT");
+                leader.Resume();
                 break;
             default:
                 foreach (var member in _members)
@@ -84,13 +84,7 @@ internal sealed class ZooKeeperApiCluster : IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var member in _members)
-        {
-            await member.DisposeAsync();
-        }
-    }
+    public ValueTask DisposeAsync() => _members.DisposeAsync();
 
     /// <summary>Waits until exactly one member reports that it leads.</summary>
     /// <param name="except">A member that cannot answer.</param>

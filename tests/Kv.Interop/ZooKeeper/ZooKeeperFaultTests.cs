@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Interop.ZooKeeper;

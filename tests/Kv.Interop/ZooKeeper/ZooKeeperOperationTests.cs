@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Interop.ZooKeeper;

@@ -91,7 +91,7 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
             await etcd.KillAsync();
             Directory.Delete($"{etcd.Folder}/data", recursive: true);
             await Command.RunAsync("sync", [], limit: _patience);
-            var (began, peer) = (Stopwatch.GetTimestamp(), $"http://{etcd.Site.Advertised}");
+            var (began, peer) = (Stopwatch.GetTimestamp(), etcd.Server.PeerUrl);
             string[] flags = [$"--data-dir={etcd.Folder}/data", $"--initial-cluster=default={peer}", $"--initial-advertise-peer-urls={peer}"];
             (await Command.RunAsync("etcdutl", ["snapshot", "restore", snapshot, .. flags], limit: _patience)).Succeeded();
             var tool = Stopwatch.GetElapsedTime(began).TotalSeconds;
@@ -110,8 +110,8 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
         ? kind with { Arguments = [.. kind.Arguments, flag] }
         : kind with
         {
-            Program = bucket.Launcher[0],
-            Arguments = [.. bucket.Launcher[1..], $"AWS_ENDPOINT_URL_S3={bucket.DirectUrl}", kind.Program, .. kind.Arguments, flag],
+            Launcher = [.. bucket.Launcher, $"AWS_ENDPOINT_URL_S3={bucket.DirectUrl}"],
+            Arguments = [.. kind.Arguments, flag],
         };
 
     private static async Task<Run> PutAsync(Target server, int keys, int valueBytes, TimeSpan time, long limit = long.MaxValue)

@@ -15,15 +15,15 @@ internal sealed class DelayedCluster : IDisposable
     /// <summary>Starts the members without delays, on empty folders below <paramref name="root"/>.</summary>
     public DelayedCluster(ServerKind kind, string root)
     {
-        var sites = new List<MemberSite>();
-        for (var i = 0; i < Members; i++)
+        var folder = Directory.CreateDirectory(Path.Combine(root, $"kv-load-{Guid.NewGuid():N}")).FullName;
+        var members = new ProcessCluster(Members, folder: folder, configure: member =>
         {
-            _syncs.Add(new SlowSyncs(TimeSpan.Zero));
-            sites.Add(new MemberSite(FreeEndPoint()) { Advertised = FreeEndPoint(), Syncs = _syncs[i] });
-        }
-
-        _proxy = new DelayProxy(sites.Select(static site => (site.Advertised, site.Peer)));
-        _cluster = new ServerCluster(kind, Directory.CreateDirectory(Path.Combine(root, $"kv-load-{Guid.NewGuid():N}")).FullName, sites);
+            member.Syncs = new SlowSyncs(TimeSpan.Zero);
+            member.PeerProxyPort = FreePorts.Next();
+            _syncs.Add(member.Syncs);
+        });
+        _proxy = new DelayProxy(members.Select(static member => (Loopback(member.PeerProxyPort!.Value), Loopback(member.PeerPort))));
+        _cluster = new ServerCluster(kind, folder, members);
     }
 
     /// <summary>The name in the table.</summary>
@@ -51,7 +51,7 @@ internal sealed class DelayedCluster : IDisposable
         _proxy.Delay = TimeSpan.FromMilliseconds(conditions.RoundTripMs / 2);
         foreach (var syncs in _syncs)
         {
-            var isLeader = syncs == _cluster.Members[0].Site.Syncs;
+            var isLeader = syncs == _cluster.Members[0].Server.Syncs;
             syncs.Delay = TimeSpan.FromMilliseconds(isLeader ? conditions.LeaderSyncMs ?? conditions.SyncMs : conditions.SyncMs);
         }
     }
@@ -61,8 +61,7 @@ internal sealed class DelayedCluster : IDisposable
     {
         _cluster.Dispose();
         _proxy.Dispose();
-        _syncs.ForEach(static syncs => syncs.Dispose());
     }
 
-    private static IPEndPoint FreeEndPoint() => new(IPAddress.Loopback, FreePorts.Next());
+    private static IPEndPoint Loopback(int port) => new(IPAddress.Loopback, port);
 }

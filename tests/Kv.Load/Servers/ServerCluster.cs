@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Kv.Load.Http2;
 using Kv.Load.Workloads;
+using Kv.Testing.Processes;
 
 namespace Kv.Load.Servers;
 
@@ -13,15 +14,12 @@ internal sealed class ServerCluster : StartedServer
     private static readonly TimeSpan ReadyLimit = TimeSpan.FromMinutes(1);
     private IReadOnlyList<ServerProcess> _members;
 
-    /// <summary>Starts the members on empty folders below <paramref name="folder"/>.</summary>
-    public ServerCluster(ServerKind kind, string folder, IReadOnlyList<MemberSite> sites)
+    /// <summary>Starts prepared members, whose folders are below <paramref name="folder"/>.</summary>
+    public ServerCluster(ServerKind kind, string folder, ProcessCluster members)
         : base(kind)
     {
         Folder = folder;
-        var peers = sites.Select(static (site, at) => (Name: $"m{at + 1}", Site: site)).ToArray();
-        var initial = string.Join(',', peers.Select(static member => $"{member.Name}=http://{member.Site.Advertised}"));
-        _members = [.. peers.Select(member =>
-            new ServerProcess(kind, Directory.CreateDirectory(Path.Combine(folder, member.Name)).FullName, member.Name, member.Site, initial))];
+        _members = [.. members.Select(member => new ServerProcess(kind, member))];
     }
 
     /// <inheritdoc/>
@@ -71,7 +69,7 @@ internal sealed class ServerCluster : StartedServer
         {
             while (await AskAsync(member, Put, KvWorkloads.MakePut(new byte[512], "ready/", 0).ToArray()) is null)
             {
-                member.ThrowIfExited();
+                member.Server.ThrowIfExited();
                 if (Stopwatch.GetElapsedTime(started) > ReadyLimit)
                 {
                     throw new InvalidOperationException(

@@ -5,48 +5,38 @@ using Kv.Testing.Processes;
 
 namespace Kv.Load.Servers;
 
-/// <summary>A server under test, started on free loopback ports with its own data directory, and stopped with this object or this program.</summary>
+/// <summary>Measures one <see cref="KvServer"/>, from the moment of its start. It disposes the server.</summary>
 internal sealed class ServerProcess : StartedServer
 {
-    private const int TailLines = 20;
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(1);
-    private readonly ServerKind _kind;
-    private readonly string _member;
-    private readonly string _initialCluster;
-    private readonly Queue<string> _tail = new();
-    private BackgroundProcess _process;
     private long _launched;
 
-    /// <summary>Starts the process.</summary>
-    /// <param name="kind">The program.</param>
-    /// <param name="folder">An empty folder for this process.</param>
-    /// <param name="member">Its name in the cluster.</param>
-    /// <param name="site">Its peer addresses and its disk.</param>
-    /// <param name="initialCluster">The value of <c>--initial-cluster</c>.</param>
-    public ServerProcess(ServerKind kind, string folder, string member, MemberSite site, string initialCluster)
+    /// <summary>Starts a prepared server with a program.</summary>
+    public ServerProcess(ServerKind kind, KvServer server)
         : base(kind)
     {
-        (_kind, _member, _initialCluster) = (kind, member, initialCluster);
-        Folder = folder;
-        Client = FreeEndPoint();
-        Site = site;
-        _process = Launch();
+        Server = server;
+        Client = new IPEndPoint(IPAddress.Loopback, server.Port);
+        server.Build = kind.Build;
+        server.Launcher = kind.Launcher;
+        server.UseFlags([.. kind.Arguments, .. kind.Security.Flags, "--log-level=warn", "--quota-backend-bytes=8589934592"]);
+        Relaunch(empty: false);
     }
 
+    /// <summary>The process.</summary>
+    public KvServer Server { get; }
+
     /// <inheritdoc/>
-    public override string Folder { get; }
+    public override string Folder => Server.Scratch;
 
     /// <inheritdoc/>
     public override IPEndPoint Client { get; }
 
-    /// <summary>Its peer addresses and its disk.</summary>
-    public MemberSite Site { get; }
-
     /// <inheritdoc/>
-    protected override int? ProcessId => _process.Id;
+    protected override int? ProcessId => Server.Id;
 
     /// <summary>Whether this is etcd itself.</summary>
-    public bool IsEtcd => _kind.Program == ServerKind.Etcd.Program;
+    public bool IsEtcd => Server.IsEtcd;
 
     /// <summary>Time since the process was last started.</summary>
     public TimeSpan SinceLaunch => Stopwatch.GetElapsedTime(_launched);
@@ -59,7 +49,7 @@ internal sealed class ServerProcess : StartedServer
     }
 
     /// <summary>Kills the process and waits for its exit.</summary>
-    public Task KillAsync() => _process.KillAsync();
+    public Task KillAsync() => Server.KillAsync();
 
     /// <summary>
     /// Simulates a lost volume after <see cref="KillAsync"/>. The files are deleted only at the end, because deleting them now would load the disk
@@ -74,14 +64,14 @@ internal sealed class ServerProcess : StartedServer
     /// <summary>Starts it again after <see cref="KillAsync"/>.</summary>
     public void Relaunch(bool empty)
     {
-        _process.Dispose();
         if (empty)
         {
             Directory.Delete(Folder, recursive: true);
             Directory.CreateDirectory(Folder);
         }
 
-        _process = Launch();
+        _launched = Stopwatch.GetTimestamp();
+        Server.EnsureStarted();
     }
 
     /// <summary>Waits until the client port accepts a connection.</summary>
@@ -108,68 +98,16 @@ internal sealed class ServerProcess : StartedServer
     /// <exception cref="InvalidOperationException">The process ended, or was started over a minute ago.</exception>
     public void ThrowIfEnded()
     {
-        ThrowIfExited();
+        Server.ThrowIfExited();
         if (SinceLaunch > StartLimit)
         {
             throw new InvalidOperationException($"{Name} did not answer on {Client} within {StartLimit.TotalSeconds:0} s:\n{Tail()}");
         }
     }
 
-    /// <summary>Throws if the process has ended.</summary>
-    /// <exception cref="InvalidOperationException">It has. The message has the end of its log.</exception>
-    public void ThrowIfExited()
-    {
-        if (!_process.IsRunning)
-        {
-            throw new InvalidOperationException($"{Name} ended with code {_process.Ended.GetAwaiter().GetResult()}:\n{Tail()}");
-        }
-    }
+    /// <summary>The last lines of its log.</summary>
+    public string Tail() => Server.LogTail(20);
 
     /// <inheritdoc/>
-    public override void Dispose()
-    {
-        _process.Dispose();
-        if (Directory.Exists(Folder))
-        {
-            Directory.Delete(Folder, recursive: true);
-        }
-    }
-
-    private BackgroundProcess Launch()
-    {
-        _launched = Stopwatch.GetTimestamp();
-        Func<string, IEnumerable<string>, Action<string>, string?, BackgroundProcess> start = Site.Syncs is { } slow ? slow.Start : BackgroundProcess.Start;
-        return start(
-            _kind.Program,
-            [
-                .. _kind.Arguments, $"--data-dir={Folder}/data",
-                $"--listen-client-urls={_kind.Security.Scheme}://{Client}",
-                $"--advertise-client-urls={_kind.Security.Scheme}://{Client}", .. _kind.Security.Flags,
-                $"--listen-peer-urls=http://{Site.Peer}", $"--initial-advertise-peer-urls=http://{Site.Advertised}",
-                $"--name={_member}", $"--initial-cluster={_initialCluster}", "--log-level=warn", "--quota-backend-bytes=8589934592",
-            ],
-            Keep,
-            Folder);
-    }
-
-    private void Keep(string line)
-    {
-        lock (_tail)
-        {
-            _tail.Enqueue(line);
-            while (_tail.Count > TailLines)
-            {
-                _tail.Dequeue();
-            }
-        }
-    }
-
-    /// <summary>The last lines of its log.</summary>
-    public string Tail()
-    {
-        lock (_tail)
-        {
-            return string.Join('\n', _tail);
-        }
-    }
+    public override void Dispose() => Server.DisposeAsync().AsTask().GetAwaiter().GetResult();
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using Kv.Testing.Processes;
 
 namespace Kv.Load.Servers;
@@ -23,10 +22,9 @@ internal abstract class StartedServer(ServerKind kind) : Target, IDisposable
     public static async Task<StartedServer> StartAsync(ServerKind kind, string root, int members)
     {
         var folder = Directory.CreateDirectory(Path.Combine(root, $"kv-load-{Guid.NewGuid():N}")).FullName;
-        var peer = FreeEndPoint();
         StartedServer server = members == 1
-            ? new ServerProcess(kind, folder, "default", new MemberSite(peer), $"default=http://{peer}")
-            : new ServerCluster(kind, folder, [.. Enumerable.Range(0, members).Select(static _ => new MemberSite(FreeEndPoint()))]);
+            ? new ServerProcess(kind, KvServer.PrepareAlone(folder))
+            : new ServerCluster(kind, folder, new ProcessCluster(members, folder: folder));
         try
         {
             await server.SecureAsync();
@@ -56,7 +54,4 @@ internal abstract class StartedServer(ServerKind kind) : Target, IDisposable
 
     /// <inheritdoc/>
     public abstract void Dispose();
-
-    /// <summary>A loopback port that was free a moment ago.</summary>
-    protected static IPEndPoint FreeEndPoint() => new(IPAddress.Loopback, FreePorts.Next());
 }

@@ -21,14 +21,15 @@ public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
     private BackgroundProcess(Process process)
     {
         _process = process;
+        Id = process.Id;
         Ended = EndAsync();
     }
 
     /// <summary>The process id, which remains available after the process exits.</summary>
-    public int Id => _process.Id;
+    public int Id { get; }
 
     /// <summary>Whether the process has not exited. A paused process counts as running.</summary>
-    public bool IsRunning => !_process.HasExited;
+    public bool IsRunning => !Ended.IsCompleted && !_process.HasExited;
 
     /// <summary>Completes with the exit code once the process has exited and all its output is delivered.</summary>
     public Task<int> Ended { get; }
@@ -62,6 +63,16 @@ public sealed class BackgroundProcess : IAsyncDisposable, IDisposable
 
     /// <summary>Sends one of the <see cref="Signals"/>; returns false if the process has exited.</summary>
     public bool Signal(int signal) => IsRunning && Signals.Send(Id, signal);
+
+    /// <summary>Throws if the process has exited, so that a wait for it ends early.</summary>
+    /// <exception cref="InvalidOperationException">It has exited. The message has its name and log.</exception>
+    internal void ThrowIfExited(string name, Func<string> log)
+    {
+        if (Ended.IsCompletedSuccessfully)
+        {
+            throw new InvalidOperationException($"{name} ended with exit code {Ended.Result}:\n{log()}");
+        }
+    }
 
     /// <summary>Kills the process and waits for its exit. Does nothing if it has already exited.</summary>
     public async Task KillAsync()

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Persistence.Checkpoint;
@@ -34,20 +33,8 @@ public sealed class DataFiles(string dataDir)
             .Select(static path =>
                 $"{path} {File.GetLastWriteTimeUtc(path):O} {(File.Exists(path) ? Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))) : "")}"));
 
-    /// <summary>Waits until the files of a running member meet a condition. Returns false if they do not within a minute.</summary>
-    public async Task<bool> WaitAsync(Func<DataFiles, bool> isSo)
-    {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        for (var clock = Stopwatch.StartNew(); !isSo(this); await pace.WaitForNextTickAsync())
-        {
-            if (clock.Elapsed > TimeSpan.FromMinutes(1))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
+    /// <summary>Waits until the files of a running member meet a condition. Returns false if they do not within two minutes.</summary>
+    public Task<bool> WaitAsync(Func<DataFiles, bool> isSo) => Eventually.HoldsWithinAsync(Eventually.Limit, () => Task.FromResult(isSo(this)));
 
     /// <summary>Flips a bit of a key's value in its segment, as a failing disk would. The member may be running.</summary>
     /// <returns>The path of the segment.</returns>

@@ -144,28 +144,15 @@ public sealed class KubeApiServer : IAsyncDisposable
                 _log.Add(line);
             }
         });
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (!await IsReadyAsync())
-        {
-            if (!_server.IsRunning || patience.IsCancellationRequested)
-            {
-                throw new InvalidOperationException($"the API server did not get ready:\n{string.Join('\n', Log.TakeLast(50))}");
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(50));
-        }
+        await Eventually.AnswersAsync(IsReadyAsync, LogTail);
     }
+
+    private string LogTail() => string.Join('\n', Log.TakeLast(50));
 
     private async Task<bool> IsReadyAsync()
     {
-        try
-        {
-            using var answer = await Client.GetAsync(new Uri("/readyz", UriKind.Relative));
-            return answer.IsSuccessStatusCode;
-        }
-        catch (HttpRequestException)
-        {
-            return false;                                      // not listening yet
-        }
+        _server!.ThrowIfExited("the API server", LogTail);
+        using var answer = await Client.GetAsync(new Uri("/readyz", UriKind.Relative));
+        return answer.IsSuccessStatusCode;
     }
 }

@@ -1,41 +1,40 @@
 namespace Kv.Testing.Processes;
 
 /// <summary>The gateway as a real process on free loopback ports, with a temporary data directory.</summary>
-public sealed class KvServer : IAsyncDisposable
+/// <remarks>This file has its addresses, flags and build. KvServer.Process.cs starts, signals and stops it.</remarks>
+public sealed partial class KvServer : IAsyncDisposable
 {
     /// <summary>Exit code of a process that was terminated by SIGTERM, in the shell's convention: 128 plus the signal number.</summary>
     public const int EndedByTerm = 143;
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("kv-interop-").FullName;
-    private readonly string[] _launcher;
-    private string[] _flags;
-    private readonly List<string> _log = [];
-    private readonly List<(string Text, TaskCompletionSource Found)> _awaited = [];
-    private BackgroundProcess? _started;
+    /// <summary>The <see cref="Build"/> that runs the etcd on the path, which takes the same flags.</summary>
+    internal const string Etcd = "etcd";
 
-    private KvServer(string[] launcher, string[] flags)
+    private readonly ServerLog _log = new();
+    private string[] _flags = [];
+
+    /// <summary>Reserves ports and creates a folder, but starts nothing.</summary>
+    /// <param name="folder">An empty folder, which is deleted with the server; by default a temporary one.</param>
+    internal KvServer(string name, string? folder = null)
     {
-        (_launcher, _flags) = (launcher, flags);
-        Port = FreePorts.Next();
-        PeerPort = FreePorts.Next();
+        Name = name;
+        Scratch = folder ?? Directory.CreateTempSubdirectory("kv-interop-").FullName;
     }
 
     /// <summary>The server's <c>--name</c>.</summary>
-    public string Name { get; private init; } = "default";
+    public string Name { get; }
 
     /// <summary>The build that later starts run; null for <see cref="Assembly"/>.</summary>
     public string? Build { get; set; }
 
-    private BackgroundProcess Running => _started ?? throw new InvalidOperationException($"{Name} was not started.");
-
     /// <summary>Port for clients on 127.0.0.1.</summary>
-    public int Port { get; }
+    public int Port { get; } = FreePorts.Next();
 
     /// <summary>Port for peers.</summary>
-    public int PeerPort { get; }
+    public int PeerPort { get; } = FreePorts.Next();
 
-    /// <summary>URL for peers.</summary>
-    public string PeerUrl => $"http://127.0.0.1:{PeerPort}";
+    /// <summary>URL on which it listens for peers.</summary>
+    public string PeerUrl => $"{PeerScheme}://127.0.0.1:{PeerPort}";
 
     /// <summary>URL for clients: https when the flags name a certificate.</summary>
     public string Url => $"{(_flags.Any(static flag => flag.StartsWith("--cert-file=", StringComparison.Ordinal)) ? "https" : "http")}://{Endpoint}";
@@ -44,79 +43,55 @@ public sealed class KvServer : IAsyncDisposable
     public string Endpoint => $"127.0.0.1:{Port}";
 
     /// <summary>Path of the data directory.</summary>
-    public string DataDir => Path.Combine(_folder, "data");
+    public string DataDir => Path.Combine(Disk?.FolderFromOutside ?? Scratch, "data");
 
     /// <summary>A folder that is removed with the server.</summary>
-    public string Scratch => _folder;
+    public string Scratch { get; }
 
     /// <summary>The log output so far.</summary>
-    public string Log
-    {
-        get
-        {
-            lock (_log)
-            {
-                return string.Join('\n', _log);
-            }
-        }
-    }
+    public string Log => _log.Tail(int.MaxValue);
 
-    /// <summary>Waits until the log contains a text.</summary>
-    /// <exception cref="TimeoutException">The text did not appear within a minute. The message includes the log.</exception>
-    public async Task LogHasAsync(string text)
-    {
-        var found = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_log)
-        {
-            if (_log.Exists(line => line.Contains(text, StringComparison.Ordinal)))
-            {
-                return;
-            }
+    /// <summary>The command that runs <see cref="Assembly"/>, with its path as the first argument.</summary>
+    public static string Host => HostOf(Assembly());
 
-            _awaited.Add((text, found));
-        }
+    /// <summary>A command prefix that replaces itself with the server, such as <c>env</c> with variables.</summary>
+    internal string[] Launcher { get; set; } = [];
 
-        if (await Task.WhenAny(found.Task, Task.Delay(TimeSpan.FromMinutes(1))) != found.Task)
-        {
-            throw new TimeoutException($"the log does not have \"{text}\":\n{Log}");
-        }
-    }
+    /// <summary><c>https</c> if the flags give it a peer certificate.</summary>
+    internal string PeerScheme { get; set; } = "http";
 
-    /// <summary>Whether a process has been started.</summary>
-    public bool IsStarted => _started is not null;
+    /// <summary>The port of a proxy through which peers call it; null if they call <see cref="PeerPort"/>.</summary>
+    internal int? PeerProxyPort { get; set; }
 
-    /// <summary>The process id.</summary>
-    public int Id => Running.Id;
+    /// <summary>The URL that peers call.</summary>
+    internal string AdvertisedPeerUrl => $"{PeerScheme}://127.0.0.1:{PeerProxyPort ?? PeerPort}";
+
+    /// <summary>The value of <c>--initial-cluster</c>, unless the flags have one.</summary>
+    internal string? InitialCluster { get; set; }
+
+    /// <summary>Delays its syncs, and is disposed with it; null leaves them as fast as the disk is.</summary>
+    internal SlowSyncs? Syncs { get; set; }
+
+    /// <summary>A disk for its data, which is disposed with it; null for <see cref="Scratch"/>.</summary>
+    internal SmallDisk? Disk { get; set; }
+
+    /// <summary>Whether later starts run etcd.</summary>
+    internal bool IsEtcd => Build == Etcd;
 
     /// <summary>Starts a server and waits until it logs that it is ready, which requires the log level info.</summary>
     public static Task<KvServer> StartAsync(params string[] flags) => StartUnderAsync([], flags);
 
     /// <summary>Starts a server through a launcher that replaces itself with the server, such as <c>nsenter</c>.</summary>
-    public static async Task<KvServer> StartUnderAsync(string[] launcher, params string[] flags)
-    {
-        var server = new KvServer(launcher, flags);
-        await server.LaunchAsync();
-        return server;
-    }
+    public static Task<KvServer> StartUnderAsync(string[] launcher, params string[] flags) => PrepareUnder(launcher, "default").StartWithAsync(flags);
 
     /// <summary>Starts the members of a new cluster, named a, b, c and so on, and waits until all are ready.</summary>
-    public static async Task<IReadOnlyList<KvServer>> StartClusterAsync(int members, params string[] flags)
-    {
-        var servers = Enumerable.Range(0, members).Select(i => new KvServer([], []) { Name = ((char)('a' + i)).ToString() }).ToList();
-        var cluster = string.Join(',', servers.Select(static server => $"{server.Name}={server.PeerUrl}"));
-        servers.ForEach(server => server.UseFlags([$"--initial-cluster={cluster}", .. flags]));
-        await Task.WhenAll(servers.Select(static server => server.LaunchAsync()));
-        return servers;
-    }
+    public static async Task<IReadOnlyList<KvServer>> StartClusterAsync(int members, params string[] flags) => await ProcessCluster.StartAsync(members, flags);
 
     /// <summary>Creates a server without starting it, for instance to join a cluster: its URLs are known before it runs.</summary>
-    public static KvServer Prepare(string name, params string[] flags) => new([], flags) { Name = name };
+    public static KvServer Prepare(string name, params string[] flags) => new(name) { _flags = flags };
 
     /// <summary>Like <see cref="Prepare"/>, for a server that starts through a launcher.</summary>
-    public static KvServer PrepareUnder(string[] launcher, string name) => new(launcher, []) { Name = name };
-
-    /// <summary>Sets the flags for later starts, in addition to the name, the data directory and the URLs.</summary>
-    public void UseFlags(params string[] flags) => _flags = flags;
+    public static KvServer PrepareUnder(string[] launcher, string name) => new(name) { Launcher = launcher };
 
     /// <summary>
     /// Path of the program under test: the Kv.Gateway.dll or native program in <c>KV_SERVER</c>, or else the gateway built in the same configuration
@@ -133,9 +108,6 @@ public sealed class KvServer : IAsyncDisposable
         return Path.Combine(Repository(), "Kv.Gateway", "bin", here.Parent!.Name, here.Name, "Kv.Gateway.dll");
     }
 
-    /// <summary>The command that runs <see cref="Assembly"/>, with its path as the first argument.</summary>
-    public static string Host => HostOf(Assembly());
-
     /// <summary>Returns the command that runs a build: <c>dotnet</c> for Kv.Gateway.dll, and <c>env</c> for a native program.</summary>
     public static string HostOf(string build) => Path.GetExtension(build) == ".dll" ? "dotnet" : "env";
 
@@ -151,63 +123,70 @@ public sealed class KvServer : IAsyncDisposable
         return root.FullName;
     }
 
-    /// <summary>Kills the process with SIGKILL.</summary>
-    public Task KillAsync() => Running.KillAsync();
+    /// <summary>Sets the flags for later starts, in addition to the name, the data directory and the URLs.</summary>
+    public void UseFlags(params string[] flags) => _flags = flags;
 
-    /// <summary>Sends SIGTERM and returns the exit code, which is <see cref="EndedByTerm"/> after a clean shutdown.</summary>
-    public async Task<int> TerminateAsync()
+    /// <summary>Waits until the log contains a text.</summary>
+    /// <exception cref="TimeoutException">The text did not appear within two minutes. The message includes the log.</exception>
+    public async Task LogHasAsync(string text)
     {
-        await SignalAsync("TERM");
-        return await EndAsync();
-    }
-
-    /// <summary>Sends a signal by its short name.</summary>
-    public async Task SignalAsync(string name) => (await Command.RunAsync("bash", ["-c", $"kill -{name} {Running.Id}"])).Succeeded();
-
-    /// <summary>Waits until the process exits, and returns its exit code.</summary>
-    public Task<int> EndAsync() => Running.Ended.WaitAsync(TimeSpan.FromSeconds(30));
-
-    /// <summary>Starts it again on the same data and ports.</summary>
-    public async Task LaunchAsync()
-    {
-        var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        string[] command = [.. _launcher, HostOf(Build ?? Assembly())];
-        var process = _started = BackgroundProcess.Start(
-            command[0],
-            [
-                .. command[1..], Build ?? Assembly(), $"--name={Name}", "--data-dir", DataDir,
-                $"--listen-client-urls={Url}", $"--advertise-client-urls={Url}",
-                $"--listen-peer-urls={PeerUrl}", $"--initial-advertise-peer-urls={PeerUrl}", .. _flags,
-            ],
-            line =>
-            {
-                lock (_log)
-                {
-                    _log.Add(line);
-                    _awaited.FindAll(awaited => line.Contains(awaited.Text, StringComparison.Ordinal)).ForEach(static awaited => awaited.Found.TrySetResult());
-                }
-
-                if (line.Contains("ready to serve client requests", StringComparison.Ordinal))
-                {
-                    ready.TrySetResult();
-                }
-            });
-        if (await Task.WhenAny(ready.Task, process.Ended, Task.Delay(TimeSpan.FromMinutes(1))) != ready.Task)
+        try
         {
-            var exit = process.IsRunning ? "none yet" : $"{await process.Ended}";
-            await process.KillAsync();
-            throw new InvalidOperationException($"the server did not get ready (exit code {exit}):\n{Log}");
+            await _log.WhenHas(text).WaitAsync(Eventually.Limit);
+        }
+        catch (TimeoutException)
+        {
+            throw new TimeoutException($"the log does not have \"{text}\":\n{Log}");
         }
     }
 
-    /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    /// <summary>Starts a single member of any build, and waits until it is ready.</summary>
+    /// <param name="build">As <see cref="Build"/>.</param>
+    internal static Task<KvServer> StartBuildAsync(string? build, params string[] flags)
     {
-        if (_started is not null)                              // none if it was only prepared
-        {
-            await _started.DisposeAsync();
-        }
+        var server = PrepareAlone();
+        server.Build = build;
+        return server.StartWithAsync(flags);
+    }
 
-        Directory.Delete(_folder, recursive: true);
+    /// <summary>Prepares the only member of a cluster. It has the <c>--initial-cluster</c> that etcd requires.</summary>
+    internal static KvServer PrepareAlone(string? folder = null)
+    {
+        var server = new KvServer("default", folder);
+        server.InitialCluster = $"{server.Name}={server.PeerUrl}";
+        return server;
+    }
+
+    /// <summary>Returns the last lines of the log.</summary>
+    internal string LogTail(int lines) => _log.Tail(lines);
+
+    private async Task<KvServer> StartWithAsync(string[] flags)
+    {
+        UseFlags(flags);
+        try
+        {
+            await LaunchAsync();
+            return this;
+        }
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Returns the program and all its arguments. Of two equal flags the later counts.</summary>
+    private string[] CommandLine()
+    {
+        var build = Build ?? Assembly();
+        string[] program = IsEtcd ? [Etcd, "--logger=zap"] : [HostOf(build), build];
+        string[] cluster = InitialCluster is null ? [] : [$"--initial-cluster={InitialCluster}"];
+        return
+        [
+            .. Disk?.Launcher ?? [], .. Launcher, .. program,
+            $"--name={Name}", "--data-dir", Path.Combine(Disk?.Folder ?? Scratch, "data"),
+            $"--listen-client-urls={Url}", $"--advertise-client-urls={Url}",
+            $"--listen-peer-urls={PeerUrl}", $"--initial-advertise-peer-urls={AdvertisedPeerUrl}", .. cluster, .. _flags,
+        ];
     }
 }

@@ -37,15 +37,8 @@ public sealed class PrometheusServer : IAsyncDisposable
         var server = new PrometheusServer(rules, targets);
         await server.UntilAsync("it answers", static async server =>
         {
-            try
-            {
-                using var answer = await server._http.GetAsync(new Uri("/-/ready", UriKind.Relative));
-                return answer.IsSuccessStatusCode;
-            }
-            catch (HttpRequestException)
-            {
-                return false;
-            }
+            using var answer = await server._http.GetAsync(new Uri("/-/ready", UriKind.Relative));
+            return answer.IsSuccessStatusCode;
         });
         return server;
     }
@@ -88,17 +81,14 @@ public sealed class PrometheusServer : IAsyncDisposable
         return answer["data"]!;
     }
 
-    private async Task UntilAsync(string wanted, Func<PrometheusServer, Task<bool>> isSo)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(40));
-        while (!await isSo(this))
+    private Task UntilAsync(string wanted, Func<PrometheusServer, Task<bool>> isSo) => Eventually.AnswersAsync(
+        () =>
         {
-            if (patience.IsCancellationRequested || !_process.IsRunning)
-            {
-                throw new TimeoutException($"Prometheus: no {wanted}; fired were {string.Join(", ", _fired)}\n{string.Join('\n', _log.TakeLast(20))}");
-            }
+            _process.ThrowIfExited("Prometheus", LogTail);
+            return isSo(this);
+        },
+        () => $"fired were {string.Join(", ", _fired)}\n{LogTail()}",
+        wanted);
 
-            await Task.Delay(TimeSpan.FromMilliseconds(200));
-        }
-    }
+    private string LogTail() => string.Join('\n', _log.TakeLast(20));
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Kv.Testing.Network;
 
 namespace Kv.Testing.Processes;
 
@@ -24,12 +25,13 @@ public sealed class S3Server : IAsyncDisposable
     private readonly int _firstPort = FreePorts.Next(2 * s_services.Length);
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly ConcurrentQueue<string> _log = [];
-    private readonly OutageProxy _proxy;
+    private readonly ConcurrentQueue<IDisposable> _outages = [];
+    private readonly TcpProxy _proxy;
     private BackgroundProcess? _process;
 
     private S3Server()
     {
-        _proxy = new OutageProxy(PortOf("s3"));
+        _proxy = new TcpProxy(PortOf("s3"));
         WriteIdentity(SecretKey);
 
         // One volume for a bucket instead of seven, and no maintenance scripts.
@@ -37,7 +39,7 @@ public sealed class S3Server : IAsyncDisposable
     }
 
     /// <summary>The endpoint.</summary>
-    public string Url => $"http://127.0.0.1:{_proxy.Port}";
+    public string Url => _proxy.Url;
 
     /// <summary>The environment for a process that uses this server and nothing else.</summary>
     public IReadOnlyDictionary<string, string> Variables =>
@@ -47,7 +49,7 @@ public sealed class S3Server : IAsyncDisposable
     public string[] Launcher => ["env", .. Variables.Select(static variable => $"{variable.Key}={variable.Value}")];
 
     /// <summary>The bytes that clients have sent, including headers.</summary>
-    public long BytesReceived => _proxy.BytesReceived;
+    public long BytesReceived => _proxy.Requests.Bytes;
 
     /// <summary>The endpoint without the proxy that simulates outages, for measurements.</summary>
     public string DirectUrl => $"http://127.0.0.1:{PortOf("s3")}";
@@ -71,13 +73,19 @@ public sealed class S3Server : IAsyncDisposable
     }
 
     /// <summary>Accepts connections but stops answering, also in the middle of a request, until <see cref="Resume"/>.</summary>
-    public void Hang() => _proxy.Hang();
+    public void Hang() => _outages.Enqueue(_proxy.Hold());
 
     /// <summary>Resets all open and new connections, until <see cref="Resume"/>.</summary>
-    public void Refuse() => _proxy.Refuse();
+    public void Refuse() => _outages.Enqueue(_proxy.Requests.Refuse());
 
     /// <summary>Ends an outage immediately.</summary>
-    public void Resume() => _proxy.Resume();
+    public void Resume()
+    {
+        while (_outages.TryDequeue(out var outage))
+        {
+            outage.Dispose();
+        }
+    }
 
     /// <summary>Kills SeaweedFS. Its objects remain for <see cref="LaunchAsync"/>.</summary>
     public async Task StopAsync()
@@ -149,29 +157,14 @@ public sealed class S3Server : IAsyncDisposable
         return response.IsSuccessStatusCode;
     }
 
-    private async Task UntilAsync(string wanted, Func<Task<bool>> succeeds)
-    {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (!await TryAsync(succeeds))
+    private Task UntilAsync(string wanted, Func<Task<bool>> succeeds) => Eventually.AnswersAsync(
+        () =>
         {
-            if (patience.IsCancellationRequested || _process is not { IsRunning: true })
-            {
-                throw new TimeoutException($"SeaweedFS does not {wanted}:\n{string.Join('\n', _log.TakeLast(20))}");
-            }
+            _process!.ThrowIfExited("SeaweedFS", LogTail);
+            return succeeds();
+        },
+        LogTail,
+        $"SeaweedFS can {wanted}");
 
-            await Task.Delay(TimeSpan.FromMilliseconds(50));
-        }
-    }
-
-    private static async Task<bool> TryAsync(Func<Task<bool>> succeeds)
-    {
-        try
-        {
-            return await succeeds();
-        }
-        catch (HttpRequestException)
-        {
-            return false;
-        }
-    }
+    private string LogTail() => string.Join('\n', _log.TakeLast(20));
 }

@@ -3,6 +3,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Tests.Node;
+using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
@@ -38,7 +39,7 @@ public sealed class CorruptionCheckTests
             Assert.Equal(KvError.None, (await cluster[leader].ProposeAsync<CompactionResponse>(Compact(revision)).WaitAsync(TestCluster.Patience)).Error);
         }
 
-        await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.Alarms.Contains(cluster[corrupt].Status.Self, AlarmType.Corrupt));
+        await Eventually.HoldsAsync(() => cluster[leader].PublishedState.Current.Alarms.Contains(cluster[corrupt].Status.Self, AlarmType.Corrupt));
         Assert.Single(cluster[leader].PublishedState.Current.Alarms.All);
         Assert.Equal(KvError.Corrupt, (await cluster[leader].ProposeAsync<PutResponse>(Put("k", "w")).WaitAsync(TestCluster.Patience)).Error);
     }
@@ -55,7 +56,7 @@ public sealed class CorruptionCheckTests
         Assert.Contains("its next start sets the data aside", (await cluster[corrupt].Ended.WaitAsync(TestCluster.Patience)).Reason, StringComparison.Ordinal);
         await cluster.StopAsync(corrupt);
         await cluster.StartAsync(corrupt, names);
-        await TestCluster.UntilAsync(() =>
+        await Eventually.HoldsAsync(() =>
             cluster[leader].PublishedState.Current is { Alarms.Count: 0 } root && root.Members.WasRemoved(id)
                 && root.Members.All.All(static member => !member.IsLearner));
         await cluster.PutAsync(leader, "k", "w");
@@ -77,27 +78,27 @@ public sealed class CorruptionCheckTests
         }
 
         await cluster.ConvergedAsync();
-        await TestCluster.UntilAsync(() => cluster.Nodes.Values.Any(static node => node.Metrics.KeysCompared.Value > 0));
+        await Eventually.HoldsAsync(() => cluster.Nodes.Values.Any(static node => node.Metrics.KeysCompared.Value > 0));
         var corrupt = cluster[cluster.Follower(leader)];
         corrupt.PublishedState.Current.Kv.Get("k7"u8)!.MoveValue(new ValuePlace("w"u8.ToArray(), 0, 1));
         if (!isManaged)
         {
-            await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.Alarms.Contains(corrupt.Status.Self, AlarmType.Corrupt));
+            await Eventually.HoldsAsync(() => cluster[leader].PublishedState.Current.Alarms.Contains(corrupt.Status.Self, AlarmType.Corrupt));
             Assert.Single(cluster[leader].PublishedState.Current.Alarms.All);
             Assert.False(corrupt.Ended.IsCompleted);
             return;
         }
 
         await corrupt.Ended.WaitAsync(TestCluster.Patience);
-        await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.Alarms.Count == 0);
+        await Eventually.HoldsAsync(() => cluster[leader].PublishedState.Current.Alarms.Count == 0);
         var compared = cluster[leader].Metrics.KeysCompared.Value;
         // Its process takes a while to end, and the others go on comparing.
-        await TestCluster.UntilAsync(() => cluster[leader].Metrics.KeysCompared.Value > compared);
+        await Eventually.HoldsAsync(() => cluster[leader].Metrics.KeysCompared.Value > compared);
         await cluster.PutAsync(leader, "meanwhile", "writes go on");
         var name = cluster.Nodes.Single(node => node.Value == corrupt).Key;
         await cluster.StopAsync(name);
         await cluster.StartAsync(name, names);
-        await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.Members.All.All(static member => !member.IsLearner));
+        await Eventually.HoldsAsync(() => cluster[leader].PublishedState.Current.Members.All.All(static member => !member.IsLearner));
         Assert.Equal("v", await cluster.GetAsync(name, "k7"));
     }
 

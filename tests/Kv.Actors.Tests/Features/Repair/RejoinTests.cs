@@ -8,6 +8,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Raft;
 using Kv.Actors.Tests.Node;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Repair;
@@ -39,12 +40,12 @@ public sealed class RejoinTests
         }
 
         await cluster.StartAsync(lost, _names);
-        await TestCluster.UntilAsync(() => Voters(cluster, leader).Count == 3);
+        await Eventually.HoldsAsync(() => Voters(cluster, leader).Count == 3);
         var back = cluster[lost].Status.Self;
         Assert.NotEqual(id, back);
         Assert.Contains(back, Voters(cluster, leader));
         Assert.True(cluster[leader].PublishedState.Current.Members.WasRemoved(id));
-        await TestCluster.UntilAsync(() => cluster[lost].PublishedState.Current.Kv.CurrentRevision == 3);
+        await Eventually.HoldsAsync(() => cluster[lost].PublishedState.Current.Kv.CurrentRevision == 3);
 
         await cluster.StopAsync(lost);
         await cluster.StartAsync(lost, _names);                // an ordinary restart
@@ -78,7 +79,7 @@ public sealed class RejoinTests
         }
 
         await cluster.StartAsync(lost, _names);
-        await TestCluster.UntilAsync(() => Voters(cluster, leader).Count == 3);
+        await Eventually.HoldsAsync(() => Voters(cluster, leader).Count == 3);
         Assert.NotEqual(id, cluster[lost].Status.Self);
     }
 
@@ -87,14 +88,14 @@ public sealed class RejoinTests
     {
         await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         var leader = await cluster.LeaderAsync();
-        await TestCluster.UntilAsync(() => cluster[leader].Membership.CheckAdd(isLearner: true) == KvError.None);
+        await Eventually.HoldsAsync(() => cluster[leader].Membership.CheckAdd(isLearner: true) == KvError.None);
         var (_, id) = await cluster[leader].Membership.AddAsync([cluster.Url("d")], isLearner: true);
         string[] all = [.. _names, "d"];
         await cluster.StartAsync("d", all, state: "existing");
         await cluster.StopAsync("d");
         cluster.LoseData("d");
         var back = await cluster.StartAsync("d", all, state: "existing");
-        await TestCluster.UntilAsync(() => HasEnded(back, "rejoined"));            // it would ask for a vote until it has it
+        await Eventually.HoldsAsync(() => HasEnded(back, "rejoined"));            // it would ask for a vote until it has it
         Assert.NotEqual(id, back.Status.Self);
         Assert.True(cluster[leader].PublishedState.Current.Members.Find(back.Status.Self) is { IsLearner: true });
     }
@@ -106,7 +107,7 @@ public sealed class RejoinTests
         var leader = await cluster.LeaderAsync();
         var removed = cluster.Follower(leader);
         var id = cluster[removed].Status.Self;
-        await TestCluster.UntilAsync(() => cluster[leader].Membership.CheckRemove(id) == KvError.None);
+        await Eventually.HoldsAsync(() => cluster[leader].Membership.CheckRemove(id) == KvError.None);
         Assert.Equal(KvError.None, (await cluster[leader].Membership.RemoveAsync(id)).Error);
         await cluster[removed].Ended.WaitAsync(TestCluster.Patience);
         await cluster.StopAsync(removed);
@@ -121,7 +122,7 @@ public sealed class RejoinTests
         await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster { manage = on, size = 3, strict-reconfig-check = off }", names: _names);
         var leader = await cluster.LeaderAsync();
         var removed = cluster.Follower(leader);
-        await TestCluster.UntilAsync(() => cluster[leader].PublishedState.Current.DataVersion >= DataVersion.RemembersRemovals);
+        await Eventually.HoldsAsync(() => cluster[leader].PublishedState.Current.DataVersion >= DataVersion.RemembersRemovals);
         Assert.Contains("name a too", await AskAsync("a", "http://127.0.0.1:9"), StringComparison.Ordinal);
         Assert.Contains("has 3 members, and --cluster-size is 3", await AskAsync("d", "http://127.0.0.1:9"), StringComparison.Ordinal);
 

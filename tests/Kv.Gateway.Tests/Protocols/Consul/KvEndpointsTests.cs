@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
@@ -47,7 +48,7 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
         }
 
         Assert.Equal("false", await PutAsync($"{key}?acquire={second}", "2"));
-        await UntilAsync(() => PutAsync($"{key}?acquire={second}", "2"), static answer => answer == "true");
+        await Eventually.ReturnsAsync(() => PutAsync($"{key}?acquire={second}", "2"), static answer => answer == "true");
         Assert.Equal(second, (string?)(await GetAsync(key))["Session"]);
         Assert.Equal(
             "true", (await node.Consul.PutAsync(new Uri($"/v1/session/destroy/{second}", UriKind.Relative), null)

@@ -67,7 +67,7 @@ public sealed partial class PermissionPropertyTests(TeamsHost host) : IClassFixt
         _sessions.Add(await host.CreateSessionAsync("b", "{'Name':'secret','ServiceChecks':[{'ID':'shared'}]}"));
         await host.DoAsync("b", $"PUT kv/b/lock?acquire={_sessions[0]} secret");
         await host.SettleAsync();
-        await TeamsHost.UntilAsync(() => host.Has("services/b/consul:default:b1"));
+        await Eventually.HoldsAsync(() => host.Has("services/b/consul:default:b1"));
     }
 
     private async Task ChangeForeignAsync(string secret)

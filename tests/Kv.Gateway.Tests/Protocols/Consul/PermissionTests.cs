@@ -3,6 +3,7 @@ using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Consul.Dns;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
@@ -60,7 +61,7 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
         Assert.Equal("warning", (string?)(await host.GetAsync("a", "agent/checks"))["service:b1"]!["Status"]);
         var own = await host.CreateSessionAsync("a", "{'ServiceChecks':[{'ID':'service:b1'}]}");
         await host.DoAsync("a", "PUT agent/service/deregister/twin");
-        await TeamsHost.UntilAsync(() => !host.Has($"consul/session/{own}"));
+        await Eventually.HoldsAsync(() => !host.Has($"consul/session/{own}"));
         await host.SettleAsync();
         Assert.True(host.Has($"consul/session/{session}"));
         await host.DoAsync("b", "PUT agent/check/pass/service:b1");

@@ -1,5 +1,6 @@
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Consul.Dns;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Consul;
@@ -43,7 +44,7 @@ public sealed class StoredRecordsTests(TeamsHost host) : IClassFixture<TeamsHost
     public async Task A_malformed_record_counts_as_missing(string key, string value)
     {
         await host.DoAsync("b", "PUT agent/service/register {'Name':'b','ID':'b1','Port':80}");
-        await TeamsHost.UntilAsync(() => host.Has("services/b/consul:default:b1"));
+        await Eventually.HoldsAsync(() => host.Has("services/b/consul:default:b1"));
         var before = await ObserveAsync();
         await host.PutAsync(key.StartsWith("consul/service/a/", StringComparison.Ordinal) ? "a" : "root", key, value);
         await host.SettleAsync();
@@ -61,7 +62,7 @@ public sealed class StoredRecordsTests(TeamsHost host) : IClassFixture<TeamsHost
             "a", "consul/service/a/default/b2/",
             "{'Id':'b2','Name':'a','Node':'default','Checks':[{'Id':'serfHealth','Name':'','Type':''},"
                 + "{'Id':'service:b2','Name':'','Type':'','DeregisterAfter':'00:00:00.01'}]}");
-        await TeamsHost.UntilAsync(() => !host.Has("consul/service/a/default/b2/"));
+        await Eventually.HoldsAsync(() => !host.Has("consul/service/a/default/b2/"));
         await host.SettleAsync();
         Assert.Equal(before, host.Dump());
         await host.DoAsync("b", $"PUT session/destroy/{session}");
@@ -72,11 +73,11 @@ public sealed class StoredRecordsTests(TeamsHost host) : IClassFixture<TeamsHost
     {
         const string register = "PUT agent/service/register {'Name':'lost','Port':80}", published = "services/lost/consul:default:lost";
         await host.DoAsync("root", register);
-        await TeamsHost.UntilAsync(() => host.Has(published));
+        await Eventually.HoldsAsync(() => host.Has(published));
         await host.PutAsync("root", "consul/service/lost/default/lost/", "{");
-        await TeamsHost.UntilAsync(() => !host.Has(published));
+        await Eventually.HoldsAsync(() => !host.Has(published));
         await host.DoAsync("root", register);
-        await TeamsHost.UntilAsync(() => host.Has(published));
+        await Eventually.HoldsAsync(() => host.Has(published));
     }
 
     [Fact]
@@ -110,7 +111,7 @@ public sealed class StoredRecordsTests(TeamsHost host) : IClassFixture<TeamsHost
 
         Assert.Equal("false", await host.DoAsync("b", $"PUT kv/b/big/lock?acquire={second}"));
         Assert.Equal("false", await host.DoAsync("b", $"PUT kv/b/one?acquire={second}"));
-        await TeamsHost.UntilAsync(() => host.Dump("consul/meta/b/").Count == 0);
+        await Eventually.HoldsAsync(() => host.Dump("consul/meta/b/").Count == 0);
     }
 
     private async Task SetAlarmAsync(AlarmRequest.Types.AlarmAction action) => await host.Member.Maintenance.AlarmAsync(

@@ -6,6 +6,7 @@ using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.State;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -46,7 +47,7 @@ public sealed class TeamsHost : IAsyncLifetime
         await Member.PermitAsync("old", "services/", Permission.Types.Type.Read);
         await Member.AddUserAsync("reader", "consul/catalog/", Permission.Types.Type.Read);
         await Member.AddUserAsync("none", "elsewhere/");
-        await UntilAsync(() => Has(CatalogKeys.Published("consul", "default", "consul")));
+        await Eventually.HoldsAsync(() => Has(CatalogKeys.Published("consul", "default", "consul")));
     }
 
     public async ValueTask DisposeAsync()
@@ -54,8 +55,6 @@ public sealed class TeamsHost : IAsyncLifetime
         _http.Dispose();
         await Member.DisposeAsync();
     }
-
-    public static Task UntilAsync(Func<bool> holds) => NodeHost.UntilAsync(() => Task.FromResult(holds()), static held => held);
 
     /// <summary>Sends a request that is written as <c>METHOD PATH BODY</c>, with the path below <c>/v1/</c>.</summary>
     public async Task<(int Status, string Body, string? Index)> AskAsync(string user, string call, string? machine = null)
@@ -105,7 +104,7 @@ public sealed class TeamsHost : IAsyncLifetime
     {
         var id = Guid.NewGuid().ToString();
         await DoAsync("root", $"PUT agent/service/register {{'Name':'probe','ID':'{id}','Port':1}}");
-        await UntilAsync(() => Has(CatalogKeys.Published("probe", "default", id)));
+        await Eventually.HoldsAsync(() => Has(CatalogKeys.Published("probe", "default", id)));
         await DoAsync("root", $"PUT agent/service/deregister/{id}");
     }
 }

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Kv.Gateway.Http;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -67,7 +68,7 @@ public sealed class Http2PipelineRequestTests : IHttp2Application, IAsyncDisposa
 
         Assert.InRange(begun, MemoryBytes / PageBytes, (MemoryBytes / PageBytes) + Environment.ProcessorCount + 8);
         Assert.Equal(begun, _served.Count);
-        await NodeHost.UntilAsync(() => Task.FromResult(_memory.Held), held => held == (long)begun * (PageBytes + ResponseMemory.StreamBytes));
+        await Eventually.ReturnsAsync(() => Task.FromResult(_memory.Held), held => held == (long)begun * (PageBytes + ResponseMemory.StreamBytes));
     }
 
     Http2Stream? IHttp2Application.Begin(RequestHead head, Http2Connection connection, int stream)

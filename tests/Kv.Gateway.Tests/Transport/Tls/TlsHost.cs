@@ -64,7 +64,7 @@ public sealed class TlsHost : ILoggerProvider, ILogger, IAsyncLifetime
 
     /// <summary>Waits for a line of the log that has the text.</summary>
     public Task<string> LoggedAsync(string text) =>
-        NodeHost.UntilAsync(() => Task.FromResult(Log), log => log.Split('\n').Any(line => line.Contains(text, StringComparison.Ordinal)));
+        Eventually.ReturnsAsync(() => Task.FromResult(Log), log => log.Split('\n').Any(line => line.Contains(text, StringComparison.Ordinal)));
 
     /// <summary>Number of lines of the log that have the text.</summary>
     public int Count(string text) => Log.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));

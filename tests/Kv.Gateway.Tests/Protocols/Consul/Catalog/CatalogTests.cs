@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
@@ -47,7 +48,7 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         const string service = """{"Name": "beat", "Port": 1, "Check": {"TTL": "30s"}}""";
         await PutAsync("agent/service/register", service);
         await PutAsync("agent/check/pass/service:beat");
-        await UntilAsync(() => Published("beat"), static address => address is not null);
+        await Eventually.ReturnsAsync(() => Published("beat"), static address => address is not null);
         var revision = node.Node.PublishedState.Current.Kv.CurrentRevision;
         await PutAsync("agent/check/pass/service:beat");
         await PutAsync("agent/check/pass/service:beat?note=12:00:01");
@@ -62,12 +63,13 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
     public async Task Without_reports_a_service_turns_critical_and_is_no_longer_found_by_kv_client()
     {
         await PutAsync("agent/service/register", """{"Name": "fades", "Address": "10.0.0.7", "Port": 5, "Check": {"TTL": "1s", "Status": "passing"}}""");
-        await UntilAsync(() => Published("fades"), static address => address == "10.0.0.7:5");
-        await UntilAsync(async () => Statuses((await GetAsync("health/checks/fades"))!).Single(), static check => check == ("service:fades", Critical));
+        await Eventually.ReturnsAsync(() => Published("fades"), static address => address == "10.0.0.7:5");
+        await Eventually.ReturnsAsync(
+            async () => Statuses((await GetAsync("health/checks/fades"))!).Single(), static check => check == ("service:fades", Critical));
         Assert.Equal("TTL expired", (string)(await GetAsync("agent/checks"))!["service:fades"]!["Output"]!);
-        await UntilAsync(() => Published("fades"), static address => address is null);
+        await Eventually.ReturnsAsync(() => Published("fades"), static address => address is null);
         await PutAsync("agent/check/pass/service:fades");
-        await UntilAsync(() => Published("fades"), static address => address is not null);
+        await Eventually.ReturnsAsync(() => Published("fades"), static address => address is not null);
     }
 
     /// <summary>A service that Kv.Client registers, or any key in the same layout, is also a Consul service.</summary>

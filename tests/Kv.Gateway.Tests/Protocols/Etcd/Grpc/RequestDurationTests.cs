@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Xunit;
 using Api = Kv.Gateway.Protos.Etcdserverpb;
 
@@ -22,7 +23,7 @@ public sealed class RequestDurationTests(NodeHost node) : IClassFixture<NodeHost
         await Assert.ThrowsAsync<RpcException>(() => node.Kv.CompactAsync(new CompactionRequest { Revision = 1000 }).ResponseAsync);
 
         // A call is counted after its response is sent, which may be after the client has received it.
-        var counts = await NodeHost.UntilAsync(CountsAsync, static found => found.Length >= 6);
+        var counts = await Eventually.ReturnsAsync(CountsAsync, static found => found.Length >= 6);
         Assert.Equal(
             [
                 Count("AuthUserList", "true"), Count("Compaction", "false"), Count("Put", "true"),

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
@@ -29,7 +30,8 @@ public sealed class AlarmTests(AlarmTests.Host node) : IClassFixture<AlarmTests.
             }
         });
         Assert.Equal((StatusCode.ResourceExhausted, Text), (failure.StatusCode, failure.Status.Detail));
-        var alarms = await UntilAsync(async () => (await node.Maintenance.AlarmAsync(new AlarmRequest())).Alarms, static alarms => alarms.Count > 0);
+        var alarms = await Eventually.ReturnsAsync(
+            async () => (await node.Maintenance.AlarmAsync(new AlarmRequest())).Alarms, static alarms => alarms.Count > 0);
         var self = (await node.Maintenance.StatusAsync(new StatusRequest())).Header.MemberId;
         Assert.Equal(new AlarmMember { MemberID = self, Alarm = AlarmType.Nospace }, alarms.Single());
         Assert.Equal(503, (await node.GetAsync("/health")).Http);

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 using Api = Kv.Gateway.Protos.Etcdserverpb;
@@ -298,7 +299,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
         var fred = await node.AddUserAsync("fred", "fred/");
         var lease = (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 2 }, fred)).ID;
         await node.Kv.PutAsync(new PutRequest { Key = B("fred/1"), Lease = lease }, fred);
-        await UntilAsync(async () => (await node.Kv.RangeAsync(new RangeRequest { Key = B("fred/1") }, fred)).Count, static count => count == 0);
+        await Eventually.ReturnsAsync(async () => (await node.Kv.RangeAsync(new RangeRequest { Key = B("fred/1") }, fred)).Count, static count => count == 0);
     }
 
     [Fact]
@@ -324,7 +325,7 @@ public sealed class AuthServiceTests(AuthHost node) : IClassFixture<AuthHost>
     {
         const string Streams = "etcd_debugging_mvcc_watch_stream_total";
         var ida = await node.AddUserAsync("ida", "ida/");
-        await UntilAsync(() => node.MetricAsync(Streams), static streams => streams == 0);
+        await Eventually.ReturnsAsync(() => node.MetricAsync(Streams), static streams => streams == 0);
         using var stranger = new WatchCall(node);
         await stranger.CancelAsync(1);
         await stranger.ProgressAsync();

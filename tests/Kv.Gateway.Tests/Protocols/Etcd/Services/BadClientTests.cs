@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
@@ -40,10 +41,10 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
         await node.Kv.CompactAsync(new CompactionRequest { Revision = last, Physical = true });
 
         // The compaction's hash keeps the removed values until it has been computed.
-        await UntilAsync(() => Task.FromResult(node.Node.PublishedState.CompactionHashes.TryGet(last, out _)), static isHashed => isHashed);
+        await Eventually.ReturnsAsync(() => Task.FromResult(node.Node.PublishedState.CompactionHashes.TryGet(last, out _)), static isHashed => isHashed);
         var held = GC.GetTotalMemory(forceFullCollection: true);
         stalled.Dispose();
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
         var released = held - GC.GetTotalMemory(forceFullCollection: true);
         // 50 MiB of events were written. The server may hold one MiB of events, one batch being written, and the connection's buffers.
         Assert.True(released < 8 * 1024 * 1024, $"a watch that nobody reads held {released} bytes");
@@ -102,8 +103,8 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
         Assert.True(before >= Streams);
         Array.ForEach(watches, static watch => watch.Dispose());
         Array.ForEach(keepers, static keeper => keeper.Dispose());
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), streams => streams <= before - Streams);
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watcher_total"), static watchers => watchers <= 1);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), streams => streams <= before - Streams);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watcher_total"), static watchers => watchers <= 1);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.V3Electionpb;
 using Kv.Actors.Protos.V3Lockpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 using ElectionClient = Kv.Gateway.Protos.V3Electionpb.Election.ElectionClient;
@@ -114,7 +115,7 @@ public sealed class LockServiceTests(NodeHost node) : IClassFixture<NodeHost>
     private async Task<long> Grant() => (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })).ID;
 
     /// <summary>Waits until a queue has the given number of keys.</summary>
-    private Task<long> Queued(string name, long count) => UntilAsync(
+    private Task<long> Queued(string name, long count) => Eventually.ReturnsAsync(
         async () => (await node.Kv.RangeAsync(new RangeRequest { Key = B($"{name}/"), RangeEnd = B($"{name}0"), CountOnly = true })).Count,
         found => found == count);
 }

@@ -135,22 +135,6 @@ public class NodeHost : IAsyncLifetime
         return double.Parse(line.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Polls until the answer is as expected. Used for background work that offers nothing to await.</summary>
-    public static async Task<T> UntilAsync<T>(Func<Task<T>> ask, Func<T, bool> wanted)
-    {
-        using var patience = new CancellationTokenSource(ServiceHost.Patience);
-        while (true)
-        {
-            var answer = await ask();
-            if (wanted(answer))
-            {
-                return answer;
-            }
-
-            Assert.False(patience.IsCancellationRequested, $"still {answer} after {ServiceHost.Patience}");
-        }
-    }
-
     /// <summary>Checks code and text of a failed call.</summary>
     public static async Task FailsAsync<T>(StatusCode code, string text, AsyncUnaryCall<T> call)
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
@@ -123,7 +124,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
         await node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease });
         Assert.Equal(expired, await node.MetricAsync("etcd_debugging_server_lease_expired_total"));     // revoked, not run out
         await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 1 });
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_server_lease_expired_total"), value => value == expired + 1);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_server_lease_expired_total"), value => value == expired + 1);
     }
 
     [Fact]
@@ -141,12 +142,12 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
                 seen += (await watch.NextAsync()).Events.Count;
             }
 
-            await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_pending_events_total"), static pending => pending == 0);
+            await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_pending_events_total"), static pending => pending == 0);
         });
         var value = ByteString.CopyFrom(new byte[100_000]);
         using var stalled = new WatchCall(node, node.Connect());
         await stalled.CreateAsync(new WatchCreateRequest { Key = B("stalled") });
-        await UntilAsync(
+        await Eventually.ReturnsAsync(
             async () =>
             {
                 await node.Kv.PutAsync(new PutRequest { Key = B("stalled"), Value = value });
@@ -253,7 +254,7 @@ public sealed class NodeMetricsTests(NodeMetricsTests.Host node) : IClassFixture
         var before = await ValueAsync(name);
         await act();
         // A call's metrics may be recorded after its response was sent.
-        await UntilAsync(() => ValueAsync(name), value => value >= before + by);
+        await Eventually.ReturnsAsync(() => ValueAsync(name), value => value >= before + by);
         Assert.Equal(before + by, await ValueAsync(name));
     }
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Mvccpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 using Filter = Kv.Actors.Protos.Etcdserverpb.WatchCreateRequest.Types.FilterType;
@@ -240,7 +241,7 @@ public sealed class WatchServiceTests(WatchServiceTests.Host node) : IClassFixtu
             Assert.Equal(at, (await watch.NextAsync()).Header.Revision);
         }
 
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 0);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 0);
         Assert.Equal(0, await node.MetricAsync("etcd_debugging_mvcc_watcher_total"));
     }
 

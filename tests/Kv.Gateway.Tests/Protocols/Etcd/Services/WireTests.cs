@@ -3,6 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
@@ -191,11 +192,11 @@ public sealed class WireTests(NodeHost node) : IClassFixture<NodeHost>, IAsyncLi
                 watches.Add(watch);
             }
 
-            await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watcher_total"), static watchers => watchers == 20);
+            await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watcher_total"), static watchers => watchers == 20);
         }
 
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watcher_total"), static watchers => watchers == 0);
-        await UntilAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 0);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watcher_total"), static watchers => watchers == 0);
+        await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 0);
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Kv.Chaos.Network;
+namespace Kv.Testing.Network;
 
 /// <summary>
 /// Finds the process at the other end of a loopback connection, so that a proxy knows which member has connected. Linux only; needs no privileges for

@@ -1,11 +1,13 @@
-namespace Kv.Chaos.Network;
+namespace Kv.Testing.Network;
 
-/// <summary>The state of one direction between two members: whether its proxies pass, delay or drop data. Thread-safe.</summary>
+/// <summary>The state of one direction through a <see cref="TcpProxy"/>: whether data passes, waits or is lost. Thread-safe.</summary>
 /// <remarks>Faults may overlap. The link is held while any fault holds it, and has the longest of their delays.</remarks>
 internal sealed class LinkState
 {
     private readonly Lock _lock = new();
     private readonly List<TimeSpan> _delays = [];
+    private readonly List<Func<byte[], ChunkFate>> _filters = [];
+    private long _bytes;
     private int _holds;
     private int _refusals;
     private TaskCompletionSource _changed = NewChange();
@@ -46,6 +48,16 @@ internal sealed class LinkState
         }
     }
 
+    /// <summary>The bytes that have reached the end of the link.</summary>
+    public long Bytes => Interlocked.Read(ref _bytes);
+
+    /// <summary>Holds the bytes of several links until disposed of.</summary>
+    public static IDisposable HoldAll(IEnumerable<LinkState> links)
+    {
+        var holds = links.Select(static link => link.Hold()).ToList();
+        return new Ending(() => holds.ForEach(static hold => hold.Dispose()));
+    }
+
     /// <summary>Holds bytes until disposed of.</summary>
     public IDisposable Hold() => Until(static s => s._holds++, static s => s._holds--);
 
@@ -54,6 +66,19 @@ internal sealed class LinkState
 
     /// <summary>Delays each piece of data until disposed of.</summary>
     public IDisposable Slow(TimeSpan delay) => Until(s => s._delays.Add(delay), s => s._delays.Remove(delay));
+
+    /// <summary>Lets a function decide about each piece of data until disposed of. It is called for one piece at a time.</summary>
+    public IDisposable Filter(Func<byte[], ChunkFate> filter) => Until(s => s._filters.Add(filter), s => s._filters.Remove(filter));
+
+    /// <summary>Counts a piece of data, and returns the first decision of a filter not to pass it.</summary>
+    public ChunkFate Inspect(byte[] chunk)
+    {
+        Interlocked.Add(ref _bytes, chunk.Length);
+        lock (_lock)
+        {
+            return _filters.Select(filter => filter(chunk)).FirstOrDefault(static fate => fate != ChunkFate.Pass, ChunkFate.Pass);
+        }
+    }
 
     /// <summary>Completes when bytes may pass.</summary>
     public async Task PassAsync(CancellationToken cancellation)

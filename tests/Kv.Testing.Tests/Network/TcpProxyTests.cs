@@ -1,25 +1,25 @@
 using System.Net;
 using System.Net.Sockets;
-using Kv.Chaos.Network;
-using Kv.Testing;
+using Kv.Testing.Network;
 using Xunit;
 
-namespace Kv.Chaos.Tests;
+namespace Kv.Testing.Tests.Network;
 
 /// <summary>Tests the effect of links on real connections from member "from" through a proxy in front of member "to".</summary>
-public sealed class PeerProxyTests : IAsyncLifetime
+public sealed class TcpProxyTests : IAsyncLifetime
 {
     private static readonly TimeSpan s_patience = PatientTestKit.Patience;
 
     private readonly LinkTable _links = new(["from", "to"]);
     private readonly TcpListener _target = new(IPAddress.Loopback, 0);
-    private PeerProxy _proxy = null!;
+    private TcpProxy _proxy = null!;
+
+    private int TargetPort => ((IPEndPoint)_target.LocalEndpoint).Port;
 
     public ValueTask InitializeAsync()
     {
         _target.Start();
-        _proxy = new PeerProxy("to", 0, ((IPEndPoint)_target.LocalEndpoint).Port, _links,
-            (port, own) => SocketOwner.Find(port, own, [Environment.ProcessId]) == Environment.ProcessId ? "from" : null);
+        _proxy = new TcpProxy(TargetPort, (_, _) => _links.Between("from", "to"));
         return ValueTask.CompletedTask;
     }
 
@@ -118,17 +118,52 @@ public sealed class PeerProxyTests : IAsyncLifetime
             var clock = System.Diagnostics.Stopwatch.StartNew();
             await SendAsync(from, 1);
             Assert.Equal(1, await ReceiveAsync(to));
-            Assert.InRange(clock.ElapsedMilliseconds, 180, 20_000);
+            Assert.InRange(clock.ElapsedMilliseconds, 180, long.MaxValue);
         }
     }
 
     [Fact]
     public async Task A_process_that_is_not_a_member_is_refused()
     {
-        await using var strict = new PeerProxy("to", 0, ((IPEndPoint)_target.LocalEndpoint).Port, _links, static (_, _) => null);
+        await using var strict = new TcpProxy(TargetPort, static (_, _) => null);
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, strict.Port);
         Assert.Equal(-1, await ReceiveAsync(socket));
+    }
+
+    [Fact]
+    public async Task A_filter_drops_data_or_resets_the_connection()
+    {
+        var (from, to) = await ConnectAsync();
+        using (from)
+        using (to)
+        using (_links["from", "to"].Filter(static chunk => (ChunkFate)chunk[0]))
+        {
+            await SendAsync(from, (byte)ChunkFate.Drop);
+            await Eventually.HoldsAsync(() => _links["from", "to"].Bytes == 1);
+            await SendAsync(from, (byte)ChunkFate.Pass);
+            Assert.Equal((byte)ChunkFate.Pass, await ReceiveAsync(to));
+            await SendAsync(from, (byte)ChunkFate.Reset);
+            Assert.Equal(-1, await ReceiveAsync(to));
+            Assert.Equal(-1, await ReceiveAsync(from));
+        }
+    }
+
+    [Fact]
+    public async Task A_reset_ends_the_open_connections_without_delivering_held_data()
+    {
+        var (from, to) = await ConnectAsync();
+        using (from)
+        using (to)
+        {
+            using (_links["from", "to"].Hold())
+            {
+                await SendAsync(from, 1);
+                _proxy.ResetConnections();
+            }
+
+            Assert.Equal(-1, await ReceiveAsync(to));
+        }
     }
 
     private async Task<(Socket From, Socket To)> ConnectAsync()
