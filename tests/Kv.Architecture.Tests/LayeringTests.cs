@@ -4,7 +4,7 @@ using Xunit;
 namespace Kv.Architecture.Tests;
 
 /// <summary>Checks which files may use Akka, ASP.NET and gRPC, and which projects may use each other.</summary>
-public partial class LayeringTests(ITestOutputHelper output)
+public partial class LayeringTests
 {
     private static readonly string[] _shellEndings =
         ["Actor.cs", "ActorSetup.cs", "Flow.cs", "Journal.cs", "SnapshotStore.cs", "Serializer.cs", "Extension.cs"];
@@ -81,23 +81,16 @@ public partial class LayeringTests(ITestOutputHelper output)
     [GeneratedRegex(@"^\s*(?:public|internal|private)(?:(?! record )[\w ])*\b(?:class|interface|struct) \w+", RegexOptions.Multiline)]
     private static partial Regex ClassOrInterface { get; }
 
-    /// <summary>Information for the reader, not a failure: past 400 lines, look for the second idea in a file.</summary>
     [Fact]
-    public void Long_files_are_listed()
+    public void No_file_of_the_product_has_more_than_600_lines()
     {
-        var files = SourceTree.Products.Concat(
-            Directory.EnumerateDirectories(Path.Combine(SourceTree.Root, "tests")).Select(static path => $"tests/{Path.GetFileName(path)}"))
-            .SelectMany(static project => SourceTree.Of(project))
+        var files = SourceTree.Products.Append("clients").SelectMany(SourceTree.Of).ToList();
+        var findings = files.Select(static file => (file.Path, Lines: file.Text.AsSpan().Count('\n')))
+            .Where(static file => file.Lines > 600)
+            .Select(static file => $"{file.Path} has {file.Lines} lines")
             .ToList();
-        var longest = files.Select(static file => (file.Path, Lines: file.Text.AsSpan().Count('\n'))).OrderByDescending(static file => file.Lines).ToList();
-        output.WriteLine($"{files.Count} files; over 600 lines:");
-        foreach (var (path, lines) in longest.TakeWhile(static file => file.Lines > 600))
-        {
-            output.WriteLine($"  {lines,5}  {path}");
-        }
-
-        output.WriteLine($"longest: {longest[0].Lines} lines, {longest[0].Path}");
         Assert.True(files.Count > 100, "the sources were not found");
+        Assert.True(findings.Count == 0, SourceTree.Report("Split these files by job:", findings));
     }
 
     /// <summary>Whether a file may use Akka. <c>RaftActor.Reads.cs</c> counts as <c>RaftActor.cs</c>.</summary>

@@ -64,10 +64,11 @@ public sealed class DnsResponderTests
         Assert.Equal((answers + (size > 0 ? 1 : 0), 2), (additional, _answer[2] & 2));
     }
 
-    /// <summary>Every response is well-formed: it has the query's id, respects the size limit, and its names are terminated.</summary>
+    /// <summary>Every query gets a response, and nothing else does. It has the query's id, respects the size limit, and its names are terminated.</summary>
     [Fact]
     public void Any_packet_is_answered_in_form()
     {
+        const int HeaderBytes = 12, ResponseFlag = 0x80;
         var random = new Prng(30);
         string[] names =
         [
@@ -85,13 +86,15 @@ public sealed class DnsResponderTests
             packet = packet[..(packet.Length - (random.NextBool(0.2) ? random.NextInt(packet.Length) : 0))];
             var isTcp = random.NextBool(0.3);
             var length = _responder.Answer(packet, _answer, isTcp);
-            if (length == 0)
+            var isQuery = packet.Length >= HeaderBytes && (packet[2] & ResponseFlag) == 0;
+            Assert.True(isQuery == (length > 0), $"{length} bytes in response to {Convert.ToHexString(packet)}");
+            if (!isQuery)
             {
                 continue;
             }
 
             Assert.Equal(packet[..2], _answer[..2]);
-            Assert.InRange(length, 12, isTcp ? ushort.MaxValue : 65_000);
+            Assert.InRange(length, HeaderBytes, isTcp ? ushort.MaxValue : 65_000);
             Assert.Equal(length, DnsWalk.End(_answer.AsSpan(0, length)));
         }
     }
