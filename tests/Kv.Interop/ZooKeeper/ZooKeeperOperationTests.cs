@@ -7,7 +7,8 @@ namespace Kv.Interop.ZooKeeper;
 /// <summary>The parts of ZooKeeper's API that an operator sets up, and that ZooKeeper's own server cannot be compared with.</summary>
 public sealed class ZooKeeperOperationTests
 {
-    private const int Create = 1, GetData = 4, Auth = 100;
+    private const int Create = 1, GetData = 4, Ping = 11, Auth = 100;
+    private const int PingXid = -2;
     private const string Login = "admin:top-secret";
 
     [Fact]
@@ -44,21 +45,28 @@ public sealed class ZooKeeperOperationTests
         }
     }
 
+    /// <summary>The client keeps sending pings, so its session does not expire. Only the limit on unread replies can end the connection.</summary>
     [Fact]
     public async Task A_client_that_never_reads_is_disconnected_while_others_are_served()
     {
-        await using var cluster = await ZooKeeperApiCluster.StartAsync(settings: "min-session-timeout = 1s\nfour-letter-words = [mntr]");
+        await using var cluster = await ZooKeeperApiCluster.StartAsync(settings: "four-letter-words = [mntr]");
         using var other = await ConnectAsync(cluster);
         Assert.Equal(0, await CallAsync(other, Create, "/large", new byte[1_000_000], Acl.Open, 0));
-        using var stalled = await ConnectAsync(cluster, timeoutMilliseconds: 2000);
+        using var stalled = await ConnectAsync(cluster, timeoutMilliseconds: 4000);
 
-        await stalled.SendAsync([.. Enumerable.Range(1, 2000).SelectMany(static xid => Wire.Frame(xid, GetData, "/large", false))]);
+        await stalled.SendAsync([.. Enumerable.Range(1, 100).SelectMany(static xid => Wire.Frame(xid, GetData, "/large", false))]);
+        await Eventually.HoldsAsync(IsDisconnectedAsync, () => cluster.Log);
 
-        await Eventually.HoldsAsync(
-            async () => await CallAsync(other, GetData, "/", false) == 0
-                && (await WireConnection.AskAsync(cluster.Ports[0], "mntr")).Contains("zk_num_alive_connections\t1\n", StringComparison.Ordinal),
-            () => cluster.Log);
+        await Eventually.HoldsAsync(() => cluster.Log.Contains("the client does not read its replies", StringComparison.Ordinal), () => cluster.Log);
         Assert.Equal("ruok is not executed because it is not in the whitelist.\n", await WireConnection.AskAsync(cluster.Ports[0], "ruok"));
+
+        async Task<bool> IsDisconnectedAsync()
+        {
+            await stalled.SendAsync(Wire.Frame(PingXid, Ping));
+            Assert.Equal(0, await CallAsync(other, GetData, "/", false));
+            var figures = await WireConnection.AskAsync(cluster.Ports[0], "mntr");
+            return figures.Contains("zk_num_alive_connections\t1\n", StringComparison.Ordinal);
+        }
     }
 
     [Fact]
