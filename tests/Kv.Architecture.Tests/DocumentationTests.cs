@@ -67,8 +67,7 @@ public sealed partial class DocumentationTests
         var root = SourceTree.Root;
         string[] places = ["", "Kv.Actors", "Kv.Gateway", "Kv.Persistence", "tests"];
         var findings = new List<string>();
-        foreach (var page in Directory.EnumerateFiles(root, "*.md", SearchOption.AllDirectories)
-            .Where(static page => !page.Contains("/bin/") && !page.Contains("/obj/")))
+        foreach (var page in SourceTree.Files("*.md").Select(page => Path.Combine(root, page.Path)))
         {
             var (text, folder) = (File.ReadAllText(page), Path.GetDirectoryName(page)!);
             findings.AddRange(Link.Matches(text).Select(static match => match.Groups["path"].Value)

@@ -94,6 +94,16 @@ internal static class SourceTree
             .Order(StringComparer.Ordinal)
             .Select(static path => new SourceFile(path, File.ReadAllText(Path.Combine(Root, path))))];
 
+    /// <summary>Returns the matching files in the repository's root and source folders, without build output and installed packages.</summary>
+    public static IEnumerable<SourceFile> Files(string pattern) =>
+        Products.Concat(["build", "clients", "docs", "hocon", "tests"])
+            .SelectMany(folder => Directory.EnumerateFiles(Path.Combine(Root, folder), pattern, SearchOption.AllDirectories))
+            .Concat(Directory.EnumerateFiles(Root, pattern))
+            .Select(static file => Path.GetRelativePath(Root, file).Replace('\\', '/'))
+            .Where(static path => !path.Split('/').Any(static segment => segment is "bin" or "obj" or "node_modules" or "TestResults"))
+            .Order(StringComparer.Ordinal)
+            .Select(static path => new SourceFile(path, Read(path)));
+
     /// <summary>A file's text.</summary>
     public static string Read(string path) => File.ReadAllText(Path.Combine(Root, path));
 

@@ -8,8 +8,6 @@ public class WordingTests
 {
     private const int MaxLineLength = 160;
 
-    private static readonly string[] _folders = [.. SourceTree.Products, "build", "clients", "docs", "hocon", "tests"];
-
     /// <summary>The words to avoid, as regular expressions, each with its plain replacement.</summary>
     private static readonly (string Pattern, string Replacement)[] _words =
     [
@@ -36,7 +34,7 @@ public class WordingTests
     [Fact]
     public void Comments_strings_and_documents_use_plain_words()
     {
-        var findings = Files("*.cs").Concat(Files("*.md")).Concat(Files("*.conf"))
+        var findings = SourceTree.Files("*.cs").Concat(SourceTree.Files("*.md")).Concat(SourceTree.Files("*.conf"))
             .Where(static file => file.Name != $"{nameof(WordingTests)}.cs")
             .SelectMany(Findings)
             .ToList();
@@ -56,7 +54,7 @@ public class WordingTests
     [Fact]
     public void No_line_of_code_exceeds_the_maximum_length()
     {
-        var findings = Files("*.cs")
+        var findings = SourceTree.Files("*.cs")
             .SelectMany(static file => file.Text.Split('\n')
                 .Select(static (line, index) => (Number: index + 1, line.TrimEnd('\r').Length))
                 .Where(static line => line.Length > MaxLineLength)
@@ -72,13 +70,4 @@ public class WordingTests
 
     /// <summary>Whether the letter at an offset is in a document, or in a comment or string of a C# file.</summary>
     private static bool IsProse(SourceFile file, int offset) => !file.Name.EndsWith(".cs", StringComparison.Ordinal) || file.Code[offset] == ' ';
-
-    /// <summary>Returns the matching files in the repository's root and source folders, without build output and installed packages.</summary>
-    private static IEnumerable<SourceFile> Files(string pattern) =>
-        _folders.SelectMany(folder => Directory.EnumerateFiles(Path.Combine(SourceTree.Root, folder), pattern, SearchOption.AllDirectories))
-            .Concat(Directory.EnumerateFiles(SourceTree.Root, pattern))
-            .Select(static file => Path.GetRelativePath(SourceTree.Root, file).Replace('\\', '/'))
-            .Where(static path => !path.Split('/').Any(static segment => segment is "bin" or "obj" or "node_modules" or "TestResults"))
-            .Order(StringComparer.Ordinal)
-            .Select(static path => new SourceFile(path, SourceTree.Read(path)));
 }

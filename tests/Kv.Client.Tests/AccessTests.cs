@@ -10,6 +10,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>Tests users and certificates.</summary>
+[SystemTier]
 public sealed class AccessTests
 {
     [Theory, EachServer]

@@ -1,6 +1,4 @@
 using System.Reflection;
-using Kv.Testing;
-using Kv.Testing.Processes;
 using Xunit;
 using Xunit.Sdk;
 using Xunit.v3;
@@ -17,22 +15,12 @@ public enum ServerKind
     Etcd,
 }
 
-/// <summary>Runs a theory against each kind of server. Without etcd, its row is skipped, or fails with <c>KV_INTEROP=required</c>.</summary>
+/// <summary>Runs a theory against each kind of server. The row for etcd checks for that program when it starts a server.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class EachServerAttribute : DataAttribute
 {
-    /// <summary>Whether the test runs only with <see cref="TestLength.IncludesSlow"/>.</summary>
-    public bool IsSlow { get; set; }
-
-    public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker)
-    {
-        var isLeftOut = IsSlow && !TestLength.IncludesSlow;
-        return ValueTask.FromResult<IReadOnlyCollection<ITheoryDataRow>>(
-        [
-            new TheoryDataRow<ServerKind>(ServerKind.KvActors) { Explicit = isLeftOut },
-            new TheoryDataRow<ServerKind>(ServerKind.Etcd) { Explicit = isLeftOut, Skip = Prerequisites.SkipReason("etcd") },
-        ]);
-    }
+    public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker) =>
+        ValueTask.FromResult<IReadOnlyCollection<ITheoryDataRow>>([.. Enum.GetValues<ServerKind>().Select(static kind => new TheoryDataRow<ServerKind>(kind))]);
 
     public override bool SupportsDiscoveryEnumeration() => true;
 }

@@ -1,12 +1,14 @@
 using System.Threading.Channels;
 using Kv.Client.Locks;
 using Kv.Client.Tests.Akka;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Client.Tests;
 
 /// <summary>Runs each example as a reader would, and expects the output that its page describes.</summary>
+[SystemTier]
 public sealed class ExamplesTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -1,8 +1,10 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Client.Tests;
 
+[SystemTier]
 public sealed class FailoverTests(SharedServers servers)
 {
     [Theory, EachServer]

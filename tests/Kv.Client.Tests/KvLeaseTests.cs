@@ -1,7 +1,9 @@
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Client.Tests;
 
+[SystemTier]
 public sealed class KvLeaseTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -7,6 +7,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>Checks the contents of the packages. <see cref="PublicApiTests"/> checks their public API.</summary>
+[SystemTier]
 public sealed class PackageTests(SharedServers servers)
 {
     [Theory]
@@ -39,12 +40,10 @@ public sealed class PackageTests(SharedServers servers)
         }
     }
 
-    /// <summary>The second way compiles the client again, so it is a slow test.</summary>
-    public static TheoryData<string> Ways => TestLength.IncludesSlow ? ["dotnet add package", "git clone"] : ["dotnet add package"];
-
     /// <summary>Follows docs/operating/install.md in a new project, with one of its pairs of commands.</summary>
     [Theory]
-    [MemberData(nameof(Ways))]
+    [InlineData("dotnet add package")]
+    [InlineData("git clone")]
     public async Task A_program_elsewhere_runs_with_the_client_as_the_manual_installs_it(string way)
     {
         var parent = Directory.CreateTempSubdirectory("kv-stranger-");

@@ -4,6 +4,7 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Kv.Client.Akka;
 using Kv.Client.Locks;
+using Kv.Testing;
 using Kv.Testing.Network;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,7 @@ using Xunit;
 namespace Kv.Client.Tests;
 
 /// <summary>The client leaves a member that stops answering without closing its connections.</summary>
+[SystemTier]
 public sealed class SilentMemberTests
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
@@ -48,15 +50,15 @@ public sealed class SilentMemberTests
         Assert.True(lease.IsHeld);
     }
 
-    [Theory, EachServer(IsSlow = true)]
+    [Theory, EachServer]
     public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader(ServerKind kind) =>
         SurviveAsync(kind, rounds: 20, static (_, leader) => Server.Pause(leader));
 
-    [Theory, EachServer(IsSlow = true)]
+    [Theory, EachServer]
     public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) =>
         SurviveAsync(kind, rounds: 6, CutOff);
 
-    [Theory, EachServer(IsSlow = true)]
+    [Theory, EachServer]
     public async Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute(ServerKind kind)
     {
         await using var cluster = await Server.StartClusterAsync(kind);

@@ -1,7 +1,9 @@
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Client.Tests;
 
+[SystemTier]
 public sealed class WatchTests(SharedServers servers)
 {
     [Theory, EachServer]

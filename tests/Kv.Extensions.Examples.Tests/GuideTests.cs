@@ -10,6 +10,7 @@ namespace Kv.Extensions.Examples.Tests;
 /// <summary>Follows docs/guides/extensions.md as a newcomer does: each command and each file, in an empty folder.</summary>
 /// <remarks>The packages and the server come from the existing build, so the tool is not installed. The ports are free ports.</remarks>
 [Heavy]
+[SystemTier]
 public sealed partial class GuideTests : IDisposable
 {
     private readonly ReleaseFolder _folder = new();
@@ -20,7 +21,7 @@ public sealed partial class GuideTests : IDisposable
     [GeneratedRegex(@"^Write its file `(?<name>[^`]+)`")]
     private static partial Regex NewFile { get; }
 
-    [SlowFact]
+    [Fact]
     public async Task The_guide_produces_an_extension_in_the_service_and_a_test_in_the_simulation()
     {
         Prerequisites.Require("etcdctl");

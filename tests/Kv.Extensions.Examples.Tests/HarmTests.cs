@@ -1,9 +1,11 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests that a real process survives misbehaving extensions and names them in its log.</summary>
+[SystemTier]
 public sealed class HarmTests
 {
     [Fact]

@@ -24,9 +24,9 @@ public sealed class HostingTests : IDisposable
 
     public void Dispose() => Directory.Delete(_dir, recursive: true);
 
-    private string Url => $"http://127.0.0.1:{_port}";
+    internal string Url => $"http://127.0.0.1:{_port}";
 
-    private IHost Build(Action<AkkaConfigurationBuilder>? more = null, string hocon = "")
+    internal IHost Build(Action<AkkaConfigurationBuilder>? more = null, string hocon = "")
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddHealthChecks();
@@ -45,9 +45,8 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
-    public async Task Etcdctl_talks_to_a_member_in_an_application_s_host_beside_the_application_s_actors()
+    public async Task A_client_talks_to_a_member_in_an_application_s_host_beside_the_application_s_actors()
     {
-        Prerequisites.Require("etcdctl");
         for (var run = 1; run <= 2; run++)                     // the second run uses the data of the first
         {
             using var host = Build(static akka => akka.WithActors(static (system, _) =>
@@ -56,12 +55,13 @@ public sealed class HostingTests : IDisposable
                 system.ActorOf(Props.Create(() => new AuditTrail(kv)), "audit");
             }));
             await host.StartAsync();
-            Assert.Equal("OK\n", await EtcdctlAsync("put", "config/color", $"red {run}"));
+            await using var client = new Client.KvClient(Url);
+            await client.PutAsync("config/color", $"red {run}");
             var kv = KvNode.Of(host.Services.GetRequiredService<ActorSystem>()).Context;
             var audited = await kv.Changes(KeyRange.Prefix("audit/"), from: 1).Skip(run - 1)
                 .RunWith(Sink.First<KvUpdate>(), kv.Materializer).WaitAsync(PatientTestKit.Patience);
             Assert.Equal($"config/color = red {run} (was {(run == 1 ? "" : "red 1")})", ((KvChanges)audited).Items[0].Value.ToString());
-            Assert.StartsWith("audit/", await EtcdctlAsync("get", "audit/", "--prefix", "--keys-only"), StringComparison.Ordinal);
+            Assert.NotEmpty(await client.ListAsync(Client.KvRange.Prefix("audit/")));
             var health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
             Assert.Equal(HealthStatus.Healthy, health.Entries.Single(static entry => entry.Key.EndsWith("kv-node", StringComparison.Ordinal)).Value.Status);
             await host.StopAsync();
@@ -143,10 +143,6 @@ public sealed class HostingTests : IDisposable
     public void A_setting_that_cannot_be_used_is_named(string hocon, string named) =>
         Assert.Contains(
             named, Assert.Throws<InvalidDataException>(() => Build(hocon: hocon).Services.GetService<ActorSystem>()).Message, StringComparison.Ordinal);
-
-    private async Task<string> EtcdctlAsync(params string[] arguments) =>
-        (await Command.RunAsync(
-            "etcdctl", ["--endpoints", Url, .. arguments], variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded();
 
     /// <summary>Answers with the nice value in a stat file of /proc, which it reads on its dispatcher's thread.</summary>
     private sealed class NiceReader : ReceiveActor

@@ -23,7 +23,10 @@ public sealed class MappedServicesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_dir, recursive: true);
 
-    private WebApplication Build(bool withNode = true, string hocon = "")
+    /// <summary>The application's port for gRPC.</summary>
+    internal int GrpcPort => _grpc;
+
+    internal WebApplication Build(bool withNode = true, string hocon = "")
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
@@ -60,12 +63,6 @@ public sealed class MappedServicesTests : IDisposable
         await using var kv = new KvClient($"http://127.0.0.1:{_grpc}");
         await kv.PutAsync("color", "red", TestContext.Current.CancellationToken);
         Assert.Equal("red", (await kv.GetAsync("color", TestContext.Current.CancellationToken))?.Value.ToString());
-        if (Command.Exists("etcdctl"))
-        {
-            Assert.Equal("color\nred\n", (await Command.RunAsync(
-                "etcdctl", ["--endpoints", $"127.0.0.1:{_grpc}", "get", "color"],
-                variables: new Dictionary<string, string> { ["ETCDCTL_API"] = "3" })).Succeeded());
-        }
 
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_pages}") };
         Assert.Contains("\"value\":\"cmVk\"", await PostAsync(http, "/v3/kv/range", """{"key":"Y29sb3I="}"""), StringComparison.Ordinal);

@@ -22,14 +22,15 @@ internal sealed class ReleaseFolder : IDisposable
     /// <summary>The version of the packages. It is unique, because NuGet caches packages by version.</summary>
     public string Version { get; } = $"1.{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}.{Random.Shared.Next(1_000_000)}";
 
-    /// <summary>Packs a project or solution of the repository.</summary>
-    public async Task PackAsync(string project = "build/Packages.slnf")
+    /// <summary>Packs the projects of a release.</summary>
+    public async Task PackAsync()
     {
         var configuration = Directory.GetParent(AppContext.BaseDirectory.TrimEnd('/'))!.Name;
         await _packing.WaitAsync();
         try
         {
-            (await RunAsync($"dotnet pack '{Root}/{project}' -c {configuration} --no-build -p:PackageVersion={Version} -o release/nuget")).Succeeded();
+            var command = $"dotnet pack '{Root}/build/Packages.slnf' -c {configuration} --no-build -p:PackageVersion={Version} -o release/nuget";
+            (await RunAsync(command)).Succeeded();
         }
         finally
         {

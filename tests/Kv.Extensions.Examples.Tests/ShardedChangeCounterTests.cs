@@ -11,6 +11,7 @@ using Xunit;
 namespace Kv.Extensions.Examples.Tests;
 
 [Heavy]
+[SystemTier]
 public class ShardedChangeCounterTests : KvExtensionTest
 {
     /// <summary>A key's version is the number of its puts, so it gives the expected count.</summary>

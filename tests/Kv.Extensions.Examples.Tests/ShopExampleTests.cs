@@ -10,12 +10,13 @@ namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Runs the shopping cart example as its README describes, pauses one of its processes for a few seconds, and kills another.</summary>
 [Heavy]
+[SystemTier]
 public sealed partial class ShopExampleTests
 {
     [GeneratedRegex(@"<tr><td>2<td>(?<process>\d+|ended)<td>(?<carts>\d+)<td>")]
     private static partial Regex SecondMember { get; }
 
-    [SlowFact]
+    [Fact]
     public async Task Carts_of_a_paused_or_killed_member_move_to_the_others_with_their_items()
     {
         var port = FreePorts.Next(inARow: 24);

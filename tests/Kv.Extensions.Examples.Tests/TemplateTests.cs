@@ -10,22 +10,19 @@ namespace Kv.Extensions.Examples.Tests;
 
 /// <summary>Tests <c>dotnet new kvactors-akka</c>. This project also compiles the template's actors and runs its test.</summary>
 [Heavy]
+[SystemTier]
 public sealed class TemplateTests : IDisposable
 {
     private const string PrivateTemplates = "--debug:custom-hive \"$PWD/templates\"";
 
     private readonly ReleaseFolder _folder = new();
 
-    /// <summary>Building and running the new application takes about a minute, so it is a slow test.</summary>
-    public static TheoryData<bool> Builds => [TestLength.IncludesSlow];
-
     public void Dispose() => _folder.Dispose();
 
-    [Theory]
-    [MemberData(nameof(Builds))]
-    public async Task The_packed_template_creates_an_application_with_the_packages_of_its_release(bool builds)
+    [Fact]
+    public async Task The_packed_template_creates_an_application_with_the_packages_of_its_release()
     {
-        await (builds ? _folder.PackAsync() : _folder.PackAsync("clients/Kv.Templates"));
+        await _folder.PackAsync();
         await RunAsync($"dotnet new install release/nuget/Kv.Templates.{_folder.Version}.nupkg {PrivateTemplates}");
         await RunAsync($"dotnet new kvactors-akka -n my-shop {PrivateTemplates}");
 
@@ -38,13 +35,10 @@ public sealed class TemplateTests : IDisposable
         Assert.Equal(_folder.Version, versions["Kv.Hosting"]);
         Assert.Contains("namespace my_shop;", await File.ReadAllTextAsync(Path.Combine(shop, "App", "Cart.cs")), StringComparison.Ordinal);
         Assert.True(File.Exists(Path.Combine(shop, ".gitignore")) && File.Exists(Path.Combine(shop, "my-shop.slnx")));
-        if (builds)
-        {
-            AssertPackagesAreDescribed();
-            await RunAsync("""echo '<configuration><packageSources><add key="kv" value="release/nuget" /></packageSources></configuration>' > nuget.config""");
-            Assert.Contains("Passed!", await RunAsync("cd my-shop && dotnet test"), StringComparison.Ordinal);
-            await AssertCartsSurviveARestartAsync(Path.Combine(shop, "App"));
-        }
+        AssertPackagesAreDescribed();
+        await RunAsync("""echo '<configuration><packageSources><add key="kv" value="release/nuget" /></packageSources></configuration>' > nuget.config""");
+        Assert.Contains("Passed!", await RunAsync("cd my-shop && dotnet test"), StringComparison.Ordinal);
+        await AssertCartsSurviveARestartAsync(Path.Combine(shop, "App"));
     }
 
     [Fact]

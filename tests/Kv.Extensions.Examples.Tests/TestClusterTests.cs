@@ -21,11 +21,12 @@ public sealed class TestClusterTests
     /// <summary>The nodes on which the singleton has handled a message, in order.</summary>
     private readonly ConcurrentQueue<int> _handledOn = new();
 
-    /// <summary>The default run evicts a partitioned node. The other faults take as long each, so they are slow tests.</summary>
-    public static TheoryData<string> Faults => TestLength.IncludesSlow ? ["partition", "pause", "kill", "stop", "down"] : ["partition"];
-
     [Theory]
-    [MemberData(nameof(Faults))]
+    [InlineData("partition")]
+    [InlineData("pause")]
+    [InlineData("kill")]
+    [InlineData("stop")]
+    [InlineData("down")]
     public async Task The_singleton_moves_with_its_events_and_the_old_node_never_runs_it_again(string fault)
     {
         await using var cluster = await StartAsync(nodes: 3, downAfter: null);
@@ -112,12 +113,9 @@ public sealed class TestClusterTests
         cluster.Heal();
         Assert.Equal("a, b, c on 0", await held);
 
-        if (TestLength.IncludesSlow)
-        {
-            cluster.Disconnect(first, third);
-            await third.WaitForExitAsync();
-            await cluster.WaitUntilSettledAsync(first, second);
-        }
+        cluster.Disconnect(first, third);
+        await third.WaitForExitAsync();
+        await cluster.WaitUntilSettledAsync(first, second);
     }
 
     [Fact]

@@ -32,11 +32,8 @@ public sealed class DataFormatTests
             try
             {
                 await AssertWholeAsync(format, three);
-                if (TestLength.IncludesSlow)
-                {
-                    await MigrateAndRestartAsync(three);
-                    await AssertWholeAsync(format, three);
-                }
+                await MigrateAndRestartAsync(three);
+                await AssertWholeAsync(format, three);
 
                 Assert.Equal("OK\n", await CtlAsync(three[2], "", "put", "more", "can be written"));
             }

@@ -18,11 +18,7 @@ public sealed partial class InstallTests : IDisposable
     [InteropFact("dpkg-deb", "apt-get", "unshare", "python3", "/usr/bin/etcdctl")]
     public async Task The_debian_package_serves_at_once_and_keeps_data_through_update_and_removal()
     {
-        if (await ThrowawayMachine.ObstacleAsync() is { } obstacle)
-        {
-            Assert.Skip($"not run: {obstacle}");
-        }
-
+        Prerequisites.Require("throwaway-machine");
         var program = await ProgramAsync();
         var files = new Dictionary<string, string>();
         foreach (var version in (string[])[Version, Next])
@@ -74,7 +70,7 @@ public sealed partial class InstallTests : IDisposable
         Assert.Contains("kvactors: version 0.2.0 keeps running until you run: systemctl restart kvactors", run.Error, StringComparison.Ordinal);
     }
 
-    [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3", IsSlow = true)]
+    [InteropFact("lintian", "systemd-analyze", "dpkg-deb", "python3")]
     public async Task The_debian_package_passes_debian_s_own_checks()
     {
         var made = (await Command.RunAsync(
@@ -95,11 +91,7 @@ public sealed partial class InstallTests : IDisposable
     [InteropFact("umoci", "skopeo", "dpkg-deb", "apt-get", "python3")]
     public async Task The_image_replaces_etcd_s_image_without_root_and_with_a_read_only_root()
     {
-        if (await KubeNodes.ObstacleAsync() is { } obstacle)
-        {
-            Assert.Skip($"not run: {obstacle}");
-        }
-
+        Prerequisites.Require("pods");
         var archive = (await Command.RunAsync(
             Path.Combine(Packaging, "image"), [await ProgramAsync(), Version, Architecture, _folder],
             variables: new Dictionary<string, string>

@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using Xunit.v3;
@@ -23,15 +22,7 @@ internal sealed class InteropFactAttribute : FactAttribute, IBeforeAfterTestAttr
         : base(sourceFilePath, sourceLineNumber)
     {
         _needs = [.. new[] { need, another, third, fourth, fifth }.OfType<string>()];
-        Skip = Prerequisites.SkipReason(_needs);
-        Timeout = 240_000;
-    }
-
-    /// <summary>Whether the test runs only with <see cref="TestLength.IncludesSlow"/>.</summary>
-    public bool IsSlow
-    {
-        get;
-        set => (field, Explicit) = (value, value && !TestLength.IncludesSlow);
+        Timeout = 600_000;
     }
 
     public void Before(MethodInfo methodUnderTest, IXunitTest test) => Prerequisites.Require(_needs);

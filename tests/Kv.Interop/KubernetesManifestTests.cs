@@ -62,7 +62,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     });
 
     /// <summary>Scales from one member to three, five and back to one; then all pods are stopped and started again.</summary>
-    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl", IsSlow = true)]
+    [InteropFact("kube-apiserver", "kube-controller-manager", "kubectl", "etcdctl")]
     public Task The_member_count_follows_the_replicas_and_survives_a_deleted_volume() => RunAsync(async (nodes, run) =>
     {
         await run(
@@ -119,11 +119,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
     /// </summary>
     private async Task RunAsync(Func<KubeNodes, Func<string, Task<string>>, Task> test)
     {
-        if (await KubeNodes.ObstacleAsync() is { } obstacle)
-        {
-            Assert.Skip($"not run: {obstacle}");
-        }
-
+        Prerequisites.Require("pods");
         await using var store = KvServer.Prepare("store");
         store.UseFlags($"--initial-cluster=store={store.PeerUrl}");                      // etcd requires this, and may be the program under test
         await store.LaunchAsync();

@@ -69,7 +69,7 @@ public sealed partial class KubernetesTests : IDisposable
         await AssertHealthyAsync(kube);
     }
 
-    [InteropFact("kube-apiserver", IsSlow = true)]
+    [InteropFact("kube-apiserver")]
     public async Task An_api_server_keeps_writing_and_watching_while_each_of_three_members_is_killed_in_turn()
     {
         await using var members = await ProcessCluster.StartAsync(3, StoreFlags());
@@ -90,7 +90,7 @@ public sealed partial class KubernetesTests : IDisposable
         await AssertHealthyAsync(kube);
     }
 
-    [InteropFact("kube-apiserver", "etcd", IsSlow = true)]
+    [InteropFact("kube-apiserver", "etcd")]
     public async Task An_api_server_keeps_writing_and_watching_when_its_etcd_is_taken_over()
     {
         await using var etcd = await EtcdServer.StartAsync();

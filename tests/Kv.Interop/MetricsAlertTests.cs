@@ -66,50 +66,36 @@ public sealed partial class MetricsAlertTests : IDisposable
         await prometheus.FiredAsync("KvNoLeader");
     }
 
-    [InteropFact("prometheus", IsSlow = true)]
+    [InteropFact("prometheus", "freezable-disk")]
     public async Task Alerts_fire_when_a_member_runs_out_of_resources()
     {
-        var disk = await FreezableDisk.ObstacleAsync() is null ? await FreezableDisk.MountAsync(Path.Combine(_folder, "disk"), megabytes: 200) : null;
-        try
-        {
-            var (cert, key) = _certificates.Make("member", DateTimeOffset.UtcNow.AddDays(3), "127.0.0.1");
-            var (metrics, hocon) = ($"127.0.0.1:{FreePorts.Next()}", Path.Combine(_folder, "small.conf"));
-            await File.WriteAllTextAsync(hocon, "kv.events.quota-bytes = 64 KiB");
-            await using var server = await KvServer.StartUnderAsync(
-                ["prlimit", "--nofile=1000"], "--data-dir", Path.Combine(disk?.Folder ?? _folder, "data"), $"--cert-file={cert}", $"--key-file={key}",
-                $"--listen-metrics-urls=http://{metrics}", "--quota-backend-bytes=200000", "--audit-log-path=/dev/full",
-                $"--backup-dir={Directory.CreateDirectory($"{_folder}/backups").FullName}", "--backup-interval=1s", "--hocon", hocon);
-            Directory.Move($"{_folder}/backups", $"{_folder}/unmounted");
-            await using var prometheus = await StartPrometheusAsync([metrics]);
-            using var over = new CancellationTokenSource();
-            await PutAsync(server.Url, bytes: 60_000, key: "akka/events/cart/0000000000000001");
-            var traffic = WriteAsync(server.Url, over.Token, bytes: 30_000);           // soon more than the quota allows
-            using var clients = new Clients(server.Port, count: 800);
-            await prometheus.FiredAsync(
-                "KvCertificateEnds", "KvFilesNearlyUsedUp", "KvAuditLost", "KvBackupOld", "KvNearlyFull", "KvEventsNearlyFull", "KvAlarm");
-            await over.CancelAsync();
-            await traffic;
-            if (disk is null)
-            {
-                return;                                        // creating a slow or full disk requires root
-            }
+        await using var disk = await FreezableDisk.MountAsync(Path.Combine(_folder, "disk"), megabytes: 200);
+        var (cert, key) = _certificates.Make("member", DateTimeOffset.UtcNow.AddDays(3), "127.0.0.1");
+        var (metrics, hocon) = ($"127.0.0.1:{FreePorts.Next()}", Path.Combine(_folder, "small.conf"));
+        await File.WriteAllTextAsync(hocon, "kv.events.quota-bytes = 64 KiB");
+        await using var server = await KvServer.StartUnderAsync(
+            ["prlimit", "--nofile=1000"], "--data-dir", Path.Combine(disk.Folder, "data"), $"--cert-file={cert}", $"--key-file={key}",
+            $"--listen-metrics-urls=http://{metrics}", "--quota-backend-bytes=200000", "--audit-log-path=/dev/full",
+            $"--backup-dir={Directory.CreateDirectory($"{_folder}/backups").FullName}", "--backup-interval=1s", "--hocon", hocon);
+        Directory.Move($"{_folder}/backups", $"{_folder}/unmounted");
+        await using var prometheus = await StartPrometheusAsync([metrics]);
+        using var over = new CancellationTokenSource();
+        await PutAsync(server.Url, bytes: 60_000, key: "akka/events/cart/0000000000000001");
+        var traffic = WriteAsync(server.Url, over.Token, bytes: 30_000);           // soon more than the quota allows
+        using var clients = new Clients(server.Port, count: 800);
+        await prometheus.FiredAsync(
+            "KvCertificateEnds", "KvFilesNearlyUsedUp", "KvAuditLost", "KvBackupOld", "KvNearlyFull", "KvEventsNearlyFull", "KvAlarm");
+        await over.CancelAsync();
+        await traffic;
 
-            var most = new DriveInfo(disk.Folder).AvailableFreeSpace - (12L << 20);
-            (await Command.RunAsync("fallocate", ["-l", most.ToString(CultureInfo.InvariantCulture), Path.Combine(disk.Folder, "filler")])).Succeeded();
-            await prometheus.FiredAsync("KvDiskNearlyFull");
-            await disk.FreezeAsync();
-            var waiting = _http.PostAsync($"{server.Url}/v3/kv/deleterange", new StringContent("""{"key":"aw=="}"""));
-            await prometheus.FiredAsync("KvDiskSlow");
-            await disk.ThawAsync();
-            (await waiting).Dispose();
-        }
-        finally
-        {
-            if (disk is not null)
-            {
-                await disk.DisposeAsync();
-            }
-        }
+        var most = new DriveInfo(disk.Folder).AvailableFreeSpace - (12L << 20);
+        (await Command.RunAsync("fallocate", ["-l", most.ToString(CultureInfo.InvariantCulture), Path.Combine(disk.Folder, "filler")])).Succeeded();
+        await prometheus.FiredAsync("KvDiskNearlyFull");
+        await disk.FreezeAsync();
+        var waiting = _http.PostAsync($"{server.Url}/v3/kv/deleterange", new StringContent("""{"key":"aw=="}"""));
+        await prometheus.FiredAsync("KvDiskSlow");
+        await disk.ThawAsync();
+        (await waiting).Dispose();
     }
 
     /// <summary>A member's data is modified on disk. Only a comparison can detect this; the other members then repair it.</summary>

@@ -14,7 +14,7 @@ public sealed class PackageTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [InteropFact("etcdctl", "git", IsSlow = true)]
+    [InteropFact("etcdctl", "git")]
     public async Task The_server_installs_as_a_tool_and_the_client_into_a_project()
     {
         var repository = KvServer.Repository();

@@ -23,7 +23,7 @@ public sealed partial class RandomCallsTests
         using var theirs = new BadCaller(etcd.Endpoint);
         using var mine = new BadCaller(ours.Endpoint);
         var revision = 1L;
-        foreach (var seed in (int[])[1, Random.Shared.Next()])
+        foreach (var seed in TestSeeds.Of(2, 2))
         {
             // etcd's sort is stable only for a small number of keys.
             var random = new RandomKv(seed) { MaxKeyLength = 1 };

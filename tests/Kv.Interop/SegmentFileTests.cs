@@ -80,7 +80,7 @@ public sealed partial class SegmentFileTests : IDisposable
         Assert.True(File.Exists($"{segment}.set-aside"));
     }
 
-    [InteropFact("etcdctl", IsSlow = true)]
+    [InteropFact("etcdctl")]
     public async Task A_member_with_a_damaged_segment_is_repaired_by_the_others()
     {
         await using var members = await ProcessCluster.StartAsync(3, "--manage-members", "--snapshot-catchup-entries=1", _withoutMemory);

@@ -49,7 +49,7 @@ internal static class Program
             threads,
         };
         run.SetAction(parsed =>
-            SimBatch.Run(parsed.GetValue(first), parsed.GetValue(seeds), PlanOf(parsed), parsed.GetValue(threads), Console.Out, TimeSpan.MaxValue) ? 0 : 1);
+            SimBatch.Run(parsed.GetValue(first), parsed.GetValue(seeds), PlanOf(parsed), parsed.GetValue(threads), Console.Out) ? 0 : 1);
 
         var replay = new Command(
             "replay", "Runs one seed with a line for each notable event. The legend is in the README.") { seed, members, faultTime, faults };

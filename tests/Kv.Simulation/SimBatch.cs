@@ -14,9 +14,8 @@ internal static class SimBatch
     /// <param name="plan">The settings that all seeds share.</param>
     /// <param name="threads">How many run at once.</param>
     /// <param name="output">For progress and summary.</param>
-    /// <param name="atMost">No seed starts after this much real time.</param>
-    /// <returns>Whether all seeds that ran passed.</returns>
-    public static bool Run(ulong first, ulong count, SimPlan plan, int threads, TextWriter output, TimeSpan atMost)
+    /// <returns>Whether all seeds passed.</returns>
+    public static bool Run(ulong first, ulong count, SimPlan plan, int threads, TextWriter output)
     {
         var watch = Stopwatch.StartNew();
         var progress = TimeSpan.Zero;
@@ -24,11 +23,6 @@ internal static class SimBatch
         var failures = new ConcurrentDictionary<ulong, string>();
         Parallel.For(0L, (long)count, new ParallelOptions { MaxDegreeOfParallelism = threads }, at =>
         {
-            if (watch.Elapsed > atMost)
-            {
-                return;
-            }
-
             var seed = first + (ulong)at;
             try
             {
@@ -59,11 +53,6 @@ internal static class SimBatch
                         + $"{Hours(reports):F2} h simulated"));
             }
         });
-        if ((ulong)(reports.Count + failures.Count) < count)
-        {
-            output.WriteLine($"only {reports.Count + failures.Count} of {count} seeds were begun within {atMost}");
-        }
-
         Sum([.. reports.OrderBy(static report => report.Seed)], failures.Count, watch.Elapsed, output);
         return failures.IsEmpty;
     }

@@ -2,7 +2,6 @@ using System.Globalization;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Simulation.Planted;
-using Kv.Testing;
 using Kv.Testing.Scheduling;
 using Xunit;
 
@@ -12,16 +11,8 @@ namespace Kv.Simulation;
 [Heavy]
 public class SimulationTests(ITestOutputHelper output)
 {
-    // CI has little time, and its machine may be busy. Explicitly requested seeds are always run.
-    private static TimeSpan AtMost(int seconds) =>
-        Environment.GetEnvironmentVariable("KV_SIM_SEEDS") is null ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue;
-
-    private static ulong Seeds => FromEnvironment("KV_SIM_SEEDS", 300);
-
-    private static ulong FirstSeed => FromEnvironment("KV_SIM_FIRST_SEED", 1);
-
     [Fact]
-    public void Three_members_keep_their_guarantees_under_all_faults() => Hold(SimPlan.Cluster, AtMost(TestLength.Of(8, 100)));
+    public void Three_members_keep_their_guarantees_under_all_faults() => Hold(SimPlan.Cluster, seeds: 40);
 
     /// <summary>Shortcuts that are safe with three voters are not safe with other numbers.</summary>
     [Theory]
@@ -29,7 +20,7 @@ public class SimulationTests(ITestOutputHelper output)
     [InlineData(4)]
     [InlineData(5)]
     public void Other_numbers_of_members_keep_their_guarantees_under_all_faults(int members) =>
-        Hold(SimPlan.Cluster with { Members = members }, AtMost(TestLength.Of(1, 10)));
+        Hold(SimPlan.Cluster with { Members = members }, seeds: 6);
 
     [Fact]
     public void Power_fails_at_every_stage_of_a_write_while_followers_answer_clients()
@@ -72,11 +63,11 @@ public class SimulationTests(ITestOutputHelper output)
 
     /// <summary>Disks lose files, are rolled back or hang for minutes.</summary>
     [Fact]
-    public void Members_whose_disks_lose_data_keep_what_a_majority_has() => Hold(SimPlan.Accidents, AtMost(TestLength.Of(4, 20)));
+    public void Members_whose_disks_lose_data_keep_what_a_majority_has() => Hold(SimPlan.Accidents, seeds: 14);
 
     /// <summary>The same disk faults without an operator: the others readmit a member that lost its data.</summary>
     [Fact]
-    public void Members_whose_disks_lose_data_are_readmitted_without_an_operator() => Hold(SimPlan.Managed, AtMost(TestLength.Of(5, 20)));
+    public void Members_whose_disks_lose_data_are_readmitted_without_an_operator() => Hold(SimPlan.Managed, seeds: 18);
 
     /// <summary>A value changes in a member's memory: the others find it, and give the member their data.</summary>
     [Fact]
@@ -93,22 +84,22 @@ public class SimulationTests(ITestOutputHelper output)
 
     /// <summary>The members join and leave by themselves to reach the wanted size.</summary>
     [Fact]
-    public void The_cluster_reaches_its_wanted_size_while_volumes_are_deleted() => Hold(SimPlan.Sizes, AtMost(TestLength.Of(5, 20)));
+    public void The_cluster_reaches_its_wanted_size_while_volumes_are_deleted() => Hold(SimPlan.Sizes, seeds: 18);
 
     /// <summary>The same while values change in a member's memory and a second process runs as a member.</summary>
     [Fact]
-    public void Members_look_after_themselves_when_several_things_go_wrong_at_once() => Hold(SimPlan.AllAtOnce, AtMost(TestLength.Of(4, 20)));
+    public void Members_look_after_themselves_when_several_things_go_wrong_at_once() => Hold(SimPlan.AllAtOnce, seeds: 14);
 
     /// <summary>Machines are installed one after another, some of them much later.</summary>
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
     public void New_members_serve_as_soon_as_a_majority_runs(int members) =>
-        Hold(SimPlan.StaggeredStart with { Members = members }, AtMost(TestLength.Of(2, 4)));
+        Hold(SimPlan.StaggeredStart with { Members = members }, seeds: 16);
 
     /// <summary>Disks lose data, and machines come back one by one. A majority must serve without those that stay down.</summary>
     [Fact]
-    public void Members_whose_disks_lost_data_continue_as_soon_as_enough_are_back() => Hold(SimPlan.OneByOne, AtMost(TestLength.Of(3, 10)));
+    public void Members_whose_disks_lost_data_continue_as_soon_as_enough_are_back() => Hold(SimPlan.OneByOne, seeds: 16);
 
     /// <summary>An operator tests a backup by starting it. The copy must be notified, and the members must continue unaffected.</summary>
     [Fact]
@@ -140,7 +131,7 @@ public class SimulationTests(ITestOutputHelper output)
 
     /// <summary>Auth is on, and permissions change while their user asks for everything.</summary>
     [Fact]
-    public void A_user_sees_only_what_it_may_read_at_the_time() => Hold(SimPlan.Users, AtMost(TestLength.Of(3, 25)));
+    public void A_user_sees_only_what_it_may_read_at_the_time() => Hold(SimPlan.Users, seeds: 16);
 
     [Fact]
     public void A_lone_member_loses_nothing_whatever_its_disk_does()
@@ -176,11 +167,11 @@ public class SimulationTests(ITestOutputHelper output)
                 ["leader transfer", "learner added", "learner promoted", "member removed", "orderly stop", "voter added"], StringComparer.Ordinal), kinds);
     }
 
-    /// <summary>Runs one in a hundred seeds twice. Anything that the seed does not determine would change the hash of all events.</summary>
+    /// <summary>Runs seeds twice. Anything that the seed does not determine would change the hash of all events.</summary>
     [Fact]
     public void A_seed_always_gives_the_same_history()
     {
-        for (var seed = FirstSeed; seed < FirstSeed + Math.Clamp(Seeds / 100, 3, 50); seed++)
+        foreach (var seed in SimSeeds.Of(3, 50))
         {
             foreach (var plan in (ReadOnlySpan<SimPlan>)[SimPlan.Cluster, SimPlan.Accidents])
             {
@@ -209,16 +200,12 @@ public class SimulationTests(ITestOutputHelper output)
         Assert.True(seed > 0, $"{name} ({fault.How}) was noticed in none of 2000 seeds");
     }
 
-    private void Hold(SimPlan plan, TimeSpan atMost)
+    /// <summary>Runs a number of seeds, however long they take. The soak tier runs more, from the command line.</summary>
+    private void Hold(SimPlan plan, ulong seeds)
     {
         var text = new StringWriter(CultureInfo.InvariantCulture);
-        var held = SimBatch.Run(FirstSeed, Seeds, plan, Environment.ProcessorCount, text, atMost);
+        var held = SimBatch.Run(SimSeeds.First, seeds, plan, Environment.ProcessorCount, text);
         output.WriteLine(text.ToString());
         Assert.True(held, text.ToString());
     }
-
-    private static ulong FromEnvironment(string name, ulong otherwise) =>
-        ulong.TryParse(Environment.GetEnvironmentVariable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value > 0
-            ? value
-            : otherwise;
 }

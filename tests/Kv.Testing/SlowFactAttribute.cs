@@ -5,6 +5,7 @@ namespace Kv.Testing;
 
 /// <summary>Marks a test that runs only with <see cref="TestLength.IncludesSlow"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
+[Obsolete(TestLength.LevelAllIsObsolete)]
 public sealed class SlowFactAttribute : FactAttribute
 {
     /// <summary>Creates the attribute; the compiler supplies the arguments.</summary>

@@ -48,7 +48,7 @@ public sealed class SnapshotInstallTests : PatientTestKit
         store.Tell(new StoreCommand.Install(ten), raft.Ref);
         store.Tell(Apply(11, "behind", "eleven"), raft.Ref);
         store.Tell(new StoreCommand.Install(twenty), raft.Ref);
-        await executor.Asked.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        await executor.Asked.Task.WaitAsync(Patience);
         Assert.Equal(("one", 1ul), (TestRequests.Value(_roots.Current, "k"), _roots.Current.AppliedIndex));
 
         executor.Release();
@@ -117,11 +117,11 @@ public sealed class SnapshotInstallTests : PatientTestKit
         disk.Overwrite(path, bytes);
         var (raft, failed) = (new Recorder(Sys), new TaskCompletionSource<Exception>());
         var parent = Sys.ActorOf(Props.Create(() => new Stopper(StoreProps(disk, ActorRefs.Nobody, BackgroundExecutor.Threads), failed)));
-        var store = await parent.Ask<IActorRef>("store", TimeSpan.FromSeconds(20));
+        var store = await parent.Ask<IActorRef>("store", Patience);
         store.Tell(Apply(1, "k", "one"), raft.Ref);
         Assert.Equal(1ul, (await raft.NextAsync<RaftCommand.Applied>()).Root.AppliedIndex);
         store.Tell(new StoreCommand.Install(meta), raft.Ref);
-        Assert.Contains(path, (await failed.Task.WaitAsync(TimeSpan.FromSeconds(20))).Message, StringComparison.Ordinal);
+        Assert.Contains(path, (await failed.Task.WaitAsync(Patience)).Message, StringComparison.Ordinal);
         Assert.Equal("one", TestRequests.Value(_roots.Current, "k"));
         Assert.Empty((await raft.TakeAsync()).OfType<RaftCommand.Applied>());
     }

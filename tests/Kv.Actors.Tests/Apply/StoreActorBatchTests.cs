@@ -346,7 +346,7 @@ public sealed class StoreActorBatchTests : PatientTestKit
             new StoreCommand.Apply(new LogSlice([.. proposals.Select(proposal => new Entry(1, ++_index, EntryType.Normal, proposal.Bytes))]), 1), _others.Ref);
 
     /// <summary>Returns once all earlier messages have been handled.</summary>
-    private static Task<ActorIdentity> Settled(IActorRef store) => store.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(20));
+    private static Task<ActorIdentity> Settled(IActorRef store) => store.Ask<ActorIdentity>(new Identify(null), Patience);
 
     private List<object> Taken()
     {

@@ -1,6 +1,7 @@
 using Kv.Actors.Bootstrap;
 using Kv.Persistence.Io;
 using Kv.Persistence.Threading;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -8,6 +9,7 @@ using Xunit;
 namespace Kv.Actors.Tests.Bootstrap;
 
 /// <summary>Tests on real file systems that a data directory restored from a file copy is detected, and that nothing else is mistaken for a copy.</summary>
+[SystemTier]
 public sealed class CopiedDirectoryTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("kv-copied-").FullName;
@@ -18,7 +20,7 @@ public sealed class CopiedDirectoryTests : IDisposable
     [Fact]
     public async Task On_the_file_system_of_the_temporary_folder() => await TryAllAsync(_root, remount: null);
 
-    /// <summary>Runs as root if the machine has loop devices and the tools to create these file systems. Otherwise it reports why it did not run.</summary>
+    /// <summary>Needs root, loop devices, and the tools to create these file systems.</summary>
     [Theory]
     [InlineData("ext4")]
     [InlineData("ext4 without birth times")]
@@ -31,7 +33,7 @@ public sealed class CopiedDirectoryTests : IDisposable
         var (disk, obstacle) = await MountedFileSystem.MountAsync(kind, $"{_root}/disk");
         if (disk is null)
         {
-            Assert.Skip($"not run: {obstacle}");
+            Prerequisites.Lacks($"mount:{kind}", obstacle);
         }
 
         await using (disk)
@@ -43,6 +45,7 @@ public sealed class CopiedDirectoryTests : IDisposable
 
     private async Task TryAllAsync(string folder, Func<Task>? remount)
     {
+        Prerequisites.Require("rsync");
         var data = $"{folder}/data";
         Begin(data, isFirst: true);
         var identity = PhysicalDisk.Instance.IdentityOf($"{data}/member/kvactors-run");
@@ -68,7 +71,7 @@ public sealed class CopiedDirectoryTests : IDisposable
             "rm -rf copy && cp -a data copy && rm -rf data && mv copy data",
             "rm -rf copy && cp -r data copy && rm -rf data && mv copy data",
             "rm -rf copy && mkdir copy && tar -C data -cf - . | tar -C copy -xf - && mv data old && mv copy data && rm -rf old",
-            .. Command.Exists("rsync") ? (string[])["rm -rf copy && rsync -a data/ copy && mv data old && mv copy data && rm -rf old"] : [],
+            "rm -rf copy && rsync -a data/ copy && mv data old && mv copy data && rm -rf old",
         ];
         foreach (var copy in copies)
         {
@@ -81,7 +84,8 @@ public sealed class CopiedDirectoryTests : IDisposable
         [
             "cp -a copy/. data",
             "tar -C copy -cf - . | tar -C data -xf -",
-            .. Command.Exists("rsync") ? (string[])["rsync -a copy/ data", "rsync -a --inplace copy/ data"] : [],
+            "rsync -a copy/ data",
+            "rsync -a --inplace copy/ data",
         ];
         foreach (var restore in restores)
         {

@@ -60,7 +60,7 @@ public sealed class IncarnationFileTests
             var file = IncarnationFile.Begin(disk, directory, isFirst: true, _clock, BackgroundExecutor.Threads, out var record);
             await Task.WhenAll(
                 Enumerable.Range(1, 20).Select(number => file.SaveAsync(record = record with { Peers = record.Peers.SetItem(2, [(ulong)number]) })))
-                .WaitAsync(TimeSpan.FromSeconds(20));
+                .WaitAsync(PatientTestKit.Patience);
         }
 
         disk.Crash(keepNothing: true);

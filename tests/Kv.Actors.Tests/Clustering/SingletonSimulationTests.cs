@@ -12,7 +12,7 @@ public sealed class SingletonSimulationTests
     public async Task There_are_never_two_singletons_and_there_is_one_again_after_the_faults()
     {
         var (moves, evictions) = (0, 0);
-        await ForSeedsAsync(TestLength.Of(25, 2000), seed =>
+        await ForSeedsAsync(TestSeeds.Of(25, 2000), seed =>
         {
             var cluster = RunFaults(seed, PlantedBug.None);
             Recovers(cluster, 90_000);
@@ -30,12 +30,12 @@ public sealed class SingletonSimulationTests
     [InlineData(PlantedBug.SleepGoesUnnoticed, "after its eviction|two singletons")]
     public async Task A_planted_bug_is_caught(PlantedBug bug, string rule)
     {
-        var broken = await Assert.ThrowsAsync<InvalidOperationException>(() => ForSeedsAsync(300, seed => RunFaults(seed, bug)));
+        var broken = await Assert.ThrowsAsync<InvalidOperationException>(() => ForSeedsAsync(Enumerable.Range(1, 300), seed => RunFaults(seed, bug)));
         Assert.Matches(rule, broken.Message.Split('\n')[0]);
     }
 
     [Fact]
-    public Task Pauses_and_outages_of_the_store_end_no_node() => ForSeedsAsync(TestLength.Of(4, 300), seed =>
+    public Task Pauses_and_outages_of_the_store_end_no_node() => ForSeedsAsync(TestSeeds.Of(4, 300), seed =>
     {
         var cluster = Started(seed, 1 + (seed % 4), lease: seed % 3 == 0 ? 30 : 3);
         Action[] faults =
@@ -64,7 +64,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task A_killed_node_is_replaced_when_its_lease_ends_and_a_paused_node_after_its_grace_period() => ForSeedsAsync(TestLength.Of(5, 300), seed =>
+    public Task A_killed_node_is_replaced_when_its_lease_ends_and_a_paused_node_after_its_grace_period() => ForSeedsAsync(TestSeeds.Of(5, 300), seed =>
     {
         var cluster = Started(seed, 3);
         cluster.Nodes[cluster.Singletons[0]].Crash(downFor: seed % 2 == 0 ? 500 : 10_000);
@@ -80,7 +80,7 @@ public sealed class SingletonSimulationTests
 
     /// <summary>The alarm ends at any time of the grace period, and the paused node continues up to 15 s later.</summary>
     [Fact]
-    public Task While_the_store_is_full_only_a_killed_node_is_evicted() => ForSeedsAsync(TestLength.Of(6, 300), seed =>
+    public Task While_the_store_is_full_only_a_killed_node_is_evicted() => ForSeedsAsync(TestSeeds.Of(6, 300), seed =>
     {
         var cluster = Started(seed, 3);
         var (killed, paused) = (cluster.Nodes[cluster.Singletons[0]], cluster.Nodes[(cluster.Singletons[0] + 1) % 3]);
@@ -97,7 +97,7 @@ public sealed class SingletonSimulationTests
 
     /// <summary>Each other node loses its connection to the oldest at another time, so no two connections count as broken at once.</summary>
     [Fact]
-    public Task A_node_that_no_other_node_reaches_is_evicted_even_if_it_is_the_oldest() => ForSeedsAsync(TestLength.Of(2, 100), seed =>
+    public Task A_node_that_no_other_node_reaches_is_evicted_even_if_it_is_the_oldest() => ForSeedsAsync(TestSeeds.Of(2, 100), seed =>
     {
         var cluster = Started(seed, 4);
         var (isolated, run) = (cluster.Nodes[cluster.Singletons[0]], cluster.Nodes[cluster.Singletons[0]].Self);
@@ -113,7 +113,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task A_single_node_outlives_its_registration() => ForSeedsAsync(1, seed =>
+    public Task A_single_node_outlives_its_registration() => ForSeedsAsync([1], seed =>
     {
         var cluster = Started(seed, 1);
         cluster.Nodes[0].Pause(2 * 3_600_000);
@@ -124,7 +124,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task A_node_that_was_evicted_by_a_node_that_has_ended_since_does_not_resume() => ForSeedsAsync(1, seed =>
+    public Task A_node_that_was_evicted_by_a_node_that_has_ended_since_does_not_resume() => ForSeedsAsync([1], seed =>
     {
         var cluster = new SimulatedCluster(seed, 2);
         cluster.Nodes[1].Crash(downFor: 10_000);
@@ -138,7 +138,7 @@ public sealed class SingletonSimulationTests
 
     /// <summary>An application's process ends with its node, so leftovers of the previous run must not end any node.</summary>
     [Fact]
-    public Task After_all_nodes_were_stopped_or_killed_the_next_start_ends_no_node() => ForSeedsAsync(TestLength.Of(100, 5000), seed =>
+    public Task After_all_nodes_were_stopped_or_killed_the_next_start_ends_no_node() => ForSeedsAsync(TestSeeds.Of(100, 5000), seed =>
     {
         var cluster = Started(seed, 3);
         foreach (var node in cluster.Nodes)
@@ -160,7 +160,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task Nodes_of_the_previous_release_are_safe_beside_new_nodes() => ForSeedsAsync(TestLength.Of(8, 1000), seed =>
+    public Task Nodes_of_the_previous_release_are_safe_beside_new_nodes() => ForSeedsAsync(TestSeeds.Of(8, 1000), seed =>
     {
         var cluster = new SimulatedCluster(seed, 3 + (seed % 2)) { IsLossy = true };
         for (var round = 0; round < 6; round++)
@@ -179,7 +179,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task Old_nodes_replace_a_killed_new_node_when_its_lease_ends() => ForSeedsAsync(TestLength.Of(3, 100), seed =>
+    public Task Old_nodes_replace_a_killed_new_node_when_its_lease_ends() => ForSeedsAsync(TestSeeds.Of(3, 100), seed =>
     {
         var cluster = Started(seed, 3);
         foreach (var node in cluster.Nodes.Where(node => node.Index != cluster.Singletons[0]).ToList())
@@ -194,7 +194,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task Keys_of_killed_new_nodes_delay_a_rollback_only_until_their_leases_end() => ForSeedsAsync(1, seed =>
+    public Task Keys_of_killed_new_nodes_delay_a_rollback_only_until_their_leases_end() => ForSeedsAsync([1], seed =>
     {
         var cluster = Started(seed, 1);
         cluster.Nodes[0].IsOld = true;
@@ -204,7 +204,7 @@ public sealed class SingletonSimulationTests
 
     /// <summary>The backup has a node that is evicted afterwards, and continues after the restore.</summary>
     [Fact]
-    public Task A_restore_that_revives_an_evicted_node_does_not_duplicate_the_singleton() => ForSeedsAsync(TestLength.Of(6, 500), seed =>
+    public Task A_restore_that_revives_an_evicted_node_does_not_duplicate_the_singleton() => ForSeedsAsync(TestSeeds.Of(6, 500), seed =>
     {
         var cluster = Started(seed, 3);
         var restore = cluster.Store.Back(bump: ((long[])[0, 1_000, 1_000_000_000])[seed % 3]);
@@ -216,7 +216,7 @@ public sealed class SingletonSimulationTests
     });
 
     [Fact]
-    public Task Garbage_affects_only_the_node_whose_key_it_overwrites() => ForSeedsAsync(TestLength.Of(3, 300), seed =>
+    public Task Garbage_affects_only_the_node_whose_key_it_overwrites() => ForSeedsAsync(TestSeeds.Of(3, 300), seed =>
     {
         var cluster = Started(seed, 3);
         var oldest = ClusterNode.Prefix + cluster.Nodes[cluster.Singletons[0]].Address;
@@ -261,9 +261,9 @@ public sealed class SingletonSimulationTests
     }
 
     /// <summary>Runs without a synchronization context, so that the continuations of tasks run at once and in a fixed order.</summary>
-    private static Task ForSeedsAsync(int seeds, Action<int> run) => Task.Run(() =>
+    private static Task ForSeedsAsync(IEnumerable<int> seeds, Action<int> run) => Task.Run(() =>
     {
-        for (var seed = 1; seed <= seeds; seed++)
+        foreach (var seed in seeds)
         {
             try
             {

@@ -158,7 +158,7 @@ public class PointInTimeRestoreTests
     [Fact]
     public async Task Large_values_are_restored_from_the_log()
     {
-        var puts = TestLength.Of(brief: 10, all: 300, full: 300);          // beyond 256 MiB, the replay moves values into files
+        const int puts = 300;                                  // beyond 256 MiB, the replay moves values into files
         await using var cluster = await StartAsync("", "a");
         for (var i = 1; i <= puts; i++)
         {

@@ -16,7 +16,7 @@ public sealed class EventWriterTests
     [Fact]
     public void No_event_is_lost_or_duplicated_and_no_id_has_two_writers()
     {
-        for (var seed = 1; seed <= TestLength.Of(60, 3000); seed++)
+        foreach (var seed in TestSeeds.Of(60, 3000))
         {
             new Run(seed, new SimEventStore(seed, faults: 0.15)).Check();
         }

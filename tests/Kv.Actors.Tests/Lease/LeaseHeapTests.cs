@@ -54,7 +54,7 @@ public sealed class LeaseHeapTests
             }
 
             return true;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void An_empty_heap_has_no_top_and_clear_empties_it()

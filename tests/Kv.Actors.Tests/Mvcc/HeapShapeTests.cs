@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
+using System.Runtime;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -13,10 +15,14 @@ namespace Kv.Actors.Tests.Mvcc;
 /// </remarks>
 [CollectionDefinition(nameof(HeapShapeTests), DisableParallelization = true)]
 [Collection(nameof(HeapShapeTests))]
+[SystemTier]
 public sealed class HeapShapeTests
 {
     private const int Keys = 300_000, RequestBytes = 4000;
     private const string ChildVariable = "KV_HEAP_SHAPE_CHILD";
+
+    /// <summary>The default follows the processor's cache. With a large cache there are so few collections that the result depends on their timing.</summary>
+    private const string YoungBytesInHex = "400000";
 
     /// <summary>Each put into a large tree replaces a leaf in the old generation. The collector never moves the objects around such holes.</summary>
     [Fact]
@@ -27,12 +33,16 @@ public sealed class HeapShapeTests
             var test = $"{typeof(HeapShapeTests).FullName}.{nameof(Adjacent_leaves_leave_fewer_holes_in_memory)}";
             var child = await Command.RunAsync(
                 "dotnet", [typeof(HeapShapeTests).Assembly.Location, "-noColor", "-method", test],
-                variables: new Dictionary<string, string> { [ChildVariable] = "1" }, limit: TimeSpan.FromMinutes(3));
+                variables: new Dictionary<string, string> { [ChildVariable] = "1", ["DOTNET_GCgen0size"] = YoungBytesInHex },
+                limit: TimeSpan.FromMinutes(3));
             Assert.Contains("Total: 1, Errors: 0, Failed: 0, Skipped: 0, Not Run: 0", child.Succeeded(), StringComparison.Ordinal);
             return;
         }
 
-        var (together, alone) = (HolesAfterPuts(1024), HolesAfterPuts(1));
+        // The collector would otherwise compact a heap with many holes at a moment of its own choice, and leave nothing to measure.
+        GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
+        var together = HolesAfterPuts(1024);
+        var alone = HolesAfterPuts(1);
         Assert.True(together * 3 < alone * 2, $"{together >> 10} KiB of holes, and {alone >> 10} KiB when each leaf is allocated with its put");
     }
 
@@ -52,7 +62,7 @@ public sealed class HeapShapeTests
 
         var before = GC.GetGCMemoryInfo(GCKind.Background).Index;
         GC.Collect(2, GCCollectionMode.Forced, blocking: false);
-        Assert.True(SpinWait.SpinUntil(() => GC.GetGCMemoryInfo(GCKind.Background).Index > before, TimeSpan.FromSeconds(30)));
+        Assert.True(SpinWait.SpinUntil(() => GC.GetGCMemoryInfo(GCKind.Background).Index > before, PatientTestKit.Patience));
         GC.KeepAlive(tree);
         return GC.GetGCMemoryInfo(GCKind.Background).GenerationInfo[2].FragmentationAfterBytes;
     }

@@ -1,6 +1,7 @@
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Persistence.Io;
+using Kv.Testing;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
@@ -27,8 +28,8 @@ public sealed class FullDiskTests : IDisposable
 
             disk.IsFull = true;
             var puts = Enumerable.Range(0, 50).Select(i => node.ProposeAsync<PutResponse>(Put($"late{i}", "v"))).ToArray();
-            Assert.All(await Task.WhenAll(puts).WaitAsync(TimeSpan.FromSeconds(20)), static put => Assert.Equal(KvError.Stopped, put.Error));
-            Assert.Contains("no space left on the device", (await node.Ended.WaitAsync(TimeSpan.FromSeconds(20))).Reason, StringComparison.Ordinal);
+            Assert.All(await Task.WhenAll(puts).WaitAsync(PatientTestKit.Patience), static put => Assert.Equal(KvError.Stopped, put.Error));
+            Assert.Contains("no space left on the device", (await node.Ended.WaitAsync(PatientTestKit.Patience)).Reason, StringComparison.Ordinal);
         }
 
         disk.IsFull = false;
@@ -51,12 +52,12 @@ public sealed class FullDiskTests : IDisposable
         await KvNodeTests.PutAsync(node, "a", "1");
         disk.IsFullFor = static path => path.Contains("/snap/", StringComparison.Ordinal);
         disk.IsFull = true;
-        await Assert.ThrowsAsync<DiskFullException>(() => node.OpenSnapshotAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20)));
+        await Assert.ThrowsAsync<DiskFullException>(() => node.OpenSnapshotAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience));
         Assert.Empty(Directory.GetFiles(Path.Combine(_dir, "member", "snap"), "stream-*"));
-        await Assert.ThrowsAsync<IOException>(() => node.CheckpointAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20)));
+        await Assert.ThrowsAsync<IOException>(() => node.CheckpointAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience));
         await KvNodeTests.PutAsync(node, "b", "2");
         disk.IsFull = false;
-        await node.CheckpointAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(20));
+        await node.CheckpointAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience);
     }
 
     /// <summary>The real disk, which can be made to report that it is full.</summary>

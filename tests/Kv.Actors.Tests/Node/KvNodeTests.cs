@@ -257,7 +257,7 @@ public sealed class KvNodeTests : IDisposable
         }
 
         await using var again = await OpenAsync(_dir);
-        Assert.Contains("no checkpoint that can be read holds them", (await again.Ended.WaitAsync(TimeSpan.FromSeconds(20))).Reason, StringComparison.Ordinal);
+        Assert.Contains("no checkpoint that can be read holds them", (await again.Ended.WaitAsync(PatientTestKit.Patience)).Reason, StringComparison.Ordinal);
         Assert.Equal(0, again.PublishedState.Current.Kv.Stats.Keys);
     }
 
@@ -340,11 +340,11 @@ public sealed class KvNodeTests : IDisposable
         await using var node = await StartAsync(_dir);
         await PutAsync(node, "a", "1");
         node.System.ActorSelection("/user/node/raft").Tell(Akka.Actor.PoisonPill.Instance);
-        Assert.Contains("raft", (await node.Ended.WaitAsync(TimeSpan.FromSeconds(5))).Reason, StringComparison.Ordinal);
-        var keep = await node.Leases.KeepAliveAsync(new LeaseId(404)).AsTask().WaitAsync(TimeSpan.FromSeconds(5));
+        Assert.Contains("raft", (await node.Ended.WaitAsync(PatientTestKit.Patience)).Reason, StringComparison.Ordinal);
+        var keep = await node.Leases.KeepAliveAsync(new LeaseId(404)).AsTask().WaitAsync(PatientTestKit.Patience);
         Assert.Contains(keep.Error, (KvError[])[KvError.Stopped, KvError.None]);       // the lessor may have answered before it stopped
-        Assert.Equal(KvError.Stopped, (await node.ProposeAsync<PutResponse>(Put("late", "v")).WaitAsync(TimeSpan.FromSeconds(5))).Error);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => node.CheckpointAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(5)));
+        Assert.Equal(KvError.Stopped, (await node.ProposeAsync<PutResponse>(Put("late", "v")).WaitAsync(PatientTestKit.Patience)).Error);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => node.CheckpointAsync(CancellationToken.None).WaitAsync(PatientTestKit.Patience));
     }
 
     [Fact]

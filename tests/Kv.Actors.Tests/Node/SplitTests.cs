@@ -3,7 +3,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Testing.Processes;
+using Microsoft.VisualBasic.FileIO;
 using Xunit;
 using static Kv.Actors.Tests.Apply.TestRequests;
 
@@ -157,7 +157,7 @@ public sealed class SplitTests
     {
         await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: ["a"]);
         await cluster.StopAsync("a");
-        (await Command.RunAsync("cp", ["-a", cluster.PathOf("a"), cluster.PathOf("old")])).Succeeded();
+        FileSystem.CopyDirectory(cluster.PathOf("a"), cluster.PathOf("old"));
         await cluster.StartAsync("a");
         await cluster.GrowAsync("b");
         await cluster.GrowAsync("c");

@@ -204,7 +204,7 @@ public sealed class PeersActorTests : PatientTestKit
         ask = await Wire("http://m3:1").NextAsync<PeerMessage.Ask>();
         Receive(new PeerMessage.Answer(ask.Id, KvError.NotPrimaryLessor, default), _two);          // late: the next leader has been asked since
         Receive(new PeerMessage.Answer(ask.Id, KvError.None, new byte[] { 2 }), new NodeId(3));
-        Assert.Equal([2], (await reply.Task.WaitAsync(TimeSpan.FromSeconds(20))).Body.ToArray());
+        Assert.Equal([2], (await reply.Task.WaitAsync(Patience)).Body.ToArray());
     }
 
     [Fact]
@@ -220,7 +220,7 @@ public sealed class PeersActorTests : PatientTestKit
         var ask = await Wire("http://m2:1").NextAsync<PeerMessage.Ask>(static ask => ask.Body.Span[0] == 1);
         Receive(new PeerMessage.Answer(late.Id, KvError.None, new byte[] { 2 }), _two);
         Receive(new PeerMessage.Answer(ask.Id, KvError.None, new byte[] { 3 }), _two);
-        Assert.Equal([3], (await reply.Task.WaitAsync(TimeSpan.FromSeconds(20))).Body.ToArray());
+        Assert.Equal([3], (await reply.Task.WaitAsync(Patience)).Body.ToArray());
     }
 
     [Fact]
@@ -234,7 +234,7 @@ public sealed class PeersActorTests : PatientTestKit
             await PingedAsync();
         }
 
-        Assert.Equal(KvError.NoLeader, (await reply.Task.WaitAsync(TimeSpan.FromSeconds(20))).Error);
+        Assert.Equal(KvError.NoLeader, (await reply.Task.WaitAsync(Patience)).Error);
     }
 
     [Fact]

@@ -5,11 +5,11 @@ using Xunit;
 
 namespace Kv.Actors.Tests.Raft;
 
-/// <summary>Runs simulated clusters under faults. KV_RAFT_SEEDS=1000 runs that many seeds of each kind, beginning with KV_RAFT_FIRST_SEED.</summary>
+/// <summary>Runs simulated clusters under faults. KV_RAFT_SEEDS=1000 runs that many seeds of each kind, beginning with KV_SEED.</summary>
 public sealed class SimulationTests
 {
     private static readonly int s_seeds = int.Parse(Environment.GetEnvironmentVariable("KV_RAFT_SEEDS") ?? $"{TestLength.Of(10, 40)}");
-    private static readonly ulong s_first = ulong.Parse(Environment.GetEnvironmentVariable("KV_RAFT_FIRST_SEED") ?? "1");
+    private static readonly ulong s_first = (ulong)TestSeeds.First;
 
     [Fact]
     public void Three_nodes_stay_safe_under_faults_and_agree_once_healed() =>

@@ -23,7 +23,7 @@ public class RequestIdsTests
                 Put = new PutRequest { Key = ByteString.CopyFrom(value ?? []), Value = ByteString.CopyFrom(value ?? []), Lease = (long)(id / 2) },
             };
             return RequestIds.Read(request.ToByteArray()).Value == InternalRaftRequest.Parser.ParseFrom(request.ToByteArray()).Header.Id;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void A_header_in_front_is_found_as_well()

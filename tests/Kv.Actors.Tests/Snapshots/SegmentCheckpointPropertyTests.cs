@@ -17,7 +17,7 @@ public sealed class SegmentCheckpointPropertyTests
     public void Every_restart_gives_the_same_state_and_an_idle_store_frees_its_space()
     {
         var rewritten = 0;
-        for (var seed = 0; seed < TestLength.Of(12, 100, 600); seed++)
+        foreach (var seed in TestSeeds.Of(12, 600))
         {
             try
             {

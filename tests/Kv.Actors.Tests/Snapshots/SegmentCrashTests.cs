@@ -30,7 +30,7 @@ public sealed class SegmentCrashTests
         DiskFull,
     }
 
-    public static TheoryData<Fault> Faults => TestLength.IncludesSlow ? [.. Enum.GetValues<Fault>()] : [Fault.PowerLoss, Fault.IoError, Fault.DiskFull];
+    public static TheoryData<Fault> Faults => [.. Enum.GetValues<Fault>()];
 
     [Theory]
     [MemberData(nameof(Faults))]
@@ -121,7 +121,7 @@ public sealed class SegmentCrashTests
         work(undisturbed);
         var operations = (int)(undisturbed.Disk.Operations - first + 1);
         Assert.True(operations >= 15, $"only {operations} operations");
-        for (var seed = 0; seed < operations * TestLength.Of(1, 2, 8); seed++)
+        for (var seed = 0; seed < operations * TestLength.Of(1, 8); seed++)
         {
             try
             {

@@ -137,7 +137,7 @@ public sealed class ValuePlacementTests
         var moved = Task.Run(
             () => new LoggedValues("/wal", log, "raft").Move([change], path => new CheckpointValues(_disk.Open(path, DiskOpen.Read), _failures.Add)),
             TestContext.Current.CancellationToken);
-        Assert.Empty(await moved.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken));
+        Assert.Empty(await moved.WaitAsync(PatientTestKit.Patience, TestContext.Current.CancellationToken));
         Assert.NotNull(change.InFile);
         Assert.True(change.ReadValue().Span.SequenceEqual(wanted));
     }

@@ -15,7 +15,7 @@ public sealed class WatchPropertyTests
         var kinds = new int[(int)WatchResponseKind.Progress + 1];
         var seeds = TestLength.Of(80, 300);
         var (fellBehind, leftOut, merged) = (0, 0, 0);
-        for (var seed = 1; seed <= seeds; seed++)
+        foreach (var seed in Enumerable.Range(TestSeeds.First, seeds))
         {
             new Run(seed, kinds).Play(600, ref fellBehind, ref leftOut, ref merged);
         }

@@ -40,6 +40,9 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
         var leader = await MemberStatus.LeaderAsync(cluster.Members);
         KvServer[] order = [.. cluster.Members.OrderBy(member => member == leader)];
         var files = order.Select(static member => new DataFiles(member.DataDir)).ToArray();
+
+        // A new directory has format 1 in every release, until its first checkpoint.
+        await Eventually.HoldsAsync(() => files.All(static each => each.HasMigrated || each.Find("*.db").Length > 0));
         var format = files[0].Format;
         (string Step, int Member, string Build, bool NeedsSnapshot)[] reversible =
             [("update", 0, to, true), ("update", 1, to, false), ("go back", 1, from, false), ("update", 1, to, false), ("restart", 2, from, true)];

@@ -7,27 +7,27 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>Runs the chaos tests of CI: three real processes under faults, with a new seed each time.</summary>
+/// <summary>Runs three real processes under faults.</summary>
 /// <remarks>
-/// KV_CHAOS_SECONDS sets the duration of the faults, and KV_CHAOS_SEED the seed of a failed run. The seed determines the faults and the clients'
+/// KV_CHAOS_SECONDS sets the duration of the faults, and KV_SEED the seed. The seed determines the faults and the clients'
 /// requests, but not their timing. So a seed repeats the plan, not the history.
 /// </remarks>
 [Heavy]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
-    private static readonly int _defaultSeconds = TestLength.Of(15, 25, 90);
-    private static readonly int _tlsSeconds = TestLength.Of(8, 15, 40);
+    private static readonly int _defaultSeconds = TestLength.Of(15, 90);
+    private static readonly int _tlsSeconds = TestLength.Of(8, 40);
 
-    /// <summary>The members have slow disks of different speeds, where the system allows it. The test with TLS runs at the disk's own speed.</summary>
+    /// <summary>The members have slow disks of different speeds. The test with TLS runs at the disk's own speed.</summary>
     [Fact]
     public async Task A_cluster_under_faults_shows_its_clients_one_store()
     {
-        var obstacle = SlowSyncs.Obstacle();
-        var report = await ChaosRun.RunAsync(Options(ServerKind.KvActors, Number("KV_CHAOS_SECONDS") ?? _defaultSeconds) with { SlowSyncs = obstacle is null });
-        output.WriteLine($"{report.Summary()}\n{obstacle}");
+        Prerequisites.Require("slow-syncs", "small-disk");
+        var report = await ChaosRun.RunAsync(Options(ServerKind.KvActors, Number("KV_CHAOS_SECONDS") ?? _defaultSeconds) with { SlowSyncs = true });
+        output.WriteLine(report.Summary());
         Assert.True(report.Violations.Count == 0, $"seed {report.Rounds[0].Seed}\n{report.Summary()}");
         Assert.All(report.Rounds, static r => Assert.True(r.Known > 2 * r.Time.TotalSeconds, $"too little was done to prove anything: {r}"));
-        Assert.Equal(obstacle is null ? 3 : 0, report.DelayedSyncs.Count(static syncs => syncs > 0));
+        Assert.Equal(3, report.DelayedSyncs.Count(static syncs => syncs > 0));
     }
 
     [Fact]
@@ -39,7 +39,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
         Assert.All(report.Rounds, static r => Assert.Contains("renew certificates", r.Faults.Keys));
     }
 
-    /// <summary>etcd is the reference, so any finding is a bug in the checkers. Where etcd is not installed, there is nothing to compare with.</summary>
+    /// <summary>etcd is the reference, so any finding is a bug in the checkers.</summary>
     [Fact]
     public async Task The_harness_finds_nothing_in_an_etcd_without_faults()
     {
@@ -56,7 +56,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
     {
         Kind = kind,
         Time = TimeSpan.FromSeconds(seconds),
-        Seed = Number("KV_CHAOS_SEED") ?? Random.Shared.Next(1_000_000),
+        Seed = TestSeeds.First,
         Log = output.WriteLine,
     };
 }

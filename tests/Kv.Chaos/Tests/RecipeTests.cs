@@ -1,4 +1,3 @@
-using System.Globalization;
 using Kv.Chaos.Recipes;
 using Kv.Chaos.Servers;
 using Kv.Testing;
@@ -7,20 +6,14 @@ using Xunit;
 
 namespace Kv.Chaos.Tests;
 
-/// <summary>
-/// Runs the recipe trials of CI under faults, with a new seed each time; KV_CHAOS_SEED sets it. They also run against etcd, since users migrate from
-/// it.
-/// </summary>
+/// <summary>Runs the recipe trials under faults. They also run against etcd, since users migrate from it.</summary>
 public sealed class RecipeTests(ITestOutputHelper output)
 {
     private static readonly int _seconds = TestLength.Of(12, 40);
 
-    /// <summary>The recipes also run against etcd without faults, in Kv.Client.Tests.</summary>
-    public static TheoryData<string> Servers =>
-        [new TheoryDataRow<string>("kv") { Explicit = !TestLength.IncludesSlow }, new TheoryDataRow<string>("etcd") { Explicit = !TestLength.IncludesSlow }];
-
     [Theory]
-    [MemberData(nameof(Servers))]
+    [InlineData("kv")]
+    [InlineData("etcd")]
     public async Task Locks_elections_queues_barriers_and_groups_keep_their_promises_under_faults(string server)
     {
         if (server == "etcd")
@@ -28,9 +21,7 @@ public sealed class RecipeTests(ITestOutputHelper output)
             Prerequisites.Require("etcd");
         }
 
-        var seed = Environment.GetEnvironmentVariable("KV_CHAOS_SEED") is { Length: > 0 } given
-            ? int.Parse(given, CultureInfo.InvariantCulture)
-            : Random.Shared.Next(1_000_000);
+        var seed = TestSeeds.First;
         var options = new ChaosOptions { Kind = ServerKinds.Parse(server), Time = TimeSpan.FromSeconds(_seconds), Seed = seed, Log = output.WriteLine };
         var (trials, violations) = await RecipeRun.RunAsync(options, TestContext.Current.CancellationToken);
         Assert.True(violations.Count == 0, $"seed {seed}\n{string.Join('\n', violations)}");

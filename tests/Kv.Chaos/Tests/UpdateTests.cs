@@ -9,19 +9,19 @@ namespace Kv.Chaos.Tests;
 [Heavy]
 public sealed class UpdateTests(ITestOutputHelper output)
 {
-    /// <summary>Each release has to be built first, so the default run updates from the latest only.</summary>
-    public static TheoryData<string> Releases => TestLength.IncludesSlow ? [ReleasedBuild.Latest, ReleasedBuild.First] : [ReleasedBuild.Latest];
-
     [Theory]
-    [MemberData(nameof(Releases))]
+    [InlineData(ReleasedBuild.Latest)]
+    [InlineData(ReleasedBuild.LastOfFormat1)]
+    [InlineData(ReleasedBuild.First)]
     public async Task Clients_lose_nothing_while_members_are_updated_one_by_one_and_one_goes_back(string release)
     {
         var report = await ChaosRun.RunAsync(new ChaosOptions
         {
             Build = await ReleasedBuild.AssemblyAsync(release),
             UpdateTo = KvServer.Assembly(),
-            Time = TimeSpan.FromMinutes(2),                    // it ends with the update
-            Seed = Random.Shared.Next(1_000_000),
+            Time = TimeSpan.FromMinutes(5),                    // it ends with the update
+            Round = TimeSpan.FromMinutes(5),
+            Seed = TestSeeds.First,
             Workers = 3,                                       // more of them make a start take longer
             Pace = TimeSpan.FromMilliseconds(50),
             FillDisk = false,
@@ -35,7 +35,8 @@ public sealed class UpdateTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [MemberData(nameof(Releases))]
+    [InlineData(ReleasedBuild.LastOfFormat1)]
+    [InlineData(ReleasedBuild.First)]
     public async Task A_release_refuses_a_directory_of_format_2_and_changes_nothing(string release)
     {
         await using var server = KvServer.Prepare("one");

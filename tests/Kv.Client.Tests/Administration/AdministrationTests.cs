@@ -1,10 +1,12 @@
 using System.Security.Cryptography;
 using Kv.Client.Administration;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Client.Tests.Administration;
 
 /// <summary>Tests members and maintenance; users and roles are in <see cref="AccessTests"/>.</summary>
+[SystemTier]
 public sealed class AdministrationTests
 {
     [Theory, EachServer]

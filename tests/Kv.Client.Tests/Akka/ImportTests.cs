@@ -15,6 +15,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests the import from Akka.Persistence.Sql on PostgreSQL, and from Akka's in-memory plug-ins, which have no queries.</summary>
+[SystemTier]
 public sealed class ImportTests(SharedServers servers)
 {
     private static readonly KvImportOptions _fromMemory = new()
@@ -37,7 +38,7 @@ public sealed class ImportTests(SharedServers servers)
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [SlowFact]
+    [Fact]
     public async Task An_interrupted_import_from_PostgreSQL_is_completed_by_the_next_and_keeps_everything()
     {
         Prerequisites.Require("postgres");

@@ -5,6 +5,7 @@ using Akka.Discovery;
 using Akka.Hosting;
 using Kv.Client.Akka;
 using Kv.Client.Recipes;
+using Kv.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -12,6 +13,7 @@ using AkkaDiscovery = Akka.Discovery.Discovery;
 
 namespace Kv.Client.Tests.Akka;
 
+[SystemTier]
 public sealed class KvAkkaTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

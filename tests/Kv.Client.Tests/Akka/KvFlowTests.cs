@@ -9,6 +9,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Akka;
 
+[SystemTier]
 public sealed class KvFlowTests(SharedServers servers) : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -11,13 +11,11 @@ using Xunit;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Watches as sources. The class has its own servers, because other tests compact the history of the shared servers.</summary>
+[SystemTier]
 public sealed class KvSourceTests(SharedServers servers) : IClassFixture<SharedServers>, IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
     private readonly ActorSystem _system = ActorSystem.Create("sources", "akka.loglevel = OFF");
-
-    public static TheoryData<bool> Bumps =>
-        [new TheoryDataRow<bool>(true) { Explicit = !TestLength.IncludesSlow }, new TheoryDataRow<bool>(false) { Explicit = !TestLength.IncludesSlow }];
 
     [Theory, EachServer]
     public async Task A_source_resumes_from_the_offset_of_any_element_with_exactly_the_next_element(ServerKind kind)
@@ -90,7 +88,9 @@ public sealed class KvSourceTests(SharedServers servers) : IClassFixture<SharedS
         }
     }
 
-    [Theory, MemberData(nameof(Bumps))]
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
     public async Task A_store_that_is_restored_from_a_backup_resets_running_and_resumed_sources(bool bumpsRevision)
     {
         await using var server = await KvServer.StartAsync();

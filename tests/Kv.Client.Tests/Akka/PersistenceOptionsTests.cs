@@ -7,6 +7,7 @@ using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
 using Kv.Client.Akka;
 using Kv.Hosting;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -17,6 +18,7 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests the options types of the persistence plug-ins, and their health checks.</summary>
+[SystemTier]
 public sealed class PersistenceOptionsTests(SharedServers servers)
 {
     [Fact]

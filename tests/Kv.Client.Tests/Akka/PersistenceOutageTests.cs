@@ -10,9 +10,10 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests that the plug-ins work again soon after the store returns.</summary>
+[SystemTier]
 public sealed class PersistenceOutageTests(ITestOutputHelper output)
 {
-    /// <summary>The outage lasts until the health checks report it, and a minute when the slow tests run.</summary>
+    /// <summary>The outage lasts a minute, and the health checks report it.</summary>
     [Fact]
     public async Task Writes_recoveries_and_live_queries_continue_when_the_store_returns()
     {
@@ -34,7 +35,7 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
 
             Assert.All((await shop.CheckHealthAsync()).Entries.Values, static check => Assert.Equal(HealthStatus.Degraded, check.Status));
         }
-        while (TestLength.IncludesSlow && down.Elapsed < TimeSpan.FromSeconds(60));
+        while (down.Elapsed < TimeSpan.FromSeconds(60));
 
         var written = shop.SendAsync("cart", new Add("#pear"), new Save("saved"));
         await server.LaunchAsync();
@@ -49,10 +50,10 @@ public sealed class PersistenceOutageTests(ITestOutputHelper output)
 
         Assert.Equal(HealthStatus.Healthy, (await shop.CheckHealthAsync()).Status);
         output.WriteLine($"down for {down.Elapsed - back.Elapsed}, working {back.Elapsed} after the return");
-        Assert.InRange(back.Elapsed, TimeSpan.Zero, TestLength.IncludesSlow ? TimeSpan.FromSeconds(5) : Patience);    // a default run has no idle machine
+        Assert.InRange(back.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
     }
 
-    [Theory, EachServer(IsSlow = true)]
+    [Theory, EachServer]
     public async Task A_paused_leader_delays_writes_and_live_queries_only_briefly(ServerKind kind)
     {
         await using var cluster = await Server.StartClusterAsync(kind);

@@ -7,15 +7,13 @@ using static Kv.Actors.Tests.Events.PersistenceSpec;
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests persistent actors on a member that was restored from its continuous backup in a real S3 server.</summary>
+[SystemTier]
 public sealed class PersistenceRestoreTests
 {
-    public static TheoryData<string> Locations =>
-        [new TheoryDataRow<string>($"s3://{S3Server.Bucket}/events") { Explicit = !TestLength.IncludesSlow }];
-
-    [Theory]
-    [MemberData(nameof(Locations))]
-    public async Task Events_and_snapshots_are_recovered_after_a_restore_and_the_actor_continues(string location)
+    [Fact]
+    public async Task Events_and_snapshots_are_recovered_after_a_restore_and_the_actor_continues()
     {
+        const string location = $"s3://{S3Server.Bucket}/events";
         await using var s3 = await S3Server.StartAsync();
         await using var server = await KvServer.StartUnderAsync(s3.Launcher, $"--backup-to={location}");
         await server.LogHasAsync("uploaded a base");

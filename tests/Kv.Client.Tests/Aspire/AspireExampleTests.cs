@@ -1,12 +1,14 @@
 using Aspire.Hosting.Testing;
 using Kv.Testing;
+using Xunit;
 
 namespace Kv.Client.Tests.Aspire;
 
+[SystemTier]
 public sealed class AspireExampleTests
 {
     /// <summary>Starts the example with Aspire's orchestrator: the server, and the processes that share it.</summary>
-    [SlowFact]
+    [Fact]
     public async Task One_process_leads_and_another_deploys_under_a_lock()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));

@@ -1,11 +1,13 @@
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Kv.Client.Tests.Aspire;
 
+[SystemTier]
 public sealed class KvActorsResourceTests
 {
     /// <summary>Starts the resource's process as Aspire's orchestrator would, on free ports.</summary>

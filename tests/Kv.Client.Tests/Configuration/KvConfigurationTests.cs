@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Primitives;
@@ -5,6 +6,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Configuration;
 
+[SystemTier]
 public sealed class KvConfigurationTests(SharedServers servers)
 {
     [Theory, EachServer]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
@@ -10,6 +11,7 @@ using Xunit;
 namespace Kv.Client.Tests.Configuration;
 
 /// <summary>Tests a web application whose own settings name a cluster that tests must not touch.</summary>
+[SystemTier]
 public sealed class TestedApplicationTests(SharedServers servers)
 {
     [Fact]

@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -6,6 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Discovery;
 
+[SystemTier]
 public sealed class KvEndpointProviderTests(SharedServers servers)
 {
     [Theory, EachServer]

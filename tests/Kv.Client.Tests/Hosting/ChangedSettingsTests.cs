@@ -1,3 +1,4 @@
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -6,6 +7,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
+[SystemTier]
 public sealed class ChangedSettingsTests
 {
     [Theory, EachServer]

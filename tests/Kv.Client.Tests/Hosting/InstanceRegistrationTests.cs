@@ -1,4 +1,5 @@
 using Kv.Client.Recipes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -7,6 +8,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
+[SystemTier]
 public sealed class InstanceRegistrationTests(SharedServers servers)
 {
     /// <summary>During a rolling update, callers must not find instances whose port is not yet open or already closed.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Kv.Client.Locks;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Medallion.Threading;
 using Microsoft.Extensions.Configuration;
@@ -11,6 +12,7 @@ using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
+[SystemTier]
 public sealed class KvClientServiceExtensionsTests(SharedServers servers)
 {
     [Theory, EachServer]

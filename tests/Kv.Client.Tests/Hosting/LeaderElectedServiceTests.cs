@@ -1,11 +1,13 @@
 using System.Threading.Channels;
 using Kv.Client.Locks;
+using Kv.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
 namespace Kv.Client.Tests.Hosting;
 
+[SystemTier]
 public sealed class LeaderElectedServiceTests(SharedServers servers)
 {
     [Theory, EachServer]

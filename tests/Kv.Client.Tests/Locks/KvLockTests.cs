@@ -1,10 +1,12 @@
 using Kv.Client.Locks;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Medallion.Threading;
 using Xunit;
 
 namespace Kv.Client.Tests.Locks;
 
+[SystemTier]
 public sealed class KvLockTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

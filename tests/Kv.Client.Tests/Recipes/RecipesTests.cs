@@ -2,11 +2,13 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Kv.Client.Recipes;
+using Kv.Testing;
 using Kv.Testing.Network;
 using Xunit;
 
 namespace Kv.Client.Tests.Recipes;
 
+[SystemTier]
 public sealed class RecipesTests(SharedServers servers)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

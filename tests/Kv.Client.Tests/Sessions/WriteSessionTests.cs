@@ -1,8 +1,10 @@
+using Kv.Testing;
 using Kv.Testing.Network;
 using Xunit;
 
 namespace Kv.Client.Tests.Sessions;
 
+[SystemTier]
 public sealed class WriteSessionTests(SharedServers servers)
 {
     private const int Writers = 4;

@@ -1,285 +1,61 @@
-using System.Diagnostics;
-using Kv.Client;
 using Kv.Testing;
-using Kv.Testing.Processes;
 using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests.Pauses;
 
-/// <summary>Tests applications with sharded persistent entities and a singleton while they, or the store, are paused, cut off or killed.</summary>
-[Heavy]
-public sealed class PauseTests(ITestOutputHelper output)
+/// <summary>The cases of <see cref="PauseScenario"/>. They mostly wait, so they are divided into classes that can run side by side.</summary>
+public static class PauseTests
 {
-    private static readonly TimeSpan _limit = TimeSpan.FromSeconds(5);
-
-    /// <summary>The stalls that must be within the limit. They are checked last, so that a slow run still has its events and its singleton checked.</summary>
-    private readonly List<TimeSpan> _stalls = [];
-
-    /// <summary>The default run has one short case. The slow tests have all faults, and the long tests have them at full length.</summary>
-    public static TheoryData<string> Cases => TestLength.IncludesSlow
-        ?
-        [
-            "eviction", "cluster-alone", "node-alone", "cluster-pauses", "node-pauses", "cluster-leader", "node-leader", "cluster-cut", "node-cut",
-            "cluster-outage", "node-outage", "cluster-kill", "node-kill", "node-hang", "cluster-restore", "cluster-update",
-        ]
-        : ["eviction"];
-
-    /// <param name="name">The set-up, <c>cluster</c> for WithKvCluster or <c>node</c> for WithKvNode, and the fault.</param>
-    [Theory]
-    [MemberData(nameof(Cases))]
-    public async Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name)
+    /// <summary>Pauses and partitions, with a separate store.</summary>
+    [Heavy]
+    [SystemTier]
+    public sealed class Joined(ITestOutputHelper output)
     {
-        var (isEmbedded, fault) = (name.StartsWith("node-", StringComparison.Ordinal), name.Split('-')[^1]);
-        var size = fault is "eviction" or "alone" ? 1 : 3;
-        await using var deployment = new Deployment(isEmbedded, size, hasProxies: fault == "cut");
-        IEnumerable<string> silences = [];
-        try
-        {
-            await deployment.StartStoreAsync();
-            var program = fault == "update" ? await ReleasedBuild.ProjectAsync(ReleasedBuild.Latest, "tests/Kv.AkkaApplication") : null;
-            var hocon = fault switch
-            {
-                "eviction" => "kv.akka.down-after = 5s",
-
-                // A shard that is being moved waits for all nodes, and so for the process of an embedded leader.
-                "leader" or "cut" when isEmbedded => "akka.cluster.sharding.rebalance-interval = 1h",
-                _ => "",
-            };
-            for (var number = 0; number < size; number++)
-            {
-                deployment.Start(number, hocon, program);
-            }
-
-            await deployment.FormedAsync();
-            await using var customers = deployment.StartCustomers(entities: fault == "eviction" ? 2 : 6);
-            silences = customers.Silences(_limit);
-            await customers.AllAnswerAsync(commands: 10);
-            await (fault switch
-            {
-                "eviction" => EvictionAsync(deployment, customers),
-                "alone" => PauseAsync(deployment, customers, deployment.Applications, 15),
-                "pauses" => PausesAsync(deployment, customers),
-                "leader" or "cut" => LeaderAsync(deployment, customers, isEmbedded, isCut: fault == "cut"),
-                "outage" => OutageAsync(deployment, customers, isEmbedded),
-                "kill" => KillAsync(deployment, customers),
-                "hang" => HangAsync(deployment, customers),
-                "restore" => RestoreAsync(deployment, customers),
-                _ => UpdateAsync(deployment, customers, program!),
-            });
-            deployment.CheckSingleton();
-            if (fault != "restore")
-            {
-                await customers.CheckAsync();
-            }
-
-            Report($"{customers.Count} acknowledged commands, none lost or duplicated, and one singleton at a time");
-            Assert.All(_stalls, static stall => Assert.InRange(stall, TimeSpan.Zero, _limit));
-        }
-        catch (Exception failed) when (failed is not OperationCanceledException)
-        {
-            throw new InvalidOperationException($"{string.Join('\n', silences)}\n\n{deployment.Logs}", failed);
-        }
+        [Theory]
+        [InlineData("cluster-alone")]
+        [InlineData("cluster-pauses")]
+        [InlineData("cluster-leader")]
+        [InlineData("cluster-cut")]
+        [InlineData("eviction")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
-    private static string InSeconds(IEnumerable<TimeSpan> times) => string.Join(", ", times.Select(static time => $"{time.TotalSeconds:0.0}"));
-
-    private static void AllRun(Deployment deployment) => Assert.All(deployment.Applications, static application => Assert.True(application.Runs));
-
-    private static Task<string?> StatusAsync(Application application, string status) =>
-        Eventually.ReturnsAsync(() => application.AskAsync(HttpMethod.Get, "/status"), answer => answer == status);
-
-    private static Application HomeOf(Deployment deployment, Customers customers, string ledger) =>
-        deployment.Applications.Single(application => application.Id == customers.Homes[ledger]);
-
-    private static async Task ExitsAsync(Application application, string reason)
+    /// <summary>Pauses and partitions, with the members inside the applications.</summary>
+    [Heavy]
+    [SystemTier]
+    public sealed class Embedded(ITestOutputHelper output)
     {
-        Assert.Equal(1, await application.Ended.WaitAsync(PatientTestKit.Patience));
-        Assert.Matches($"this node's actors in the Akka cluster are stopped: {reason}.* exit code 1", application.Log.Last());
-        Assert.DoesNotContain(application.Log, static line => line.Contains("ExitCode:0", StringComparison.Ordinal));
+        [Theory]
+        [InlineData("node-alone")]
+        [InlineData("node-pauses")]
+        [InlineData("node-leader")]
+        [InlineData("node-cut")]
+        [InlineData("node-hang")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
-    /// <summary>The only node resumes after a pause of the store. When it is paused beside another node for longer than it allows, it is evicted.</summary>
-    private static async Task EvictionAsync(Deployment deployment, Customers customers)
+    /// <summary>The store or an application is down.</summary>
+    [Heavy]
+    [SystemTier]
+    public sealed class Outages(ITestOutputHelper output)
     {
-        var first = deployment.Applications[0];
-        await StatusAsync(first, "Healthy");
-        Signals.Send(deployment.ProcessOf(0), Signals.Stop);
-        await StatusAsync(first, "Degraded");
-        Signals.Send(deployment.ProcessOf(0), Signals.Continue);
-        await StatusAsync(first, "Healthy");
-
-        deployment.Start(1);
-        await deployment.FormedAsync();
-        first.Pause();
-        await deployment.FormedAsync();
-        await customers.AllAnswerAsync();
-        first.Continue();
-        await ExitsAsync(first, "its process was paused for");
+        [Theory]
+        [InlineData("cluster-outage")]
+        [InlineData("node-outage")]
+        [InlineData("cluster-kill")]
+        [InlineData("node-kill")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
-    /// <summary>The store goes back to a backup. The applications remember events that are gone, so they exit, and form a cluster again.</summary>
-    private static async Task RestoreAsync(Deployment deployment, Customers customers)
+    /// <summary>The store is restored, or the applications are updated.</summary>
+    [Heavy]
+    [SystemTier]
+    public sealed class Operations(ITestOutputHelper output)
     {
-        await deployment.RestoreAsync(() => customers.AllAnswerAsync());
-        foreach (var application in deployment.Applications)
-        {
-            await ExitsAsync(application, "");
-        }
-
-        foreach (var application in deployment.Applications)
-        {
-            deployment.Start(Application.Current, application.Arguments);
-        }
-
-        await deployment.FormedAsync();
-        await customers.AllAnswerAsync();
+        [Theory]
+        [InlineData("cluster-restore")]
+        [InlineData("cluster-update")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
-
-    private async Task PausesAsync(Deployment deployment, Customers customers)
-    {
-        var oldest = HomeOf(deployment, customers, Customers.Singleton);
-        await PauseAsync(deployment, customers, [oldest], 15);
-        await PauseAsync(deployment, customers, [deployment.Applications.Last(application => application != oldest)], 15);
-        await PauseAsync(deployment, customers, deployment.Applications, 15);
-        await PauseAsync(deployment, customers, deployment.Applications, TestLength.Of(30, 600));
-    }
-
-    private async Task PauseAsync(Deployment deployment, Customers customers, IReadOnlyList<Application> paused, int seconds)
-    {
-        paused.ToList().ForEach(static application => application.Pause());
-        await Task.Delay(TimeSpan.FromSeconds(seconds));
-        paused.ToList().ForEach(static application => application.Continue());
-        var continued = Stopwatch.GetTimestamp();
-        await customers.AllAnswerAsync(commands: 75);          // long enough for an eviction over broken connections
-        Report($"{paused.Count} paused for {seconds} s: commands work after {customers.LongestStall(continued).TotalSeconds:0.0} s");
-        AllRun(deployment);
-        _stalls.Add(customers.LongestStall(continued));
-    }
-
-    /// <summary>Actors in the process of an embedded leader cannot answer before the fault ends.</summary>
-    private async Task LeaderAsync(Deployment deployment, Customers customers, bool isEmbedded, bool isCut)
-    {
-        var stalls = new List<TimeSpan>();
-        for (var round = 0; round < TestLength.Of(3, 20); round++)
-        {
-            var leader = deployment.Servers.IndexOf(await deployment.Servers.LeaderAsync());
-            var (process, homes, began) = (deployment.ProcessOf(leader), customers.Homes, Stopwatch.GetTimestamp());
-            deployment.Unreachable = isEmbedded ? deployment.Applications[leader] : null;
-            var cut = isCut ? deployment.Servers.CutOff(deployment.Servers[leader]) : null;
-            _ = isCut || Signals.Send(process, Signals.Stop);
-            await Task.Delay(TimeSpan.FromSeconds(4 + (round * 3 % 7)));
-            cut?.Dispose();
-            Signals.Send(process, Signals.Continue);
-            var ended = Stopwatch.GetTimestamp();
-            deployment.Unreachable = null;
-            await customers.AllAnswerAsync(commands: 15);
-            stalls.Add(((TimeSpan[])[customers.LongestStall(began, id => homes[id] != process), customers.LongestStall(ended)]).Max());
-            AllRun(deployment);
-        }
-
-        Report($"the leader {(isCut ? "cut off" : "paused")} for 4 to 10 s: stalls of {InSeconds(stalls)} s");
-        _stalls.AddRange(stalls);
-    }
-
-    /// <summary>Separate members are killed and restarted. An embedded store loses its majority.</summary>
-    private async Task OutageAsync(Deployment deployment, Customers customers, bool isEmbedded)
-    {
-        var survivor = HomeOf(deployment, customers, Customers.Singleton);
-        var paused = deployment.Applications.Where(application => isEmbedded && application != survivor).ToList();
-        var killed = deployment.Servers.Where(_ => !isEmbedded).ToList();
-        paused.ForEach(static application => application.Pause());
-        await Task.WhenAll(killed.Select(static server => server.KillAsync()));
-        await Task.WhenAll(StatusAsync(survivor, "Degraded"), Task.Delay(TimeSpan.FromSeconds(60)));
-        paused.ForEach(static application => application.Continue());
-        await Task.WhenAll(killed.Select(static server => server.LaunchAsync()));
-        var returned = Stopwatch.GetTimestamp();
-        await customers.AllAnswerAsync(commands: 150);
-        Report($"the store down for 60 s: commands work after {customers.LongestStall(returned).TotalSeconds:0.0} s");
-        AllRun(deployment);
-        _stalls.Add(customers.LongestStall(returned));
-    }
-
-    private async Task HangAsync(Deployment deployment, Customers customers)
-    {
-        var (paused, began) = (HomeOf(deployment, customers, Customers.Singleton), Stopwatch.GetTimestamp());
-        paused.Pause();
-        await customers.AllAnswerAsync(commands: 10);
-        Report($"a node hangs: commands work after {customers.LongestStall(began).TotalSeconds:0.0} s");
-        var stall = customers.LongestStall(began);
-        paused.Continue();
-        await ExitsAsync(paused, "its process was paused for");
-        deployment.CheckSingleton();
-        await customers.CheckAsync();
-        Assert.InRange(stall, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(25) + _limit);
-    }
-
-    private async Task KillAsync(Deployment deployment, Customers customers)
-    {
-        var stalls = new List<TimeSpan>();
-        for (var round = 0; round < 3; round++)
-        {
-            var (killed, began) = (HomeOf(deployment, customers, round == 1 ? "entity-0" : Customers.Singleton), Stopwatch.GetTimestamp());
-            await killed.KillAsync();
-            await customers.AllAnswerAsync(commands: 10);
-            stalls.Add(customers.LongestStall(began));
-            deployment.Start(Application.Current, killed.Arguments);
-            await deployment.FormedAsync();
-            await customers.AllAnswerAsync(commands: 10);
-        }
-
-        Report($"kill -9: stalls of {InSeconds(stalls)} s");
-        Assert.Equal(3, deployment.Applications.Count(static application => application.Runs));
-        _stalls.AddRange(stalls);
-    }
-
-    /// <summary>Starts with three applications of release 0.1.0, updates them one by one with faults in between, and rolls back.</summary>
-    private async Task UpdateAsync(Deployment deployment, Customers customers, string released)
-    {
-        var old = deployment.Applications;
-        var updated = await ReplaceAsync(old[0], Application.Current, static application => application.TerminateAsync());
-        updated = await ReplaceAsync(updated, Application.Current, async application =>
-        {
-            var began = Stopwatch.GetTimestamp();
-            await application.KillAsync();
-            await deployment.FormedAsync();
-            Report($"old nodes remove a killed new node after {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
-        });
-        await ReplaceAsync(updated, Application.Current, PauseUntilRemovedAsync);
-        await ReplaceAsync(old[1], Application.Current, PauseUntilRemovedAsync);
-        await ReplaceAsync(old[2], Application.Current, static application => application.KillAsync());
-
-        var running = deployment.Applications.Where(static application => application.Runs).ToList();
-        running[0].Pause();
-        await Task.Delay(TimeSpan.FromSeconds(8));
-        running[0].Continue();
-        await customers.AllAnswerAsync(commands: 10);
-        Assert.All(running, static application => Assert.True(application.Runs));
-        foreach (var application in running)
-        {
-            await ReplaceAsync(application, released, static application => application.KillAsync());
-        }
-
-        await using var kv = new KvClient(deployment.Servers[0].Url);
-        Assert.Equal(3, (await kv.ListAsync(KvRange.Prefix("akka/nodes/"))).Count);
-
-        async Task PauseUntilRemovedAsync(Application application)
-        {
-            application.Pause();
-            await deployment.FormedAsync();
-            application.Continue();
-            Assert.Equal(1, await application.Ended.WaitAsync(PatientTestKit.Patience));
-        }
-
-        async Task<Application> ReplaceAsync(Application application, string program, Func<Application, Task> end)
-        {
-            await end(application);
-            var next = deployment.Start(program, application.Arguments);
-            await deployment.FormedAsync();
-            await customers.AllAnswerAsync();
-            return next;
-        }
-    }
-
-    private void Report(string line) => output.WriteLine(line);
 }

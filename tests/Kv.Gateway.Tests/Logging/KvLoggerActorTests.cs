@@ -6,6 +6,7 @@ using Akka.Event;
 using Akka.Remote;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Logging;
@@ -37,7 +38,7 @@ public class KvLoggerActorTests
             KvLoggerActor.Use(name, sink);
             var system = ActorSystem.Create(name, KvLoggerActor.Hocon(KvLogLevel.Info));
             var talker = system.ActorOf(Props.Create(() => new Talker()), "talker");
-            await talker.Ask<string>("go", TimeSpan.FromSeconds(10));
+            await talker.Ask<string>("go", PatientTestKit.Patience);
             await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it replies after processing all earlier messages
             await system.Terminate();
             KvLoggerActor.Forget(name);

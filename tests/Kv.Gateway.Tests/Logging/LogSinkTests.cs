@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Kv.Gateway.Config;
 using Kv.Gateway.Logging;
+using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -120,7 +121,7 @@ public class LogSinkTests
             }
         });
 
-        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref written) >= 10, TimeSpan.FromSeconds(30)), "ten lines should fit");
+        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref written) >= 10, PatientTestKit.Patience), "ten lines should fit");
         output.Gate.Set();
         await writer;
         sink.Dispose();

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using Api = Kv.Gateway.Protos.Etcdserverpb;
@@ -10,6 +11,7 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests auth on three members: a change through one member applies at once on the others, including a stopped member.</summary>
+[SystemTier]
 public sealed class AuthClusterTests
 {
     private const string NoUser = "etcdserver: user name is empty";

@@ -14,12 +14,13 @@ namespace Kv.Gateway.Tests.Process;
 /// Measures the longest put as a share of the checkpoint's duration, which is independent of the machine's speed. A checkpoint that is flushed all at
 /// once blocks the log's sync during the flush, which is a large share of that duration.
 /// </remarks>
+[SystemTier]
 public sealed class CheckpointStallTests(ITestOutputHelper output)
 {
     private const int Keys = 4000, ValueBytes = 32 << 10, Checkpoints = 5;
     private const double MaxShare = 0.1;                       // measured 0.02 to 0.03; 0.15 to 0.25 if the whole file is flushed at once
 
-    [SlowFact]
+    [Fact]
     public async Task No_put_waits_for_a_checkpoint()
     {
         await using var server = KvServer.Prepare("default");

@@ -10,7 +10,8 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Kills the real process under load (kill -9): no acknowledged write may be lost, and none applied twice.</summary>
-/// <remarks><c>KV_CRASH_CYCLES</c> sets the number of cycles, 50 unless given; <c>KV_CRASH_SEED</c> repeats a run's pauses.</remarks>
+/// <remarks><c>KV_CRASH_CYCLES</c> sets the number of cycles, 50 unless given; <c>KV_SEED</c> repeats a run's pauses.</remarks>
+[SystemTier]
 public sealed class CrashTests
 {
     private const int Writers = 16;
@@ -24,8 +25,7 @@ public sealed class CrashTests
     {
         var cycles = int.Parse(
             Environment.GetEnvironmentVariable("KV_CRASH_CYCLES") ?? $"{TestLength.Of(5, 50)}", System.Globalization.CultureInfo.InvariantCulture);
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("KV_CRASH_SEED") ?? $"{Environment.TickCount}", System.Globalization.CultureInfo.InvariantCulture);
+        var seed = TestSeeds.First;
         var random = new Random(seed);
         // Small segments and frequent checkpoints, so that crashes hit rolls and checkpoints too.
         await using var server = await KvServer.StartAsync("--snapshot-count=500");

@@ -3,22 +3,20 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a process whose disk does not answer for longer than the time-outs of any library.</summary>
+[SystemTier]
 public sealed class FrozenDiskTests
 {
     [Fact]
     public async Task A_frozen_disk_is_waited_for_and_named()
     {
-        if (await FreezableDisk.ObstacleAsync() is { } obstacle)
-        {
-            Assert.Skip($"not run: {obstacle}");
-        }
-
+        Prerequisites.Require("freezable-disk");
         var folder = Directory.CreateTempSubdirectory("kv-frozen-").FullName;
         try
         {

@@ -17,9 +17,10 @@ namespace Kv.Gateway.Tests.Process;
 /// file descriptor on both sides.
 /// </summary>
 [Collection(Alone.Name)]
+[SystemTier]
 public sealed class HandshakeFloodTests
 {
-    [SlowFact]
+    [Fact]
     public async Task Ten_thousand_unfinished_handshakes_block_no_client_and_do_not_flood_the_log()
     {
         using var known = new Certificates();
@@ -31,6 +32,15 @@ public sealed class HandshakeFloodTests
         using var later = Connect(server);
         await PutAsync(later);
         Assert.InRange(server.Log.Split('\n').Count(static line => line.Contains("rejected connection", StringComparison.Ordinal)), 1, 100);
+    }
+
+    [Fact]
+    public async Task The_peer_port_closes_unfinished_requests_within_ten_seconds()
+    {
+        await using var server = await KvServer.StartAsync();
+        using var channel = Connect(server);
+        var longest = await Strangers.CrowdAsync(server.PeerPort, 2000, new Prng(11), () => PutAsync(channel));
+        Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");
     }
 
     private static GrpcChannel Connect(KvServer server) => GrpcChannel.ForAddress(server.Url, new GrpcChannelOptions

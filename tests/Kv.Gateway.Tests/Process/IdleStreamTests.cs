@@ -5,6 +5,7 @@ using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
@@ -12,6 +13,7 @@ namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests ten thousand mostly idle clients against the real process.</summary>
 [Collection(Alone.Name)]
+[SystemTier]
 public sealed class IdleStreamTests
 {
     private const int Connections = 10;

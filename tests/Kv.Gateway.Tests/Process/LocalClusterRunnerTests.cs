@@ -6,12 +6,14 @@ using Google.Protobuf;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests <c>--try-cluster</c> from start to exit.</summary>
+[SystemTier]
 public sealed partial class LocalClusterRunnerTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);

@@ -1,12 +1,14 @@
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests the log texts from which Bitnami's container learns whether a restarted member still belongs to its cluster.</summary>
+[SystemTier]
 public sealed class MembershipLogTests
 {
     private const string Connected = "established TCP streaming connection with remote peer";

@@ -2,12 +2,14 @@ using System.Text.Json;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a member without a quorum, such as the first of three to start.</summary>
+[SystemTier]
 public sealed class NoMajorityTests
 {
     [Fact]

@@ -4,12 +4,14 @@ using Google.Protobuf;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a process that may open few files, under more connections than that.</summary>
+[SystemTier]
 public sealed class OpenFilesTests
 {
     private const int Files = 256, Clients = 400;

@@ -1,10 +1,12 @@
 using System.Reflection.PortableExecutable;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests <c>build/ReadyToRun.targets</c> with a program of one line, which takes seconds instead of minutes.</summary>
+[SystemTier]
 public sealed class PublishTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-publish-").FullName;

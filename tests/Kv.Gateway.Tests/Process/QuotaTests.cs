@@ -3,12 +3,14 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests a quota of a few pages, from the first put to free space again; each number is etcd 3.5.30's.</summary>
+[SystemTier]
 public sealed class QuotaTests
 {
     [Fact]

@@ -2,6 +2,7 @@ using System.Text;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using Api = Kv.Gateway.Protos.Etcdserverpb;
@@ -11,6 +12,7 @@ namespace Kv.Gateway.Tests.Process;
 /// <summary>
 /// Tests that passwords and tokens appear in none of a real process's files, pages, or logs at any level (CVE-2021-28235, GHSA-528j-9r78-wffx).
 /// </summary>
+[SystemTier]
 public sealed class SecretsTests
 {
     [Fact]

@@ -14,6 +14,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests starts of the real process: a failed one gives its reason in one line, with exit code 1 or 2.</summary>
+[SystemTier]
 public sealed class StartTests : IDisposable
 {
     private readonly string _scratch = Directory.CreateTempSubdirectory("kv-start-").FullName;
@@ -404,9 +405,10 @@ public sealed class StartTests : IDisposable
     }
 
     /// <summary>On a full disk the node stops rather than continue without its log, and restarts with every acknowledged write.</summary>
-    [SmallDiskFact]
+    [Fact]
     public async Task A_full_disk_ends_the_node_and_loses_nothing_acknowledged()
     {
+        Prerequisites.Require("small-disk");
         var folder = Path.Combine(_scratch, "small");
         Directory.CreateDirectory(folder);
         await using var disk = await SmallDisk.MountAsync(folder, megabytes: 160);

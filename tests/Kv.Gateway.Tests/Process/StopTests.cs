@@ -3,12 +3,14 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests that a stopping process waits for the calls in flight, and for nothing that a client does afterwards.</summary>
+[SystemTier]
 public sealed class StopTests
 {
     /// <summary>Far above the usual time, and below every time-out that could end the wait instead.</summary>

@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -15,6 +16,7 @@ using Api = Kv.Gateway.Protos.Etcdserverpb;
 namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests that a collector gets the traces that were asked for.</summary>
+[SystemTier]
 public sealed class TracingTests
 {
     private const string Export = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";

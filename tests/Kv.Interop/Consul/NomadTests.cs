@@ -12,7 +12,7 @@ namespace Kv.Interop.Consul;
 /// <remarks>Nomad listens on loopback only. Its update check, its cloud fingerprinters and all drivers except <c>raw_exec</c> are off.</remarks>
 public sealed class NomadTests
 {
-    [InteropFact("nomad", IsSlow = true)]
+    [InteropFact("nomad")]
     public async Task Nomad_places_a_job_with_a_service_and_a_template()
     {
         await using var api = await ConsulApiServer.StartAsync("--listen-consul-dns=127.0.0.1:0");

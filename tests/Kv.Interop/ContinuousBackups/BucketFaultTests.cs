@@ -11,7 +11,7 @@ public sealed partial class BucketFaultTests
     [GeneratedRegex(@"\b[1-9]\d{3} log objects")]
     private static partial Regex OverOnePage { get; }
 
-    [InteropFact("etcdctl", "curl", S3Server.Program, IsSlow = true)]
+    [InteropFact("etcdctl", "curl", S3Server.Program)]
     public async Task Clients_are_served_while_the_bucket_is_down_hangs_or_refuses_the_credentials_and_the_upload_catches_up()
     {
         await using var cluster = await S3Cluster.StartAsync(members: 3, "kv.backup.continuous.upload-interval = 500ms");
@@ -54,7 +54,7 @@ public sealed partial class BucketFaultTests
         Assert.DoesNotContain("<Upload>", uploads, StringComparison.Ordinal);
     }
 
-    [InteropFact("etcdctl", S3Server.Program, IsSlow = true)]
+    [InteropFact("etcdctl", S3Server.Program)]
     public async Task An_interrupted_export_or_verification_leaves_no_files()
     {
         await using var cluster = await S3Cluster.StartAsync(members: 1);
@@ -72,7 +72,7 @@ public sealed partial class BucketFaultTests
     }
 
     /// <summary>A write that fills an eighth of the buffer is uploaded at once, so the objects arrive faster than the shortest interval allows.</summary>
-    [InteropFact("etcdctl", S3Server.Program, IsSlow = true, Timeout = 600_000)]
+    [InteropFact("etcdctl", S3Server.Program, Timeout = 600_000)]
     public async Task More_log_objects_than_one_page_of_a_listing_are_verified_and_restored()
     {
         const int Writes = 1050;

@@ -16,7 +16,7 @@ public sealed class UiPageTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [InteropFact("chromium", "etcdctl", IsSlow = true)]
+    [InteropFact("chromium", "etcdctl")]
     public async Task The_web_ui_works_with_three_members()
     {
         KvServer[] members = [KvServer.Prepare("a"), KvServer.Prepare("b"), KvServer.Prepare("c")];

@@ -28,7 +28,7 @@ public sealed class ZooKeeperClientTests
         Assert.Contains(" 0 disconnections", await recipes.FinishAsync(), StringComparison.Ordinal);
     }
 
-    [InteropFact(Shell, CClient, IsSlow = true)]
+    [InteropFact(Shell, CClient)]
     public async Task The_shell_and_the_C_client_see_each_others_nodes()
     {
         await using var cluster = await ZooKeeperApiCluster.StartAsync();
@@ -55,7 +55,7 @@ public sealed class ZooKeeperClientTests
         AssertPrinted(await Command.RunAsync("bash", [Shell, "-server", cluster.Hosts, "ls", "/app"]), "[from-c, job-0000000000]");
     }
 
-    [InteropFact("jar:zookeeper", "jar:netty-codec", IsSlow = true)]
+    [InteropFact("jar:zookeeper", "jar:netty-codec")]
     public async Task The_Java_client_is_identified_by_its_certificate()
     {
         using var authority = new Certificates();

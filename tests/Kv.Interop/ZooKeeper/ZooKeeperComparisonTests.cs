@@ -12,14 +12,13 @@ public sealed class ZooKeeperComparisonTests(ITestOutputHelper output)
 {
     private readonly StringBuilder _differences = new();
 
-    /// <summary>A failure prints the seed and its history. <c>KV_ZOOKEEPER_SEED</c> sets the first seed.</summary>
+    /// <summary>A failure prints the seed and its history.</summary>
     [InteropFact("zookeeper", Timeout = 3_600_000)]
     public async Task Random_requests_get_the_same_answers()
     {
         await using var servers = await ServerPair.StartAsync();
-        var first = int.TryParse(Environment.GetEnvironmentVariable("KV_ZOOKEEPER_SEED"), out var given) ? given : 1;
-        var (seeds, requests, notifications) = (TestLength.Of(brief: 3, all: 30, full: 500), 0, 0);
-        foreach (var seed in Enumerable.Range(first, seeds))
+        var (seeds, requests, notifications) = (TestLength.Of(brief: 3, full: 500), 0, 0);
+        foreach (var seed in Enumerable.Range(TestSeeds.First, seeds))
         {
             using var sequence = new RandomSequence(servers, seed);
             await sequence.RunAsync(steps: 400);

@@ -10,7 +10,7 @@ public sealed class ZooKeeperFaultTests(ITestOutputHelper output)
     private static readonly Fault[] _leaderFaults = [Fault.Kill, Fault.ShortPause, Fault.LongPause];
 
     /// <summary>Each fault gets a new cluster, so that a client is connected to the leader.</summary>
-    [InteropFact("curator", IsSlow = true, Timeout = 900_000)]
+    [InteropFact("curator", Timeout = 900_000)]
     public async Task Curators_recipes_keep_their_guarantees_while_the_leader_is_killed_or_paused()
     {
         foreach (var fault in _leaderFaults)
@@ -19,14 +19,14 @@ public sealed class ZooKeeperFaultTests(ITestOutputHelper output)
         }
     }
 
-    [InteropFact("curator", IsSlow = true)]
+    [InteropFact("curator")]
     public Task Sessions_and_ephemeral_nodes_survive_a_rolling_restart() => RunCuratorAsync(Fault.RollingRestart);
 
     /// <summary>
     /// Each row is inserted on one replica and then again on the other, with retries. ClickHouse drops a repeated insert by a transaction in ZooKeeper, so
     /// both replicas must end up with each row once.
     /// </summary>
-    [InteropFact(ClickHouseServer.Program, IsSlow = true, Timeout = 900_000)]
+    [InteropFact(ClickHouseServer.Program, Timeout = 900_000)]
     public async Task Two_ClickHouse_replicas_get_every_row_once_while_the_leader_is_killed_or_paused()
     {
         await using var cluster = await ZooKeeperApiCluster.StartAsync(members: 3);
@@ -69,7 +69,7 @@ public sealed class ZooKeeperFaultTests(ITestOutputHelper output)
     /// Patroni demotes its primary if the store does not answer for three seconds, so either server may be the primary after a fault. No row may be lost.
     /// In the end the primary is killed, and its session has to expire.
     /// </summary>
-    [InteropFact("patroni", "python:kazoo", IsSlow = true, Timeout = 900_000)]
+    [InteropFact("patroni", "python:kazoo", Timeout = 900_000)]
     public async Task Patroni_keeps_a_primary_and_fails_over_while_the_leader_is_killed_or_paused()
     {
         await using var cluster = await ZooKeeperApiCluster.StartAsync(members: 3);

@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Text;
-using System.Text.Json;
 using Kv.Persistence.Bolt;
 using Kv.Persistence.Io;
 using Kv.Testing.Bolt;
@@ -285,61 +283,7 @@ public sealed class BoltTests
         Assert.Equal("vv"u8.ToArray(), reader.Get(reader.Bucket("auth"u8)!, "key"u8));
     }
 
-    [Fact]
-    public void Etcdctl_accepts_the_file_and_prints_our_hash_and_counts()
-    {
-        var etcdctl = Environment.GetEnvironmentVariable("PATH")!.Split(':').Select(d => Path.Combine(d, "etcdctl")).FirstOrDefault(File.Exists);
-        if (etcdctl is null)
-        {
-            Assert.False(Environment.GetEnvironmentVariable("KV_REQUIRE_CLIENTS") == "1", "etcdctl is not installed, but KV_REQUIRE_CLIENTS=1");
-            Console.WriteLine("NOT RUN: etcdctl is not installed, so snapshot status was not tried on our files");
-            return;
-        }
-
-        var path = Path.Combine(Path.GetTempPath(), $"kv-bolt-{Environment.ProcessId}.db");
-        try
-        {
-            var file = Write(w =>
-            {
-                foreach (var name in new[] { "alarm", "auth", "cluster" })
-                {
-                    Bucket(w, name, []);
-                }
-
-                w.BeginBucket("key"u8);
-                for (var i = 1; i <= 20000; i++)
-                {
-                    w.Add(Revision(i, 0), new byte[i == 77 ? 100_000 : 60]);
-                }
-
-                w.EndBucket();
-                Bucket(w, "meta", [("consistent_index", "12345678")]);
-            });
-            File.WriteAllBytes(path, file);
-            var start = new ProcessStartInfo(etcdctl, ["snapshot", "status", path, "-w", "json"])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            };
-            start.Environment["ETCDCTL_API"] = "3";
-            using var process = Process.Start(start)!;
-            var (output, error) = (process.StandardOutput.ReadToEnd(), process.StandardError.ReadToEnd());
-            process.WaitForExit();
-            Assert.True(process.ExitCode == 0, error);
-            var status = JsonDocument.Parse(output).RootElement;
-            using var reader = new BoltReader(BoltSource.From(file));
-            Assert.Equal(BoltCheck.Hash(reader, out var records), status.GetProperty("hash").GetUInt32());
-            Assert.Equal(records, status.GetProperty("totalKey").GetInt64());
-            Assert.Equal(20000, status.GetProperty("revision").GetInt64());
-            Assert.Equal(file.Length, status.GetProperty("totalSize").GetInt64());
-        }
-        finally
-        {
-            File.Delete(path);
-        }
-    }
-
-    private static byte[] Write(Action<BoltWriter> content)
+    internal static byte[] Write(Action<BoltWriter> content)
     {
         var stream = new MemoryStream();
         var writer = new BoltWriter(stream);
@@ -349,7 +293,7 @@ public sealed class BoltTests
         return stream.ToArray();
     }
 
-    private static void Bucket(BoltWriter writer, string name, (string Key, string Value)[] records)
+    internal static void Bucket(BoltWriter writer, string name, (string Key, string Value)[] records)
     {
         writer.BeginBucket(Encoding.UTF8.GetBytes(name));
         foreach (var (key, value) in records)
@@ -362,7 +306,7 @@ public sealed class BoltTests
 
     private static byte[] Key(int number) => Encoding.ASCII.GetBytes($"key/{number:d8}");
 
-    private static byte[] Revision(long main, long sub)
+    internal static byte[] Revision(long main, long sub)
     {
         var key = new byte[17];
         System.Buffers.Binary.BinaryPrimitives.WriteInt64BigEndian(key, main);

@@ -101,7 +101,7 @@ public sealed class SegmentFileTests
         var bytes = _fixture.Disk.ReadAll(_fixture.Files.PathOf(segment));
         var dead = DeadRecords.None.With([Sample[1].Fields.Id, Sample[2].Fields.Id], 20);
         var (runs, refused) = (TestLength.Of(2000, 200_000), 0);
-        for (var seed = 0; seed < runs; seed++)
+        foreach (var seed in Enumerable.Range(TestSeeds.First, runs))
         {
             var random = new Random(seed);
             var index = seed % 4 == 0 ? bytes[26..] : Mutate(bytes[26..], random);

@@ -44,7 +44,7 @@ public sealed class SegmentManifestTests
     public void A_malformed_entry_is_refused_or_has_sizes_in_range()
     {
         var refused = 0;
-        for (var seed = 0; seed < TestLength.Of(2000, 200_000); seed++)
+        foreach (var seed in TestSeeds.Of(2000, 200_000))
         {
             var failure = Record.Exception(() =>
             {

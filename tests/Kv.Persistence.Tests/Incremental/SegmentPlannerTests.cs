@@ -37,7 +37,7 @@ public sealed class SegmentPlannerTests
     [Fact]
     public void Rewriting_ends_and_leaves_at_most_twice_the_live_size_in_a_bounded_number_of_files()
     {
-        for (var seed = 0; seed < TestLength.Of(300, 30_000); seed++)
+        foreach (var seed in TestSeeds.Of(300, 30_000))
         {
             var random = new Random(seed);
             var segments = Enumerable.Range(0, random.Next(1, 80)).Select(_ => random.Next(1, random.Next(4) == 0 ? 1200 : 30))

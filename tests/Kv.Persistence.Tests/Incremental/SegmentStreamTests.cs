@@ -91,7 +91,7 @@ public sealed class SegmentStreamTests : IDisposable
     public void A_malformed_stream_is_refused_with_an_io_error_or_arrives_intact()
     {
         var (arrived, refused) = (0, 0);
-        for (var seed = 0; seed < TestLength.Of(200, 20_000); seed++)
+        foreach (var seed in TestSeeds.Of(200, 20_000))
         {
             var (random, receiver) = (new Random(seed), new SegmentFixture());
             var failure = Record.Exception(() => Transfer(receiver, random.Next(500, 9000), (offset, chunk) =>

@@ -1,9 +1,9 @@
+using System.Runtime.InteropServices;
 using Kv.Persistence.Io;
-using Kv.Testing.Processes;
 
 namespace Kv.Persistence.Tests.Io;
 
-public sealed class PhysicalDiskTests : IDisposable
+public sealed partial class PhysicalDiskTests : IDisposable
 {
     private const int LargeFile = 9 << 20;
     private readonly string _directory = Directory.CreateTempSubdirectory("kv-disk-").FullName;
@@ -75,13 +75,16 @@ public sealed class PhysicalDiskTests : IDisposable
     {
         var (path, content) = Create(LargeFile);
         var backup = path + ".backup";
-        (await Command.RunAsync("ln", [path, backup])).Succeeded();
+        Assert.Equal(0, Link(path, backup));
 
         PhysicalDisk.Instance.Delete(path);
         await RemovedFiles.Freed;
 
         Assert.Equal(content, await File.ReadAllBytesAsync(backup, TestContext.Current.CancellationToken));
     }
+
+    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Link(string existing, string added);
 
     private (string Path, byte[] Content) Create(int bytes)
     {

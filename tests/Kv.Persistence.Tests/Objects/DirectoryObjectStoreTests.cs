@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.Versioning;
 using Kv.Persistence.Objects;
 using Kv.Persistence.Threading;
+using Kv.Testing;
 
 namespace Kv.Persistence.Tests.Objects;
 
@@ -106,7 +107,7 @@ public sealed class DirectoryObjectStoreTests : ObjectStoreSpec, IDisposable
         Directory.CreateSymbolicLink($"{_root}/a/1/left", ".");
         Directory.CreateSymbolicLink($"{_root}/a/1/right", ".");
 
-        Assert.Equal(["a/2/y"], await NamesAsync(store, "a/", "a/2/x").WaitAsync(TimeSpan.FromSeconds(30), Cancel));
+        Assert.Equal(["a/2/y"], await NamesAsync(store, "a/", "a/2/x").WaitAsync(PatientTestKit.Patience, Cancel));
     }
 
     [Fact]

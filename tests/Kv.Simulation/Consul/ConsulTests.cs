@@ -1,5 +1,3 @@
-using System.Globalization;
-using Kv.Testing;
 using Kv.Testing.Scheduling;
 using Xunit;
 
@@ -54,9 +52,5 @@ public sealed class ConsulTests
         Assert.StartsWith(expected, Assert.Throws<ViolationException>(() => LockTenure.CheckExclusive(tenures)).Message, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<ulong> Seeds() =>
-        Enumerable.Range(FromEnvironment("KV_SIM_FIRST_SEED", 1), FromEnvironment("KV_SIM_SEEDS", TestLength.Of(6, 100))).Select(static seed => (ulong)seed);
-
-    private static int FromEnvironment(string name, int otherwise) =>
-        Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+    private static IEnumerable<ulong> Seeds() => SimSeeds.Of(6, 100);
 }

@@ -32,7 +32,7 @@ public class ContinuousBackupTests
     public void A_seed_gives_the_same_history_although_the_encrypted_objects_differ()
     {
         var plan = SimPlan.Backup with { FaultTime = TimeSpan.FromSeconds(15), Plant = static world => world.Bucket!.AddKey() };
-        for (var seed = 1UL; seed <= (ulong)TestLength.Of(1, 20); seed++)
+        foreach (var seed in SimSeeds.Of(1, 20))
         {
             var (once, again) = (SimRun.Run(seed, plan), SimRun.Run(seed, plan));
             Assert.Equal((once.Hash, once.Events), (again.Hash, again.Events));

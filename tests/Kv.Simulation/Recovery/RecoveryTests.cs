@@ -14,7 +14,7 @@ public class RecoveryTests(ITestOutputHelper output)
     {
         var text = new StringWriter(CultureInfo.InvariantCulture);
         var plan = SimPlan.Recovery with { Members = machines };
-        var passed = SimBatch.Run(1, (ulong)TestLength.Of(seeds, seedsInLongRuns), plan, Environment.ProcessorCount, text, TimeSpan.MaxValue);
+        var passed = SimBatch.Run(SimSeeds.First, (ulong)TestLength.Of(seeds, seedsInLongRuns), plan, Environment.ProcessorCount, text);
         output.WriteLine(text.ToString());
         Assert.True(passed, text.ToString());
     }
@@ -27,7 +27,7 @@ public class RecoveryTests(ITestOutputHelper output)
     [Fact]
     public void A_seed_gives_the_same_events_every_time()
     {
-        for (var seed = 1UL; seed <= (ulong)TestLength.Of(1, 20); seed++)
+        foreach (var seed in SimSeeds.Of(1, 20))
         {
             var (once, again) = (SimRun.Run(seed, SimPlan.Recovery), SimRun.Run(seed, SimPlan.Recovery));
             Assert.Equal((once.Hash, once.Events, once.Simulated), (again.Hash, again.Events, again.Simulated));

@@ -1,4 +1,3 @@
-using Kv.Testing;
 using Kv.Testing.Scheduling;
 using Xunit;
 
@@ -11,7 +10,7 @@ public sealed class ZooKeeperTests
     [Fact]
     public void Clients_get_the_six_guarantees_under_all_faults()
     {
-        var reports = Enumerable.Range(1, TestLength.Of(2, 100)).Select(static seed => SimRun.Run((ulong)seed, SimPlan.ZooKeeper)).ToList();
+        var reports = SimSeeds.Of(2, 100).Select(static seed => SimRun.Run(seed, SimPlan.ZooKeeper)).ToList();
         Assert.All(
             [ZooEvents.Resumed, ZooEvents.Notification, ZooEvents.MissedChange, ZooEvents.UnansweredWrite],
             name => Assert.True(reports.Sum(report => report.Served.GetValueOrDefault(name)) > 0, $"never happened: {name}"));

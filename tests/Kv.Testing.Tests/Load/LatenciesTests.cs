@@ -10,7 +10,7 @@ public sealed class LatenciesTests
     [Fact]
     public void Quantiles_are_at_most_a_64th_below_the_exact_value()
     {
-        var seed = Environment.TickCount;
+        var seed = TestSeeds.First;
         var random = new Random(seed);
         for (var run = 0; run < 50; run++)
         {

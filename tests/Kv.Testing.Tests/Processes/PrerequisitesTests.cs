@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Kv.Testing.Tests.Processes;
 
+[SystemTier]
 public sealed class PrerequisitesTests
 {
     [Fact]

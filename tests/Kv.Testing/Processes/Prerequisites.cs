@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using Xunit;
 
 namespace Kv.Testing.Processes;
@@ -11,6 +13,7 @@ namespace Kv.Testing.Processes;
 /// </remarks>
 public static class Prerequisites
 {
+    private const string InstallAdvice = "`.ci/run system` installs the clients and runs these tests";
     private const string PostgresFolder = "/usr/lib/postgresql";
 
     private static readonly ConcurrentDictionary<string, Lazy<string?>> _obstacles = new();
@@ -30,7 +33,7 @@ public static class Prerequisites
         var optional = (Environment.GetEnvironmentVariable("KV_INTEROP_OPTIONAL") ?? "").Split(' ');
         var isRequired = Environment.GetEnvironmentVariable("KV_INTEROP") == "required";
         return Obstacle([.. needs.Where(need => !isRequired || optional.Contains(need))]) is { } obstacle
-            ? $"not run: {obstacle}; .ci/run installs what is needed"
+            ? $"not run: {obstacle}; {InstallAdvice}"
             : null;
     }
 
@@ -46,6 +49,15 @@ public static class Prerequisites
         {
             Assert.Fail($"KV_INTEROP=required, but {obstacle}");
         }
+    }
+
+    /// <summary>Like <see cref="Require"/>, for a need that the test has itself found unmet.</summary>
+    [DoesNotReturn]
+    internal static void Lacks(string need, string obstacle)
+    {
+        _obstacles[need] = new Lazy<string?>(obstacle);
+        Require(need);
+        throw new UnreachableException();
     }
 
     /// <summary>Describes the first unmet need; null if all are met.</summary>
@@ -69,6 +81,23 @@ public static class Prerequisites
                 break;
             case ["slow-syncs"]:
                 yield return SlowSyncs.Obstacle();
+                break;
+            case ["small-disk"]:
+                yield return SmallDisk.Obstacle();
+                break;
+            case ["freezable-disk"]:
+                yield return Wait(FreezableDisk.ObstacleAsync);
+                break;
+            case ["throwaway-machine"]:
+                yield return Wait(ThrowawayMachine.ObstacleAsync);
+                break;
+            case ["pods"]:
+                yield return Wait(KubeNodes.ObstacleAsync);
+                break;
+            case ["history"]:
+                yield return Try(
+                    "this clone lacks the released commits, which `git fetch --unshallow` brings", "git -C \"$0\" cat-file -e \"$1\"",
+                    KvServer.Repository(), ReleasedBuild.First);
                 break;
             case ["etcd-3.4"]:
                 yield return OnPath("etcd");
@@ -122,13 +151,15 @@ public static class Prerequisites
         }
     }
 
+    /// <summary>Blocks, because test attributes check their needs in methods that cannot await.</summary>
+    private static T Wait<T>(Func<Task<T>> probe) => Task.Run(probe).GetAwaiter().GetResult();
+
     private static string? OnPath(string program) => Command.Exists(program) ? null : $"{program} is not installed";
 
     /// <summary>Runs a shell command with arguments from <c>$0</c> on. If it fails, returns the problem and the command's own error.</summary>
     private static string? Try(string problem, string command, params string[] arguments)
     {
-        // Test attributes call this from their constructors, which cannot await.
-        var result = Task.Run(() => Command.RunAsync("sh", ["-c", command, .. arguments])).GetAwaiter().GetResult();
+        var result = Wait(() => Command.RunAsync("sh", ["-c", command, .. arguments]));
         var lines = result.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var detail = lines.LastOrDefault(static line => line.Contains("Error: ", StringComparison.Ordinal)) ?? lines.LastOrDefault();
         return result.ExitCode == 0 ? null : detail is null ? problem : $"{problem} ({detail})";

@@ -12,8 +12,11 @@ public static class ReleasedBuild
     /// <summary>The commit of the first release.</summary>
     public const string First = "ddbda3be2724770782b931db5d8c25825b437be8";
 
-    /// <summary>The commit of the latest release, 0.1.0.</summary>
-    public const string Latest = "2abedf178c6ab20f431e2acac789263b93619986";
+    /// <summary>The commit of the latest release, 0.2.0.</summary>
+    public const string Latest = "94b935b1b1da96b466cae11f139ff8455280e43b";
+
+    /// <summary>The commit of release 0.1.0, the last that writes data format 1.</summary>
+    internal const string LastOfFormat1 = "2abedf178c6ab20f431e2acac789263b93619986";
 
     private const string Variable = "KV_RELEASED_GATEWAY";
 
@@ -48,6 +51,7 @@ public static class ReleasedBuild
             return Path.Combine(built, assembly);
         }
 
+        Prerequisites.Require("history");
         if ((await Command.RunAsync("git", ["-C", repository, "cat-file", "-e", $"{commit}^{{commit}}"])) is { ExitCode: not 0 } missing)
         {
             throw new InvalidOperationException(
@@ -71,7 +75,7 @@ public static class ReleasedBuild
                     dotnet build "$3" -c Debug -m:1 -nodeReuse:false -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true \
                       -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:DebugType=none -p:NuGetAudit=false
                     """, repository, commit, half, project],
-                limit: TimeSpan.FromMinutes(8))).Succeeded();
+                limit: TimeSpan.FromMinutes(15))).Succeeded();
             Directory.Move(half, built);
         }
         finally

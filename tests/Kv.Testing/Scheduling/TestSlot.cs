@@ -33,10 +33,10 @@ public class TestSlot : IAsyncLifetime
     /// <summary>Requests several slots in a folder, or all of them if there are fewer.</summary>
     protected TestSlot(string folder, int total, int wanted) => (_folder, _total, _wanted) = (folder, total, Math.Min(wanted, total));
 
-    /// <summary><c>KV_TEST_SLOTS</c>, or two per processor: most tests wait for about half of their time.</summary>
+    /// <summary><c>KV_TEST_SLOTS</c>, or four per processor: most tests wait for most of their time.</summary>
     private static int Total => Environment.GetEnvironmentVariable("KV_TEST_SLOTS") switch
     {
-        null or "" => 2 * Environment.ProcessorCount,
+        null or "" => 4 * Environment.ProcessorCount,
         var text when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 => count,
         var other => throw new InvalidOperationException($"KV_TEST_SLOTS is \"{other}\"; it must be a positive number"),
     };

@@ -88,7 +88,7 @@ public sealed class UndoPlannerTests
     [Fact]
     public void After_the_steps_each_selected_key_has_its_old_state_unless_a_lease_prevents_it()
     {
-        for (var seed = 0; seed < TestLength.Of(300, 20_000); seed++)
+        foreach (var seed in TestSeeds.Of(300, 20_000))
         {
             var (random, store, backup) = (new Prng((ulong)seed), new UndoPlannerTests(), new UndoPlannerTests());
             var (model, backupWrites) = (new Dictionary<string, string>(StringComparer.Ordinal), random.NextInt(40));

@@ -1,6 +1,7 @@
 using System.Text;
 using Kv.Actors.Metrics;
 using Kv.Gateway.Audit;
+using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -18,12 +19,12 @@ public sealed class AuditLogTests
         using (var log = Open(disk))
         {
             await log.AddAsync("first\n"u8.ToArray());
-            await disk.Reached.Task.WaitAsync(TimeSpan.FromSeconds(30));
+            await disk.Reached.Task.WaitAsync(PatientTestKit.Patience);
             await log.AddAsync(new byte[AuditLog.QueueBytes]);                    // it takes what reaches the limit, and no more
             var waiting = log.AddAsync("last\n"u8.ToArray()).AsTask();
             Assert.False(waiting.IsCompleted);
             disk.Answers.SetResult();
-            await waiting.WaitAsync(TimeSpan.FromSeconds(30));
+            await waiting.WaitAsync(PatientTestKit.Patience);
         }
 
         Assert.Equal("first\n".Length + AuditLog.QueueBytes + "last\n".Length, disk.Written.Length);
@@ -38,7 +39,7 @@ public sealed class AuditLogTests
         using (var log = Open(disk))
         {
             await log.AddAsync("a\nb\n"u8.ToArray());
-            Assert.True(SpinWait.SpinUntil(() => _lost.Value == 2, TimeSpan.FromSeconds(30)));
+            Assert.True(SpinWait.SpinUntil(() => _lost.Value == 2, PatientTestKit.Patience));
             disk.IsFull = false;
             await log.AddAsync("c\n"u8.ToArray());
         }

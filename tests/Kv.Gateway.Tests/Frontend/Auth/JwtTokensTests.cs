@@ -18,6 +18,7 @@ public sealed class JwtTokensTests : IDisposable
     private static readonly AuthCaller _alice = new("alice \"ü\"", 7);
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-jwt-").FullName;
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2026, 12, 18, 0, 0, 0, TimeSpan.Zero));
+    private int _secrets;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -127,7 +128,7 @@ public sealed class JwtTokensTests : IDisposable
         switch (method[..2])
         {
             case "HS":
-                return (Store(Convert.ToHexString(RandomNumberGenerator.GetBytes(3))), null);           // etcd takes short ones
+                return (Store($"{++_secrets:X6}"), null);        // etcd takes short ones
             case "ES":
                 using (var ec = ECDsa.Create(
                     method switch { "ES256" => ECCurve.NamedCurves.nistP256, "ES384" => ECCurve.NamedCurves.nistP384, _ => ECCurve.NamedCurves.nistP521 }))

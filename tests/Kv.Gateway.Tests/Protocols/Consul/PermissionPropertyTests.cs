@@ -15,7 +15,7 @@ public sealed partial class PermissionPropertyTests(TeamsHost host) : IClassFixt
 
     private readonly List<string> _sessions = [];
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestLength.Of(2, 10, 100))];
+    public static TheoryData<int> Seeds => [.. TestSeeds.Of(2, 100)];
 
     [Theory]
     [MemberData(nameof(Seeds))]

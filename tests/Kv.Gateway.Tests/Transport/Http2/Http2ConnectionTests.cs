@@ -6,6 +6,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Kv.Gateway.Http2;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Time.Testing;
@@ -14,6 +15,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Http2;
 
 /// <summary>Tests a connection frame by frame. A request's body gives the size of its response.</summary>
+[Collection(Alone.Name)]
 public sealed class Http2ConnectionTests : IAsyncDisposable
 {
     private const byte Data = 0, Headers = 1, Reset = 3, Settings = 4, Ping = 6, GoAway = 7, WindowUpdate = 8, Continuation = 9;
@@ -446,7 +448,7 @@ public sealed class Http2ConnectionTests : IAsyncDisposable
     [Fact]
     public async Task Arbitrary_client_input_leaks_nothing()
     {
-        var seed = Random.Shared.Next();
+        var seed = TestSeeds.First;
         var random = new Random(seed);
         for (var round = 0; round < 1_000; round++)
         {

@@ -11,6 +11,7 @@ using Kv.Gateway.Http;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Peers;
 using Kv.Gateway.Tests.Kestrel;
+using Kv.Gateway.Tests.Services;
 using Kv.Gateway.Tests.Tls;
 using Kv.Testing;
 using Kv.Testing.Processes;
@@ -20,6 +21,7 @@ using Xunit;
 namespace Kv.Gateway.Tests.Peers;
 
 /// <summary>Tests streams between members over Kestrel: changing certificates, and connections of strangers.</summary>
+[Collection(Alone.Name)]
 public sealed class PeerNetworkTests : IDisposable
 {
     private static readonly PeerStreamHead _head = new(PeerStreamKind.Prompt, new ClusterId(9), new NodeId(1), new NodeId(2));
@@ -192,7 +194,7 @@ public sealed class PeerNetworkTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Strangers_are_dropped_within_ten_seconds_and_leave_nothing_behind(bool tls)
+    public async Task Strangers_are_dropped_and_leave_nothing_behind(bool tls)
     {
         var (cert, key) = _known.Make("member", "127.0.0.1");
         var url = $"{(tls ? "https" : "http")}://127.0.0.1:{FreePorts.Next()}";

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Kv.Gateway.Peers;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Peers;
@@ -25,6 +26,6 @@ public sealed class PromptSocketTests
         received.Completed += (_, _) => isOfPool.SetResult(Thread.CurrentThread.IsThreadPoolThread);
         Assert.True(accepted.ReceiveAsync(received));
         await client.SendAsync(new byte[1]);
-        Assert.False(await isOfPool.Task.WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.False(await isOfPool.Task.WaitAsync(PatientTestKit.Patience));
     }
 }

@@ -1,6 +1,5 @@
 using Kv.Gateway.S3;
 using Kv.Persistence.Objects;
-using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.S3;
@@ -27,17 +26,6 @@ public sealed class ObjectStoresTests
         using var store = ObjectStores.Open(location);
 
         Assert.Equal(Path.GetFullPath(expected), Assert.IsType<DirectoryObjectStore>(store).Location);
-    }
-
-    [Fact]
-    public async Task A_member_without_a_bucket_does_not_load_the_SDK()
-    {
-        await using var server = await KvServer.StartAsync();
-
-        var mapped = await File.ReadAllTextAsync($"/proc/{server.Id}/maps", TestContext.Current.CancellationToken);
-
-        Assert.Contains(Path.GetFileName(KvServer.Assembly()), mapped, StringComparison.Ordinal);
-        Assert.DoesNotContain("AWSSDK", mapped, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Kv.Gateway.S3;
 using Kv.Persistence.Threading;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -78,7 +79,7 @@ public sealed class S3FaultTests : IDisposable
         }
 
         await FailureAsync(call, "timed out after 30 s");
-        await connection.Closed.WaitAsync(TimeSpan.FromSeconds(30), Cancel);
+        await connection.Closed.WaitAsync(PatientTestKit.Patience, Cancel);
     }
 
     [Fact]
@@ -91,7 +92,7 @@ public sealed class S3FaultTests : IDisposable
         {
             var progress = _clock.NextProgress();
             await connection.SendAsync(text);
-            await progress.WaitAsync(TimeSpan.FromSeconds(30), Cancel);
+            await progress.WaitAsync(PatientTestKit.Patience, Cancel);
             _clock.Advance(S3ObjectStore.Timeout * 0.9);
         }
 

@@ -2,12 +2,14 @@ using Kv.Gateway.S3;
 using Kv.Persistence.Objects;
 using Kv.Persistence.Tests.Objects;
 using Kv.Persistence.Threading;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Gateway.Tests.S3;
 
 /// <summary>The store against a real S3 server.</summary>
+[SystemTier]
 public sealed class S3ObjectStoreTests(S3ObjectStoreTests.SharedServer shared) : ObjectStoreSpec, IClassFixture<S3ObjectStoreTests.SharedServer>
 {
     private readonly string _location = $"s3://{S3Server.Bucket}/{Guid.NewGuid():N}";

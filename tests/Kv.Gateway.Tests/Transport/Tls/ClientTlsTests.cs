@@ -273,7 +273,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
     }
 
     [Fact]
-    public async Task Strangers_are_dropped_within_ten_seconds_and_leave_nothing_behind()
+    public async Task Strangers_are_dropped_and_leave_nothing_behind()
     {
         using var channel = host.Connect(host.Known.Make("patient"));
         await Strangers.ComeAndGoAsync(host.Port, () => PutAsync(channel));

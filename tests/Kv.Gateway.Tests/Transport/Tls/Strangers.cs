@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Kv.Actors.Model;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Tls;
@@ -11,11 +12,11 @@ internal static class Strangers
     private const int Count = 2000, Crowds = 5;
 
     /// <summary>
-    /// Sends crowds of them to a port, and checks that each is gone within ten seconds, that others are served meanwhile, and that no memory is kept.
+    /// Sends crowds of them to a port, and checks that each is disconnected, that others are served meanwhile, and that no memory is kept.
     /// </summary>
     /// <remarks>
     /// The web server keeps its peak buffers for reuse, and other tests share this process, so memory may grow once. A leak would grow with every
-    /// crowd, so a single crowd without growth proves that there is none.
+    /// crowd, so a single crowd without growth proves that there is none. <c>HandshakeFloodTests</c> checks how soon they are disconnected.
     /// </remarks>
     /// <param name="port">On 127.0.0.1.</param>
     /// <param name="serve">Uses a legitimate connection, and fails if it is not served.</param>
@@ -27,8 +28,7 @@ internal static class Strangers
         do
         {
             var before = GC.GetTotalMemory(forceFullCollection: true);
-            var longest = await CrowdAsync(port, Count, random, serve);
-            Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");
+            await CrowdAsync(port, Count, random, serve).WaitAsync(Eventually.Limit);
             await serve();
             grown.Add(GC.GetTotalMemory(forceFullCollection: true) - before);
         }
@@ -51,12 +51,11 @@ internal static class Strangers
             }
         }
 
-        while (!gone.TrueForAll(static stranger => stranger.IsCompleted))
+        await Eventually.HoldsAsync(async () =>
         {
             await serve();
-            await Task.Delay(TimeSpan.FromMilliseconds(50));
-        }
-
+            return gone.TrueForAll(static stranger => stranger.IsCompleted);
+        });
         return (await Task.WhenAll(gone)).Max();
     }
 

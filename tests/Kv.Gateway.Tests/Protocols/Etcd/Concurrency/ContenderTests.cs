@@ -5,6 +5,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
 using Kv.Gateway.Concurrency;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Concurrency;
@@ -62,7 +63,7 @@ public sealed class ContenderTests
     [Fact]
     public void Contenders_own_the_lock_in_order_of_arrival()
     {
-        var seed = Random.Shared.Next();
+        var seed = TestSeeds.First;
         var random = new Random(seed);
         var queue = new List<Contender>();
         var (next, lastOwner) = (1L, 0L);

@@ -2,6 +2,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Raft;
 using Kv.Actors.Replication;
 using Kv.Gateway.Grpc;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Grpc;
@@ -46,7 +47,7 @@ public class MemberStateCheckTests
         Check(without: 2);
         Assert.False(first.IsCancellationRequested);
         watch.Check();
-        Assert.True(SpinWait.SpinUntil(() => first.IsCancellationRequested, TimeSpan.FromSeconds(10)));
+        Assert.True(SpinWait.SpinUntil(() => first.IsCancellationRequested, PatientTestKit.Patience));
         Assert.False(watch.Lost.IsCancellationRequested);          // the count restarts for later streams
 
         void Check(int without)

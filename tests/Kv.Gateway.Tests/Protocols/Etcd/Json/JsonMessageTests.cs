@@ -14,6 +14,7 @@ using Kv.Gateway.Json;
 using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Gateway.Protos.V3Electionpb;
 using Kv.Gateway.Protos.V3Lockpb;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Json;
@@ -35,7 +36,7 @@ public sealed class JsonMessageTests
     [Fact]
     public void Random_messages_of_every_type_match_the_Google_formatter_in_both_directions()
     {
-        var seed = Random.Shared.Next();
+        var seed = TestSeeds.First;
         var random = new Random(seed);
         for (var round = 0; round < 2_000; round++)
         {

@@ -11,7 +11,7 @@ namespace Kv.Gateway.Tests.Services;
 /// <summary>Tests auth under load: password guessing, and administrators who change permissions while clients work.</summary>
 public sealed class AuthLoadTests
 {
-    [SlowFact]
+    [Fact]
     public async Task Writes_go_on_while_many_wrong_passwords_are_checked()
     {
         await using var node = new AuthHost("kv.auth.bcrypt-cost = 11");

@@ -7,6 +7,7 @@ using static Kv.Gateway.Tests.Http2.RawHttp2;
 namespace Kv.Gateway.Tests.Services;
 
 /// <summary>Tests full lists of a large store whose clients do not read them.</summary>
+[Collection(Alone.Name)]
 public sealed class UnreadListTests(NodeHost node) : IClassFixture<NodeHost>
 {
     private const byte Data = 0, Headers = 1, End = 1, EndHeaders = 4;

@@ -1,4 +1,6 @@
+using Kv.Gateway.ZooKeeper.Import;
 using Kv.Gateway.ZooKeeper.Import.Files;
+using Xunit;
 
 namespace Kv.Gateway.Tests.ZooKeeper.Import;
 
@@ -44,6 +46,15 @@ internal sealed class SampleDirectory : IDisposable
     public void Change(string name, Func<byte[], byte[]> change) => File.WriteAllBytes(this[name], change(File.ReadAllBytes(this[name])));
 
     public void Flip(string name, int offset) => Change(name, bytes => [.. bytes[..offset], (byte)(bytes[offset] ^ 1), .. bytes[(offset + 1)..]]);
+
+    /// <summary>Runs <c>import-zookeeper</c>, with this directory in place of <c>DIR</c>, and checks its exit code and a part of its output.</summary>
+    public async Task AssertImportEndsAsync(int code, string text, params string[] arguments)
+    {
+        using var output = new StringWriter();
+        var actual = await new ImportCommand(output, output, TimeProvider.System)
+            .RunAsync([.. arguments.Select(argument => argument.Replace("DIR", Root, StringComparison.Ordinal))], new Dictionary<string, string>());
+        Assert.True(actual == code && output.ToString().Contains(text, StringComparison.Ordinal), $"exit code {actual}:\n{output}");
+    }
 
     public void Dispose() => Directory.Delete(Root, recursive: true);
 }

@@ -11,7 +11,7 @@ public sealed class FuzzySnapshotTests
     [Fact]
     public void A_fuzzy_snapshot_and_the_log_give_the_exact_tree()
     {
-        for (var seed = 0; seed < TestLength.Of(300, 50_000); seed++)
+        foreach (var seed in TestSeeds.Of(300, 50_000))
         {
             var server = new Model(new Random(seed));
             server.Change(60);

@@ -95,7 +95,7 @@ public sealed class ReaderFuzzTests
     private static void Fuzz(Action<Random> read)
     {
         var refused = 0;
-        for (var seed = 0; seed < _seeds; seed++)
+        foreach (var seed in Enumerable.Range(TestSeeds.First, _seeds))
         {
             var before = GC.GetAllocatedBytesForCurrentThread();
             var failure = Record.Exception(() => read(new Random(seed)));

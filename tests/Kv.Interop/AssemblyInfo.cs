@@ -1,0 +1,1 @@
+[assembly: Kv.Testing.SystemTier]
