@@ -1,0 +1,76 @@
+# The stages of .ci/run, each in a job of its own. The soak tier runs at night.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  sdk:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [default, lint]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          dotnet-version: 10.0.x
+      - run: .ci/run ${{ matrix.stage }}
+
+  # The tests expect the clients of Debian 12. They mount file systems and create namespaces, so the container is privileged.
+  system:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: buildpack-deps:bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build earlier releases
+      - uses: ./.github/actions/setup
+      - run: .ci/run system
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: system
+          path: |
+            artifacts/logs
+            artifacts/test-results
+
+  soak:
+    name: soak (${{ matrix.part }})
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: buildpack-deps:bookworm
+      options: --privileged --init
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [simulation, tests, chaos, zookeeper]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - run: .ci/run soak --only ${{ matrix.part }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: soak-${{ matrix.part }}
+          path: |
+            artifacts/soak
+            artifacts/zookeeper

@@ -1,0 +1,62 @@
+using Kv.Testing.Processes;
+using Xunit;
+
+namespace Kv.Interop;
+
+/// <summary>Tests the soak tier's script, with a stand-in for <c>dotnet</c> that records its calls, and the workflow that calls it.</summary>
+public sealed class SoakTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-soak-").FullName;
+
+    private string[] Calls => File.ReadAllLines(Path.Combine(_folder, "calls"));
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [InteropFact("python3")]
+    public async Task It_runs_every_scenario_of_the_manual_with_a_new_seed()
+    {
+        var manual = await File.ReadAllTextAsync(Path.Combine(KvServer.Repository(), "docs", "internals", "verification.md"));
+        var scenarios = manual.Split('`').Where(static code => code.StartsWith("--seeds ", StringComparison.Ordinal)).ToList();
+
+        (await SoakAsync("", "--only=simulation")).Succeeded();
+        (await SoakAsync("", "--only=simulation")).Succeeded();
+
+        var calls = Calls.Select(static call => call.Split([" -- run ", " --first-seed "], StringSplitOptions.None)).ToList();
+        Assert.NotEmpty(scenarios);
+        Assert.Equal([.. scenarios, .. scenarios], calls.Select(static call => call[1]));
+        Assert.Equal(2, calls.DistinctBy(static call => call[2]).Count());
+    }
+
+    [InteropFact("python3")]
+    public async Task It_continues_after_a_failure_and_resumes_after_an_interruption()
+    {
+        var interrupted = await SoakAsync("*slow-syncs*) exit 1 ;; *peer-tls*) kill -9 $PPID ;;", "--only=chaos");
+        Assert.Equal(128 + Signals.Kill, interrupted.ExitCode);
+        Assert.Equal(3, Calls.Length);
+
+        var resumed = await SoakAsync("", "--only=chaos");
+
+        Assert.Equal(5, Calls.Length);
+        Assert.Equal(Calls[2], Calls[3]);
+        Assert.Equal(1, resumed.ExitCode);
+        Assert.Matches("passed .*\nFAILED .*--slow-syncs\n.*log: .*\n.*repeat: dotnet run .* --seed [0-9]+\npassed .*\npassed .*\n$", resumed.Output);
+    }
+
+    [InteropFact("actionlint")]
+    public async Task The_workflow_is_valid()
+    {
+        var result = await Command.RunAsync("actionlint", [Path.Combine(KvServer.Repository(), ".github", "workflows", "ci.yml")]);
+        Assert.Equal("", result.Succeeded());
+    }
+
+    /// <param name="cases">Branches of a shell's <c>case</c> over the arguments of <c>dotnet</c>.</param>
+    private async Task<CommandResult> SoakAsync(string cases, params string[] options)
+    {
+        var dotnet = Path.Combine(_folder, "dotnet");
+        await File.WriteAllTextAsync(dotnet, $"#!/bin/sh\necho \"$*\" >> '{_folder}/calls'\ncase \"$*\" in {cases} esac\n");
+        (await Command.RunAsync("chmod", ["+x", dotnet])).Succeeded();
+        return await Command.RunAsync(
+            Path.Combine(KvServer.Repository(), ".ci", "soak"), [$"--results={_folder}/results", .. options],
+            variables: new Dictionary<string, string> { ["PATH"] = $"{_folder}:{Environment.GetEnvironmentVariable("PATH")}" });
+    }
+}
