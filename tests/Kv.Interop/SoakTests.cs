@@ -34,10 +34,11 @@ public sealed class SoakTests : IDisposable
         Assert.Equal(128 + Signals.Kill, interrupted.ExitCode);
         Assert.Equal(3, Calls.Length);
 
+        (await SoakAsync("", "--only=tests Kv.Chaos")).Succeeded();            // another selection in between
         var resumed = await SoakAsync("", "--only=chaos");
 
-        Assert.Equal(5, Calls.Length);
-        Assert.Equal(Calls[2], Calls[3]);
+        Assert.Equal(6, Calls.Length);
+        Assert.Equal(Calls[2], Calls[4]);
         Assert.Equal(1, resumed.ExitCode);
         Assert.Matches("passed .*\nFAILED .*--slow-syncs\n.*log: .*\n.*repeat: dotnet run .* --seed [0-9]+\npassed .*\npassed .*\n$", resumed.Output);
     }
