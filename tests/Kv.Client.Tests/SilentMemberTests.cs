@@ -15,6 +15,7 @@ namespace Kv.Client.Tests;
 
 /// <summary>The client leaves a member that stops answering without closing its connections.</summary>
 [SystemTier]
+[Timed]
 public sealed class SilentMemberTests
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);

@@ -11,6 +11,7 @@ namespace Kv.Client.Tests.Akka;
 
 /// <summary>Tests that the plug-ins work again soon after the store returns.</summary>
 [SystemTier]
+[Timed]
 public sealed class PersistenceOutageTests(ITestOutputHelper output)
 {
     /// <summary>The outage lasts a minute, and the health checks report it.</summary>

@@ -10,6 +10,7 @@ public static class PauseTests
     /// <summary>Pauses and partitions, with a separate store.</summary>
     [Heavy]
     [SystemTier]
+    [Timed]
     public sealed class Joined(ITestOutputHelper output)
     {
         [Theory]
@@ -24,6 +25,7 @@ public static class PauseTests
     /// <summary>Pauses and partitions, with the members inside the applications.</summary>
     [Heavy]
     [SystemTier]
+    [Timed]
     public sealed class Embedded(ITestOutputHelper output)
     {
         [Theory]
@@ -38,6 +40,7 @@ public static class PauseTests
     /// <summary>The store or an application is down.</summary>
     [Heavy]
     [SystemTier]
+    [Timed]
     public sealed class Outages(ITestOutputHelper output)
     {
         [Theory]
@@ -51,6 +54,7 @@ public static class PauseTests
     /// <summary>The store is restored, or the applications are updated.</summary>
     [Heavy]
     [SystemTier]
+    [Timed]
     public sealed class Operations(ITestOutputHelper output)
     {
         [Theory]

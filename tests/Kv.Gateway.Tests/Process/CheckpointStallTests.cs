@@ -15,6 +15,7 @@ namespace Kv.Gateway.Tests.Process;
 /// once blocks the log's sync during the flush, which is a large share of that duration.
 /// </remarks>
 [SystemTier]
+[Timed]
 public sealed class CheckpointStallTests(ITestOutputHelper output)
 {
     private const int Keys = 4000, ValueBytes = 32 << 10, Checkpoints = 5;

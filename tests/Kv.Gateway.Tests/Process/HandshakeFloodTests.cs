@@ -18,6 +18,7 @@ namespace Kv.Gateway.Tests.Process;
 /// </summary>
 [Collection(Alone.Name)]
 [SystemTier]
+[Timed]
 public sealed class HandshakeFloodTests
 {
     [Fact]
@@ -34,10 +35,16 @@ public sealed class HandshakeFloodTests
         Assert.InRange(server.Log.Split('\n').Count(static line => line.Contains("rejected connection", StringComparison.Ordinal)), 1, 100);
     }
 
-    [Fact]
-    public async Task The_peer_port_closes_unfinished_requests_within_ten_seconds()
+    [Theory]
+    [InlineData("http")]
+    [InlineData("https")]
+    public async Task The_peer_port_closes_unfinished_handshakes_within_ten_seconds(string scheme)
     {
-        await using var server = await KvServer.StartAsync();
+        using var known = new Certificates();
+        var (cert, key) = known.Make("member", "127.0.0.1");
+        await using var server = KvServer.Prepare("default", scheme == "https" ? [$"--peer-cert-file={cert}", $"--peer-key-file={key}"] : []);
+        server.PeerScheme = scheme;
+        await server.LaunchAsync();
         using var channel = Connect(server);
         var longest = await Strangers.CrowdAsync(server.PeerPort, 2000, new Prng(11), () => PutAsync(channel));
         Assert.True(longest < TimeSpan.FromSeconds(10), $"a connection stayed open for {longest}");

@@ -15,6 +15,7 @@ namespace Kv.Gateway.Tests.Process;
 
 /// <summary>Tests starts of the real process: a failed one gives its reason in one line, with exit code 1 or 2.</summary>
 [SystemTier]
+[Timed]
 public sealed class StartTests : IDisposable
 {
     private readonly string _scratch = Directory.CreateTempSubdirectory("kv-start-").FullName;

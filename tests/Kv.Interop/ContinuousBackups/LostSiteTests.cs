@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 
 namespace Kv.Interop.ContinuousBackups;
 
 /// <summary>Loses three real members and their disks, and restores them from a real S3 server. The backup has its default intervals.</summary>
+[Timed]
 public sealed class LostSiteTests(ITestOutputHelper output)
 {
     [InteropFact("etcdctl", S3Server.Program)]

@@ -11,27 +11,6 @@ namespace Kv.Gateway.Tests.Services;
 /// <summary>Tests auth under load: password guessing, and administrators who change permissions while clients work.</summary>
 public sealed class AuthLoadTests
 {
-    [Fact]
-    public async Task Writes_go_on_while_many_wrong_passwords_are_checked()
-    {
-        await using var node = new AuthHost("kv.auth.bcrypt-cost = 11");
-        await node.InitializeAsync();
-        var root = await node.RootAsync();
-        var guesses = Enumerable.Range(0, 16)
-            .Select(i => node.Auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = $"{i}" }).ResponseAsync).ToList();
-        for (var i = 0; i < 100; i++)
-        {
-            await node.Kv.PutAsync(new PutRequest { Key = B($"{i}") }, root);
-        }
-
-        await node.LoginAsync("root");                         // a user who has logged in before is not delayed either
-        Assert.Contains(guesses, static guess => !guess.IsCompleted);
-        foreach (var guess in guesses)
-        {
-            Assert.Equal(StatusCode.InvalidArgument, (await Assert.ThrowsAsync<RpcException>(() => guess)).StatusCode);
-        }
-    }
-
     /// <summary>Logins that arrive faster than they can be checked are refused at once. Nothing queues up, and other clients keep writing.</summary>
     [Fact]
     public async Task Thousands_of_wrong_passwords_are_all_refused_and_delay_no_write()

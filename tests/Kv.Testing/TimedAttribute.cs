@@ -1,0 +1,12 @@
+using Xunit.v3;
+
+namespace Kv.Testing;
+
+/// <summary>Marks a class of the system tier that checks a promise about time, such as the length of a failover.</summary>
+/// <remarks>These classes mostly wait. <c>.ci/run</c> runs them apart from the others, which keep the processors busy.</remarks>
+[AttributeUsage(AttributeTargets.Class)]
+internal sealed class TimedAttribute : Attribute, ITraitAttribute
+{
+    /// <inheritdoc/>
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Timed", "true")];
+}
