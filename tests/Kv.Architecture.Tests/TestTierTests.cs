@@ -20,15 +20,17 @@ public sealed partial class TestTierTests
 
     /// <summary>The calls that start a process or skip a test. All helpers that do so are built on them.</summary>
     [GeneratedRegex(
-        @"\b(?:Process\.Start|ProcessStartInfo|Command\.(?:RunAsync|Start|Exists)|DistributedApplicationTestingBuilder|Assert\.Skip\w*|Skip(?:When|Unless)? = )")]
+        @"\b(?:Process\.Start|ProcessStartInfo|Command\.(?:RunAsync|Start|Exists)|DistributedApplicationTestingBuilder"
+        + @"|Assert\.Skip\w*|Skip(?:When|Unless)? = )")]
     private static partial Regex StartsOrSkips { get; }
 
     [GeneratedRegex(
         @"\bRandom\.Shared|\bnew Random\(\)|\bRandom \w+ = new\(\)|\bRandomNumberGenerator\.|[sS]eed = [^;]*(?:TickCount|Now|NewGuid)|\.QuickCheck")]
     private static partial Regex Unseeded { get; }
 
-    [GeneratedRegex(@"\[(?:Fact|Theory)\b")]
-    private static partial Regex Test { get; }
+    /// <summary>Matches a test class by its name, because it may inherit all its tests.</summary>
+    [GeneratedRegex(@"\bclass \w+Tests\b")]
+    private static partial Regex TestClass { get; }
 
     /// <summary>Matches a class that is not nested, with the attributes before it.</summary>
     [GeneratedRegex(@"^(?<attributes>(?:\[.*\]\n)*)(?:public|internal) (?<modifiers>[a-z ]*)class (?<name>\w+)", RegexOptions.Multiline)]
@@ -60,7 +62,7 @@ public sealed partial class TestTierTests
         [
             new("Cluster.cs", "internal sealed class Cluster { Server _first; }"),
             new("Server.cs", "public static class Server { void Start() => Process.Start(); }"),
-            new("SomeTests.cs", $"{attributes}public sealed class SomeTests {{ [Fact] public void T() => {statement}; }}"),
+            new("SomeTests.cs", $"{attributes}public sealed class SomeTests : Spec {{ void Start() => {statement}; }}"),
         ];
         Assert.Equal(expected, Misplaced(files).Count());
     }
@@ -98,7 +100,7 @@ public sealed partial class TestTierTests
     /// <summary>Describes the unmarked test classes whose file starts a process, itself or through helpers.</summary>
     private static IEnumerable<string> Misplaced(IReadOnlyList<SourceFile> files)
     {
-        var tests = files.Where(static file => Test.IsMatch(file.Code)).ToList();
+        var tests = files.Where(static file => TestClass.IsMatch(file.Code)).ToList();
         var starters = Starters([.. files.Except(tests)]);
         return
             from file in tests

@@ -1,7 +1,6 @@
 using Kv.Hosting;
 using Kv.Testing;
 using Kv.Testing.Processes;
-using Microsoft.AspNetCore.Builder;
 using Xunit;
 
 namespace Kv.Extensions.Examples.Tests;

@@ -1,4 +1,3 @@
-using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 

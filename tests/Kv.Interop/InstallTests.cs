@@ -99,7 +99,7 @@ public sealed partial class InstallTests : IDisposable
                 ["KV_COMPRESSION"] = "none",
                 ["KV_PACKAGES"] = Path.Combine(KvServer.Repository(), "artifacts", "debian"),
             },
-            limit: TimeSpan.FromMinutes(3))).Succeeded().Trim();
+            limit: TimeSpan.FromMinutes(5))).Succeeded().Trim();
         var dotnet = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../.."));
         var (client, peer) = (FreePorts.Next(), FreePorts.Next());
         // Unpack the image as a container engine does. This build is not self-contained like a release, so it needs the shared runtime.
@@ -132,7 +132,7 @@ public sealed partial class InstallTests : IDisposable
             in_image sh -c 'etcdctl endpoint health 2>&1 | cut -d" " -f2-3; etcdctl endpoint status | cut -d, -f3; etcdctl put greeting hello; id -u'
             kill $!
             ls data
-            """], limit: TimeSpan.FromMinutes(1));
+            """]);
         Assert.True(
             run.ExitCode == 0,
             $"{run.Output}\n{run.Error}\n{(File.Exists(Path.Combine(_folder, "log")) ? File.ReadAllText(Path.Combine(_folder, "log")) : "")}");

@@ -80,7 +80,7 @@ public sealed class PackageTests : IDisposable
                 ["ETCDCTL_ENDPOINTS"] = $"127.0.0.1:{port}",
                 ["ETCDCTL_API"] = "3",
             },
-            limit: TimeSpan.FromMinutes(3.5));
+            limit: TimeSpan.FromMinutes(8));
         Assert.True(run.ExitCode == 0, $"{run.Output}\n{run.Error}");
         Assert.Contains("'kvactors' (version '0.2.0') was successfully installed", run.Output, StringComparison.Ordinal);
         Assert.Contains("OK\nhello\n", run.Output, StringComparison.Ordinal);

@@ -40,9 +40,9 @@ public class StorageTests
     private static void Reaches(SimPlan plan, params string[] wanted)
     {
         var (missing, fewestSeeds) = (wanted.ToHashSet(StringComparer.Ordinal), (ulong)TestLength.Of(2, 60));
-        for (var seed = 1UL; seed <= MaxSeeds && (missing.Count > 0 || seed <= fewestSeeds); seed++)
+        for (var done = 0UL; done < MaxSeeds && (missing.Count > 0 || done < fewestSeeds); done++)
         {
-            var report = SimRun.Run(seed, plan);
+            var report = SimRun.Run(SimSeeds.First + done, plan);
             missing.ExceptWith(report.Faults.Keys.Concat(report.Storage.Keys));
         }
 

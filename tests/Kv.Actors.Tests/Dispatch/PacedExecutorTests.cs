@@ -6,7 +6,6 @@ using Kv.Actors.Clustering;
 using Kv.Actors.Dispatch;
 using Kv.Actors.Metrics;
 using Kv.Actors.Settings;
-using Kv.Actors.Tests.Node;
 using Kv.Persistence.Threading;
 using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;

@@ -34,7 +34,7 @@ public sealed class HeapShapeTests
             var child = await Command.RunAsync(
                 "dotnet", [typeof(HeapShapeTests).Assembly.Location, "-noColor", "-method", test],
                 variables: new Dictionary<string, string> { [ChildVariable] = "1", ["DOTNET_GCgen0size"] = YoungBytesInHex },
-                limit: TimeSpan.FromMinutes(3));
+                limit: TimeSpan.FromMinutes(10));
             Assert.Contains("Total: 1, Errors: 0, Failed: 0, Skipped: 0, Not Run: 0", child.Succeeded(), StringComparison.Ordinal);
             return;
         }

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Actors.Protos.Etcdserverpb;
-using Kv.Chaos.Servers;
 using Kv.Gateway.Protos.Etcdserverpb;
 using Kv.Testing.History;
 using Kv.Testing.Processes;

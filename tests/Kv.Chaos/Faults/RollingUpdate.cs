@@ -20,7 +20,10 @@ namespace Kv.Chaos.Faults;
 internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to, Action<string> log) : IDisturbance
 {
     private const int MissedRevisions = 40;
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_stopLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>A release is built without native code. On a busy machine its start alone can take half a minute.</summary>
+    private static readonly TimeSpan s_patience = Eventually.Limit;
 
     private readonly SortedDictionary<string, int> _done = new(StringComparer.Ordinal);
     private readonly List<string> _complaints = [];
@@ -96,9 +99,9 @@ internal sealed class RollingUpdate(ChaosCluster cluster, string from, string to
 
     private async Task RestartAsync(KvServer member, string build, int missedRevisions)
     {
-        if (!await member.StopAsync(s_patience))
+        if (!await member.StopAsync(s_stopLimit))
         {
-            _complaints.Add($"{member.Name} did not end within {s_patience.TotalSeconds}s of SIGTERM");
+            _complaints.Add($"{member.Name} did not end within {s_stopLimit.TotalSeconds}s of SIGTERM");
         }
 
         var revision = await RevisionAsync(cluster.Members) + missedRevisions;

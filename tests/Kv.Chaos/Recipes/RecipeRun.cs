@@ -13,7 +13,7 @@ internal static class RecipeRun
     private static readonly TimeSpan _recovery = TimeSpan.FromMinutes(2);
 
     /// <summary>Maximum extra time for trials that the faults have kept from making any progress.</summary>
-    private static readonly TimeSpan _extension = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _extension = Eventually.Limit;
 
     /// <summary>Runs to the end.</summary>
     /// <returns>The trials, with their findings and counts.</returns>

@@ -2,11 +2,13 @@ using Kv.Chaos.Recipes;
 using Kv.Chaos.Servers;
 using Kv.Testing;
 using Kv.Testing.Processes;
+using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Chaos.Tests;
 
 /// <summary>Runs the recipe trials under faults. They also run against etcd, since users migrate from it.</summary>
+[Heavy]
 public sealed class RecipeTests(ITestOutputHelper output)
 {
     private static readonly int _seconds = TestLength.Of(12, 40);

@@ -3,18 +3,22 @@ using Akka.Configuration;
 using Akka.Hosting;
 using Kv.Actors.Tests.Events;
 using Kv.Client.Akka;
+using Kv.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Kv.Client.Tests.Akka;
 
 /// <summary>Persistent actors in programs that are clients of this service.</summary>
+[SystemTier]
 public sealed class PersistenceTests(SharedServers servers) : ClientPersistenceTests(servers, ServerKind.KvActors);
 
 /// <summary>The same with etcd as the store.</summary>
+[SystemTier]
 public sealed class PersistenceInEtcdTests(SharedServers servers) : ClientPersistenceTests(servers, ServerKind.Etcd);
 
 /// <summary>Starts two programs with Akka.Hosting.</summary>
+[SystemTier]
 public abstract class ClientPersistenceTests(SharedServers servers, ServerKind kind) : PersistenceSpec, IAsyncDisposable
 {
     private readonly List<IHost> _hosts = [];

@@ -20,12 +20,12 @@ internal sealed class PauseScenario(ITestOutputHelper output)
     {
         var (isEmbedded, fault) = (name.StartsWith("node-", StringComparison.Ordinal), name.Split('-')[^1]);
         var size = fault is "eviction" or "alone" ? 1 : 3;
+        var program = fault == "update" ? await ReleasedBuild.ProjectAsync(ReleasedBuild.LastOfFormat1, "tests/Kv.AkkaApplication") : null;
         await using var deployment = new Deployment(isEmbedded, size, hasProxies: fault == "cut");
         IEnumerable<string> silences = [];
         try
         {
             await deployment.StartStoreAsync();
-            var program = fault == "update" ? await ReleasedBuild.ProjectAsync(ReleasedBuild.LastOfFormat1, "tests/Kv.AkkaApplication") : null;
             var hocon = fault switch
             {
                 "eviction" => "kv.akka.down-after = 5s",

@@ -39,7 +39,7 @@ public class KvLoggerActorTests
             var system = ActorSystem.Create(name, KvLoggerActor.Hocon(KvLogLevel.Info));
             var talker = system.ActorOf(Props.Create(() => new Talker()), "talker");
             await talker.Ask<string>("go", PatientTestKit.Patience);
-            await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it replies after processing all earlier messages
+            await system.ActorSelection("/system/log*").ResolveOne(PatientTestKit.Patience);     // it replies after processing all earlier messages
             await system.Terminate();
             KvLoggerActor.Forget(name);
         }
@@ -89,7 +89,7 @@ public class KvLoggerActorTests
             system.EventStream.Publish(back);
             log.Warning("Association with remote system {0} has failed; address is now gated for {1} ms. Reason is: [{2}]", b, 300, "gone");
             log.Warning("Association with remote system {0} has failed; address is now gated for {1} ms. Reason is: [{2}]", b, 300, "gone");
-            await system.ActorSelection("/system/log*").ResolveOne(TimeSpan.FromSeconds(10));     // it replies after processing all earlier messages
+            await system.ActorSelection("/system/log*").ResolveOne(PatientTestKit.Patience);     // it replies after processing all earlier messages
             await system.Terminate();
             KvLoggerActor.Forget(name);
         }

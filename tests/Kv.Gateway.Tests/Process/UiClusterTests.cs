@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Kv.Gateway.Tests.Services;
 using Kv.Gateway.Tests.Ui;
 using Kv.Testing;
 using Kv.Testing.Processes;

@@ -62,7 +62,9 @@ public sealed partial class BucketFaultTests
         cluster.S3.Hang();
         foreach (var flag in (string[])[$"--export={folder}/latest.db", "--verify"])
         {
-            await using var command = BackgroundProcess.Start("env", [$"TMPDIR={folder}", .. cluster.BackupsCommand(flag)], static _ => { });
+            // A shell that runs the tests in the background makes them ignore SIGINT.
+            string[] arguments = ["--default-signal=INT", $"TMPDIR={folder}", .. cluster.BackupsCommand(flag)];
+            await using var command = BackgroundProcess.Start("env", arguments, static _ => { });
             await cluster.UntilAsync("a scratch directory", () => Task.FromResult(Directory.GetDirectories(folder).Length > 0));
             const int Interrupt = 2;
             Assert.True(command.Signal(Interrupt));
@@ -72,7 +74,7 @@ public sealed partial class BucketFaultTests
     }
 
     /// <summary>A write that fills an eighth of the buffer is uploaded at once, so the objects arrive faster than the shortest interval allows.</summary>
-    [InteropFact("etcdctl", S3Server.Program, Timeout = 600_000)]
+    [InteropFact("etcdctl", S3Server.Program)]
     public async Task More_log_objects_than_one_page_of_a_listing_are_verified_and_restored()
     {
         const int Writes = 1050;

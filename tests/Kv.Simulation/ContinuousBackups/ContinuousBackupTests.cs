@@ -19,9 +19,9 @@ public class ContinuousBackupTests
             BackupEvents.RebuiltLatest, BackupEvents.Refusal, BackupEvents.Takeover, BackupEvents.RestoredCluster, BucketFaults.Overflow,
             .. Enum.GetValues<BucketFault>().Skip(1).Select(static fault => BucketFaults.NameOf(fault, isForAll: false)),
         ];
-        for (var seed = 1UL; seed <= MaxSeeds && (missing.Count > 0 || seed <= (ulong)TestLength.Of(3, 60)); seed++)
+        for (var done = 0UL; done < MaxSeeds && (missing.Count > 0 || done < (ulong)TestLength.Of(3, 60)); done++)
         {
-            var report = SimRun.Run(seed, SimPlan.Backup);
+            var report = SimRun.Run(SimSeeds.First + done, SimPlan.Backup);
             missing.ExceptWith(report.Faults.Keys.Concat(report.Storage.Keys));
         }
 

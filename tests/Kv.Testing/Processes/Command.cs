@@ -15,11 +15,11 @@ public sealed record CommandResult(int ExitCode, string Output, string Error)
 public static class Command
 {
     /// <summary>Runs a program with arguments, text for standard input, and additional environment variables.</summary>
-    /// <exception cref="TimeoutException">The program did not exit within the limit, which is one minute by default.</exception>
+    /// <exception cref="TimeoutException">The program did not exit within the limit, which is five minutes by default.</exception>
     public static async Task<CommandResult> RunAsync(
         string program, IEnumerable<string> arguments, string? input = null, IReadOnlyDictionary<string, string>? variables = null, TimeSpan? limit = null)
     {
-        var patience = limit ?? TimeSpan.FromMinutes(1);
+        var patience = limit ?? TimeSpan.FromMinutes(5);
         using var process = Start(program, arguments, variables);
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEndAsync();

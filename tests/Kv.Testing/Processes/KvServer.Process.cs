@@ -49,18 +49,11 @@ public sealed partial class KvServer
     }
 
     /// <summary>Kills the process with SIGKILL.</summary>
-    public Task KillAsync()
-    {
-        ExpectExit();
-        return Current.Process.KillAsync();
-    }
+    public Task KillAsync() => Current.ExpectExit().KillAsync();
 
     /// <summary>Sends SIGTERM and returns the exit code, which is <see cref="EndedByTerm"/> after a clean shutdown.</summary>
-    public Task<int> TerminateAsync()
-    {
-        ExpectExit();
-        return Current.Process.Signal(Signals.Terminate) ? EndAsync() : throw new InvalidOperationException($"{Name} has already exited:\n{Log}");
-    }
+    public Task<int> TerminateAsync() =>
+        Current.ExpectExit().Signal(Signals.Terminate) ? EndAsync() : throw new InvalidOperationException($"{Name} has already exited:\n{Log}");
 
     /// <summary>Sends a signal by its short name.</summary>
     public async Task SignalAsync(string name) => (await Command.RunAsync("bash", ["-c", $"kill -{name} {Id}"])).Succeeded();
@@ -100,8 +93,7 @@ public sealed partial class KvServer
     /// <summary>Sends SIGTERM, and SIGKILL if it has not exited within the limit. Returns false if SIGKILL was needed.</summary>
     internal async Task<bool> StopAsync(TimeSpan limit)
     {
-        ExpectExit();
-        var process = Current.Process;
+        var process = Current.ExpectExit();
         process.Signal(Signals.Terminate);
         var hasExited = await Task.WhenAny(process.Ended, Task.Delay(limit)) == process.Ended;
         await process.KillAsync();
@@ -119,13 +111,7 @@ public sealed partial class KvServer
     }
 
     /// <summary>Keeps the exit of the running process out of <see cref="UnexpectedExits"/>. An exit that has already happened still counts.</summary>
-    internal void ExpectExit()
-    {
-        if (_current is { Process.IsRunning: true } running)
-        {
-            running.IsExitExpected = true;
-        }
-    }
+    internal void ExpectExit() => Current.ExpectExit();
 
     /// <summary>Throws if the process has exited. The message has the end of the log.</summary>
     internal void ThrowIfExited() => Current.Process.ThrowIfExited(Name, () => LogTail(20));
@@ -159,6 +145,12 @@ public sealed partial class KvServer
 
         public bool IsPaused { get; set; }
 
-        public bool IsExitExpected { get; set; }
+        public bool IsExitExpected { get; private set; }
+
+        public BackgroundProcess ExpectExit()
+        {
+            IsExitExpected |= process.IsRunning;
+            return process;
+        }
     }
 }

@@ -76,7 +76,11 @@ public sealed class S3Server : IAsyncDisposable
     public void Hang() => _outages.Enqueue(_proxy.Hold());
 
     /// <summary>Resets all open and new connections, until <see cref="Resume"/>.</summary>
-    public void Refuse() => _outages.Enqueue(_proxy.Requests.Refuse());
+    public void Refuse()
+    {
+        _outages.Enqueue(_proxy.Requests.Refuse());
+        _proxy.ResetConnections();
+    }
 
     /// <summary>Ends an outage immediately.</summary>
     public void Resume()

@@ -40,7 +40,8 @@ public sealed class PeerNetworkTests : IDisposable
         var socket = Path.Combine(_known.Folder, "peer.sock");
         await File.WriteAllTextAsync(socket, "left by a run before");
         string[] urls =
-            [$"http://127.0.0.1:{FreePorts.Next()}", $"http://[::1]:{FreePorts.Next()}", $"http://localhost:{FreePorts.Next()}", $"unix://{socket}"];
+            [.. Loopbacks.All.Select(static address => $"http://{new IPEndPoint(address, FreePorts.Next())}"),
+                $"http://localhost:{FreePorts.Next()}", $"unix://{socket}"];
         await using var network = await ListenAsync(urls);
         foreach (var url in urls)
         {
