@@ -2,11 +2,14 @@ using Kv.Persistence.GarbageCollection;
 
 namespace Kv.Persistence.Tests.GarbageCollection;
 
+/// <summary>Runs without other tests, because no collection begins while one of theirs is running.</summary>
+[Collection(NoGcScopeTests.Name)]
 public class FullCollectionTests
 {
     [Fact]
     public void Unreachable_objects_are_collected_and_every_thread_runs_on_all_processors_afterwards()
     {
+        GC.Collect();                                          // waits for a background collection of earlier tests
         var before = ReadProcessors("/proc/self");
         var collections = GC.CollectionCount(GC.MaxGeneration);
 

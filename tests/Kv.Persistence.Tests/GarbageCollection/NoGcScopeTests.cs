@@ -7,7 +7,7 @@ namespace Kv.Persistence.Tests.GarbageCollection;
 [Collection(Name)]
 public sealed class NoGcScopeTests
 {
-    private const string Name = "loading heap";
+    internal const string Name = "loading heap";
 
     [Fact]
     public void A_small_load_does_not_start_a_region()
