@@ -7,6 +7,9 @@ namespace Kv.Testing;
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class TimedAttribute : Attribute, ITraitAttribute
 {
+    /// <summary>Whether the limit is so close to the usual time that the class runs with nothing beside it.</summary>
+    public bool RunsAlone { get; set; }
+
     /// <inheritdoc/>
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Timed", "true")];
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Timed", RunsAlone ? "alone" : "true")];
 }

@@ -37,7 +37,7 @@ public static class PauseTests
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
     }
 
-    /// <summary>The store or an application is down.</summary>
+    /// <summary>The store is down.</summary>
     [Heavy]
     [SystemTier]
     [Timed]
@@ -46,6 +46,16 @@ public static class PauseTests
         [Theory]
         [InlineData("cluster-outage")]
         [InlineData("node-outage")]
+        public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
+    }
+
+    /// <summary>An application is killed. If it ran the leader, its lease ends after 4 of the 5 seconds that the move may take.</summary>
+    [Heavy]
+    [SystemTier]
+    [Timed(RunsAlone = true)]
+    public sealed class Kills(ITestOutputHelper output)
+    {
+        [Theory]
         [InlineData("cluster-kill")]
         [InlineData("node-kill")]
         public Task No_acknowledged_event_is_lost_and_the_singleton_never_runs_twice(string name) => new PauseScenario(output).RunAsync(name);
