@@ -8,6 +8,7 @@ using Kv.Actors.Node;
 using Kv.Actors.Peers;
 using Kv.Actors.Protos.Raft;
 using Kv.Actors.Tests.Node;
+using Kv.Persistence.Io;
 using Kv.Testing;
 using Xunit;
 
@@ -156,6 +157,10 @@ public sealed class RejoinTests
     {
         await using var cluster = await TestCluster.BootstrapAsync(hocon: "kv.cluster.manage = on", names: _names);
         await cluster.PutAsync(await cluster.LeaderAsync(), "before", "1");
+
+        // A follower records the other follower a moment after the bootstrap. Without that record, it cannot tell that the other has served.
+        var record = DataLayout.PathOf(cluster.PathOf("c"), DataLayout.Incarnations);
+        await Eventually.HoldsAsync(() => IncarnationRecordJson.FromJson(File.ReadAllBytes(record)).Peers.Count == 2);
         foreach (var name in _names)
         {
             await cluster.StopAsync(name);
