@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Akka.TestKit.Xunit;
 using Kv.Actors.Node;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Dispatch;
 
 public sealed class SleepingSchedulerTests()
-    : TestKit($"""akka.scheduler.implementation = "{typeof(SleepingScheduler).FullName}, Kv.Actors" """)
+    : PatientTestKit($"""akka.scheduler.implementation = "{typeof(SleepingScheduler).FullName}, Kv.Actors" """)
 {
     private static TimeSpan Ms(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 
@@ -16,11 +16,14 @@ public sealed class SleepingSchedulerTests()
     {
         Assert.IsType<SleepingScheduler>(Sys.Scheduler);
         var started = Stopwatch.GetTimestamp();
-        Sys.Scheduler.ScheduleTellOnce(Ms(60), TestActor, "last", ActorRefs.NoSender);
+        Sys.Scheduler.ScheduleTellOnce(TimeSpan.FromHours(1), TestActor, "scheduled first, due last", ActorRefs.NoSender);
+
+        // The others are scheduled in their order, so that a pause of this thread cannot change which is due first.
+        Sys.Scheduler.ScheduleTellOnce(TimeSpan.Zero, TestActor, "first", ActorRefs.NoSender);
         Sys.Scheduler.ScheduleTellOnce(Ms(30), TestActor, "second", ActorRefs.NoSender);
         Sys.Scheduler.ScheduleTellOnce(Ms(30), TestActor, "third", ActorRefs.NoSender);
-        Sys.Scheduler.ScheduleTellOnce(TimeSpan.Zero, TestActor, "first", ActorRefs.NoSender);
-        Assert.Equal(["first", "second", "third", "last"], ReceiveN(4).Cast<string>());
+        Sys.Scheduler.ScheduleTellOnce(Ms(60), TestActor, "fourth", ActorRefs.NoSender);
+        Assert.Equal(["first", "second", "third", "fourth"], ReceiveN(4).Cast<string>());
         Assert.True(Stopwatch.GetElapsedTime(started) >= Ms(60));
     }
 
@@ -36,7 +39,7 @@ public sealed class SleepingSchedulerTests()
         Sys.Scheduler.ScheduleTellOnce(Ms(50), TestActor, "end", ActorRefs.NoSender);
         FishForMessage<string>(static message => message == "cancelled");
         // One may have been on its way.
-        Assert.InRange(ReceiveWhile<string>(static message => message is "again" ? "again" : null!, TimeSpan.FromSeconds(10)).Count, 0, 1);
+        Assert.InRange(ReceiveWhile<string>(static message => message is "again" ? "again" : null!, Patience).Count, 0, 1);
         ExpectMsg("end");
     }
 
