@@ -52,14 +52,6 @@ public sealed class SilentMemberTests
     }
 
     [Theory, EachServer]
-    public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader(ServerKind kind) =>
-        SurviveAsync(kind, rounds: 20, static (_, leader) => Server.Pause(leader));
-
-    [Theory, EachServer]
-    public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) =>
-        SurviveAsync(kind, rounds: 6, CutOff);
-
-    [Theory, EachServer]
     public async Task Watches_and_persistent_actors_work_within_5_s_of_the_return_of_a_store_that_was_down_for_a_minute(ServerKind kind)
     {
         await using var cluster = await Server.StartClusterAsync(kind);
@@ -77,6 +69,25 @@ public sealed class SilentMemberTests
         var back = Stopwatch.StartNew();
         await Task.WhenAll(user.WorkAsync(), waiting.PutAsync("back", "v"), next).WaitAsync(_patience);
         Assert.InRange(back.Elapsed, TimeSpan.Zero, _longestStall);
+    }
+
+    /// <summary>The long cases mostly wait, so each has a class, which can run beside the others.</summary>
+    [SystemTier]
+    [Timed]
+    public sealed class PausedLeader
+    {
+        [Theory, EachServer]
+        public Task Locks_leases_watches_and_persistent_actors_survive_20_pauses_of_the_leader(ServerKind kind) =>
+            SurviveAsync(kind, rounds: 20, static (_, leader) => Server.Pause(leader));
+    }
+
+    /// <inheritdoc cref="PausedLeader"/>
+    [SystemTier]
+    [Timed]
+    public sealed class IsolatedLeader
+    {
+        [Theory, EachServer]
+        public Task They_also_survive_a_leader_that_is_cut_off(ServerKind kind) => SurviveAsync(kind, rounds: 6, CutOff);
     }
 
     /// <summary>Each round has one client that starts at each member, and the fault lasts until an abandoned lease has expired under the new leader.</summary>
