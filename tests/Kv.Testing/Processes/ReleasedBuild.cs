@@ -59,33 +59,9 @@ public static class ReleasedBuild
                     + $"{Variable} can name a build of it instead. git says: {missing.Error.Trim()}");
         }
 
-        var half = $"{built}.{Environment.ProcessId}";
-        Directory.CreateDirectory(half);
-        try
-        {
-            // Clears the variables that MSBuild passes to its child processes. The properties skip analyzers, nullable analysis and docs.
-            (await Command.RunAsync(
-                "bash",
-                ["-c", """
-                    set -e -o pipefail
-                    for v in ${!MSBuild*} ${!MSBUILD*}; do unset $v; done
-                    git -C "$0" archive "$1" | tar x -C "$2" --exclude='*.md'
-                    cd "$2"
-                    [ -d "$3" ] || { mkdir "$3"; cp "$0/$3"/*.cs* "$3"; }
-                    dotnet build "$3" -c Debug -m:1 -nodeReuse:false -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true \
-                      -p:GenerateDocumentationFile=false -p:EnforceCodeStyleInBuild=false -p:DebugType=none -p:NuGetAudit=false
-                    """, repository, commit, half, project],
-                limit: TimeSpan.FromMinutes(15))).Succeeded();
-            Directory.Move(half, built);
-        }
-        finally
-        {
-            if (Directory.Exists(half))
-            {
-                Directory.Delete(half, recursive: true);
-            }
-        }
-
+        var script = Path.Combine(repository, ".ci", "build-release");
+        var build = await Command.RunAsync("bash", [script, commit, project, built], limit: TimeSpan.FromMinutes(15));
+        build.Succeeded();
         return Path.Combine(built, assembly);
     }
 }
