@@ -33,7 +33,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             kv.extension-dir = "{AppContext.BaseDirectory}"
             akka.cluster.roles = [{ClusterProbe.Role}]
             """);
-        var servers = await KvServer.StartClusterAsync(3, "--akka-cluster", "--hocon", hocon);
+        await using var servers = await ProcessCluster.StartAsync(3, "--akka-cluster", "--hocon", hocon);
         try
         {
             var builder = Host.CreateApplicationBuilder();
@@ -95,11 +95,6 @@ public sealed class ClusterTests(ITestOutputHelper output)
         }
         finally
         {
-            foreach (var server in servers)
-            {
-                await server.DisposeAsync();
-            }
-
             Directory.Delete(Path.GetDirectoryName(hocon)!, recursive: true);
         }
     }

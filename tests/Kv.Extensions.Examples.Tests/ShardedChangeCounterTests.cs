@@ -43,7 +43,7 @@ public class ShardedChangeCounterTests : KvExtensionTest
             kv.extensions = ["{type.FullName}, {type.Assembly.GetName().Name}"]
             kv.extension-dir = "{AppContext.BaseDirectory}"
             """);
-        var servers = await KvServer.StartClusterAsync(3, "--hocon", hocon);
+        await using var servers = await ProcessCluster.StartAsync(3, "--hocon", hocon);
         try
         {
             await using var kv = new KvClient([.. servers.Select(static server => server.Url)]);
@@ -71,11 +71,6 @@ public class ShardedChangeCounterTests : KvExtensionTest
         }
         finally
         {
-            foreach (var server in servers)
-            {
-                await server.DisposeAsync();
-            }
-
             File.Delete(hocon);
         }
     }

@@ -43,25 +43,17 @@ public sealed class RecoverCommandTests
     [InteropFact("etcdctl")]
     public async Task The_second_survivor_is_warned_that_the_first_has_already_continued_alone()
     {
-        var directory = Directory.CreateTempSubdirectory("kv-backups").FullName;
-        var members = await KvServer.StartClusterAsync(2);
-        try
-        {
-            await CtlAsync("--endpoints", members[0].Endpoint, "put", "kept", "yes");
-            await Task.WhenAll(members.Select(static member => member.KillAsync()));
-            Assert.DoesNotContain("WARNING", (await RecoverAsync("yes", FlagsOf(members[0]))).Succeeded(), StringComparison.Ordinal);
-            members[0].UseFlags($"--backup-dir={directory}");
-            await members[0].LaunchAsync();
-            await members[0].LogHasAsync("saved and verified a backup");
+        await using var members = await ProcessCluster.StartAsync(2);
+        var directory = Directory.CreateDirectory(Path.Combine(members[1].Scratch, "backups")).FullName;
+        await CtlAsync("--endpoints", members[0].Endpoint, "put", "kept", "yes");
+        await Task.WhenAll(members.Select(static member => member.KillAsync()));
+        Assert.DoesNotContain("WARNING", (await RecoverAsync("yes", FlagsOf(members[0]))).Succeeded(), StringComparison.Ordinal);
+        members[0].UseFlags($"--backup-dir={directory}");
+        await members[0].LaunchAsync();
+        await members[0].LogHasAsync("saved and verified a backup");
 
-            var second = await RecoverAsync("no", FlagsOf(members[1]));
-            Assert.Contains($"WARNING: a ({members[0].PeerUrl}, id ", second.Output, StringComparison.Ordinal);
-        }
-        finally
-        {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
-            Directory.Delete(directory, recursive: true);
-        }
+        var second = await RecoverAsync("no", FlagsOf(members[1]));
+        Assert.Contains($"WARNING: a ({members[0].PeerUrl}, id ", second.Output, StringComparison.Ordinal);
 
         string[] FlagsOf(KvServer member) =>
             [$"--data-dir={member.DataDir}", $"--name={member.Name}", $"--initial-advertise-peer-urls={member.PeerUrl}", $"--backup-dir={directory}"];
@@ -71,28 +63,21 @@ public sealed class RecoverCommandTests
     [InteropFact("etcdctl")]
     public async Task A_restore_at_start_waits_for_the_member_that_may_have_newer_data()
     {
-        var members = await KvServer.StartClusterAsync(3);
-        try
+        await using var members = await ProcessCluster.StartAsync(3);
+        var backup = Path.Combine(members[2].Scratch, "backup.db");
+        await CtlAsync("--endpoints", members[2].Endpoint, "snapshot", "save", backup);
+        await Task.WhenAll(members.Select(static member => member.KillAsync()));
+        await Task.WhenAll(members.Take(2).Select(member =>
         {
-            var backup = Path.Combine(members[2].Scratch, "backup.db");
-            await CtlAsync("--endpoints", members[2].Endpoint, "snapshot", "save", backup);
-            await Task.WhenAll(members.Select(static member => member.KillAsync()));
-            await Task.WhenAll(members.Take(2).Select(member =>
-            {
-                Directory.Delete(member.DataDir, recursive: true);
-                member.UseFlags(
-                    $"--restore-from={backup}", $"--initial-cluster={string.Join(',', members.Select(static each => $"{each.Name}={each.PeerUrl}"))}");
-                return member.LaunchAsync();
-            }));
+            Directory.Delete(member.DataDir, recursive: true);
+            member.UseFlags(
+                $"--restore-from={backup}", $"--initial-cluster={string.Join(',', members.Select(static each => $"{each.Name}={each.PeerUrl}"))}");
+            return member.LaunchAsync();
+        }));
 
-            await members[0].LogHasAsync($"this member has restored a backup and waits for an answer from c ({members[2].PeerUrl}");
-            var put = await TryCtlAsync("--endpoints", members[0].Endpoint, "--command-timeout=3s", "put", "lost", "later");
-            Assert.NotEqual(0, put.ExitCode);
-        }
-        finally
-        {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
-        }
+        await members[0].LogHasAsync($"this member has restored a backup and waits for an answer from c ({members[2].PeerUrl}");
+        var put = await TryCtlAsync("--endpoints", members[0].Endpoint, "--command-timeout=3s", "put", "lost", "later");
+        Assert.NotEqual(0, put.ExitCode);
     }
 
     [InteropFact("etcdctl")]
@@ -136,9 +121,9 @@ public sealed class RecoverCommandTests
     [InteropFact("etcdctl")]
     public async Task The_data_of_a_removed_member_is_saved_also_from_a_damaged_log()
     {
-        var members = await KvServer.StartClusterAsync(2, "--strict-reconfig-check=false");
-        await using var stays = members[0];
-        await using var removed = members[1];
+        await using var members = await ProcessCluster.StartAsync(2, "--strict-reconfig-check=false");
+        var stays = members[0];
+        var removed = members[1];
         await CtlAsync("--endpoints", removed.Endpoint, "put", "before", "the damage");
         await CtlAsync("--endpoints", removed.Endpoint, "put", "damaged", "this value");
         await CtlAsync("--endpoints", removed.Endpoint, "put", "after", "the damage");

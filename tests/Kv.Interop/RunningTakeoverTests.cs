@@ -161,7 +161,7 @@ public sealed class RunningTakeoverTests : IDisposable
             Assert.Contains(reason, (await Assert.ThrowsAsync<InvalidOperationException>(stranger.LaunchAsync)).Message, StringComparison.OrdinalIgnoreCase);
         }
 
-        var members = await KvServer.StartClusterAsync(
+        await using var members = await ProcessCluster.StartAsync(
             3, $"--take-over-from=https://127.0.0.1:{_client}", $"--take-over-cacert={certificates.AuthorityFile}",
             "--take-over-user=root", $"--take-over-password-file={password}");
         try
@@ -196,7 +196,6 @@ public sealed class RunningTakeoverTests : IDisposable
         }
         finally
         {
-            await Task.WhenAll(members.Select(static member => member.DisposeAsync().AsTask()));
             await etcd.KillAsync();
             etcd.Dispose();
         }

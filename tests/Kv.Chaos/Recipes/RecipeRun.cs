@@ -24,7 +24,8 @@ internal static class RecipeRun
             options.Kind, proxies: true, smallDisk: false, peerTls: false, slowSyncs: false, options.Build);
         await MemberStatus.WholeAsync(cluster);                     // a fault may need the members' files
         options.Log($"seed {options.Seed}, {options.Kind}, {options.Time.TotalSeconds:F0}s of faults");
-        var (endpoints, seed) = (cluster.Members.Urls, options.Seed);
+        var endpoints = cluster.Members.Urls;
+        var seed = options.Seed;
         IReadOnlyList<Trial> trials =
         [
             new VisitorsTrial(

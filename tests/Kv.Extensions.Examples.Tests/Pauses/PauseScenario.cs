@@ -18,7 +18,8 @@ internal sealed class PauseScenario(ITestOutputHelper output)
     /// <param name="name">The set-up, <c>cluster</c> for WithKvCluster or <c>node</c> for WithKvNode, and the fault.</param>
     public async Task RunAsync(string name)
     {
-        var (isEmbedded, fault) = (name.StartsWith("node-", StringComparison.Ordinal), name.Split('-')[^1]);
+        var isEmbedded = name.StartsWith("node-", StringComparison.Ordinal);
+        var fault = name.Split('-')[^1];
         var size = fault is "eviction" or "alone" ? 1 : 3;
         var program = fault == "update" ? await ReleasedBuild.ProjectAsync(ReleasedBuild.LastOfFormat1, "tests/Kv.AkkaApplication") : null;
         await using var deployment = new Deployment(isEmbedded, size, hasProxies: fault == "cut");
@@ -152,7 +153,9 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         for (var round = 0; round < TestLength.Of(3, 20); round++)
         {
             var leader = deployment.Servers.IndexOf(await deployment.Servers.LeaderAsync());
-            var (process, homes, began) = (deployment.ProcessOf(leader), customers.Homes, Stopwatch.GetTimestamp());
+            var process = deployment.ProcessOf(leader);
+            var homes = customers.Homes;
+            var began = Stopwatch.GetTimestamp();
             deployment.Unreachable = isEmbedded ? deployment.Applications[leader] : null;
             var cut = isCut ? deployment.Servers.CutOff(deployment.Servers[leader]) : null;
             _ = isCut || Signals.Send(process, Signals.Stop);
@@ -190,7 +193,8 @@ internal sealed class PauseScenario(ITestOutputHelper output)
 
     private async Task HangAsync(Deployment deployment, Customers customers)
     {
-        var (paused, began) = (HomeOf(deployment, customers, Customers.Singleton), Stopwatch.GetTimestamp());
+        var paused = HomeOf(deployment, customers, Customers.Singleton);
+        var began = Stopwatch.GetTimestamp();
         paused.Pause();
         await customers.AllAnswerAsync(commands: 10);
         Report($"a node hangs: commands work after {customers.LongestStall(began).TotalSeconds:0.0} s");
@@ -207,7 +211,8 @@ internal sealed class PauseScenario(ITestOutputHelper output)
         var stalls = new List<TimeSpan>();
         for (var round = 0; round < 3; round++)
         {
-            var (killed, began) = (HomeOf(deployment, customers, round == 1 ? "entity-0" : Customers.Singleton), Stopwatch.GetTimestamp());
+            var killed = HomeOf(deployment, customers, round == 1 ? "entity-0" : Customers.Singleton);
+            var began = Stopwatch.GetTimestamp();
             await killed.KillAsync();
             await customers.AllAnswerAsync(commands: 10);
             stalls.Add(customers.LongestStall(began));

@@ -19,7 +19,7 @@ public sealed class AuthClusterTests
     [Fact]
     public async Task A_login_and_its_revocation_apply_on_every_member()
     {
-        var servers = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4");
+        await using var servers = await ProcessCluster.StartAsync(3, "--bcrypt-cost=4");
         var channels = servers.Select(static server => GrpcChannel.ForAddress($"http://{server.Endpoint}")).ToList();
         try
         {
@@ -66,10 +66,6 @@ public sealed class AuthClusterTests
         finally
         {
             channels.ForEach(static channel => channel.Dispose());
-            foreach (var server in servers)
-            {
-                await server.DisposeAsync();
-            }
         }
     }
 
@@ -82,7 +78,7 @@ public sealed class AuthClusterTests
     {
         // With the strict check, a cluster whose links are younger than 5 s answers "unhealthy cluster" if the late member needs over 3 s to catch up.
         // Without it, only the auth check stands between the stranger and a new member. The long election timeout keeps the leader on a busy machine.
-        var servers = await KvServer.StartClusterAsync(3, "--bcrypt-cost=4", "--strict-reconfig-check=false", "--election-timeout=5000");
+        await using var servers = await ProcessCluster.StartAsync(3, "--bcrypt-cost=4", "--strict-reconfig-check=false", "--election-timeout=5000");
         var channels = servers.Select(static server => GrpcChannel.ForAddress($"http://{server.Endpoint}")).ToList();
         try
         {
@@ -163,10 +159,6 @@ public sealed class AuthClusterTests
         finally
         {
             channels.ForEach(static channel => channel.Dispose());
-            foreach (var server in servers)
-            {
-                await server.DisposeAsync();
-            }
         }
     }
 

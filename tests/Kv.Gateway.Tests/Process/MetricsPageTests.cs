@@ -40,36 +40,29 @@ public sealed partial class MetricsPageTests : IDisposable
     [Fact]
     public async Task Alerts_detect_a_member_that_is_down_and_a_lost_quorum()
     {
-        var servers = (await KvServer.StartClusterAsync(3)).ToList();
-        try
-        {
-            await PutAsync(servers[0]);
-            var leader = servers[(await Task.WhenAll(servers.Select(PageAsync))).ToList().FindIndex(static page => Sum(page, "etcd_server_is_leader") == 1)];
-            var down = servers.First(server => server != leader);
-            Assert.Equal(0, Sum(await PageAsync(leader), "etcd_network_disconnected_peers_total"));
+        await using var servers = await ProcessCluster.StartAsync(3);
+        await PutAsync(servers[0]);
+        var leader = servers[(await Task.WhenAll(servers.Select(PageAsync))).ToList().FindIndex(static page => Sum(page, "etcd_server_is_leader") == 1)];
+        var down = servers.First(server => server != leader);
+        Assert.Equal(0, Sum(await PageAsync(leader), "etcd_network_disconnected_peers_total"));
 
-            await down.KillAsync();
-            var before = Sum(await PageWhenAsync(leader, static page => Sum(page, "etcd_network_active_peers") == 1), "etcd_network_peer_sent_failures_total");
-            // etcdMembersDown: rate(etcd_network_peer_sent_failures_total) > 0.01
-            await PageWhenAsync(leader, page => Sum(page, "etcd_network_peer_sent_failures_total") > before + 1);
-            Assert.Equal(1, Sum(await PageAsync(leader), "etcd_network_disconnected_peers_total"));
-            await PutAsync(leader);
-            Assert.Equal(0, Sum(await PageAsync(leader), "etcd_server_proposals_failed_total"));
+        await down.KillAsync();
+        var before = Sum(await PageWhenAsync(leader, static page => Sum(page, "etcd_network_active_peers") == 1), "etcd_network_peer_sent_failures_total");
+        // etcdMembersDown: rate(etcd_network_peer_sent_failures_total) > 0.01
+        await PageWhenAsync(leader, page => Sum(page, "etcd_network_peer_sent_failures_total") > before + 1);
+        Assert.Equal(1, Sum(await PageAsync(leader), "etcd_network_disconnected_peers_total"));
+        await PutAsync(leader);
+        Assert.Equal(0, Sum(await PageAsync(leader), "etcd_server_proposals_failed_total"));
 
-            await servers.First(server => server != leader && server != down).KillAsync();
-            await Assert.ThrowsAsync<RpcException>(() => PutAsync(leader));
+        await servers.First(server => server != leader && server != down).KillAsync();
+        await Assert.ThrowsAsync<RpcException>(() => PutAsync(leader));
 
-            // A call is counted after its response is sent, which may be after the client has received it.
-            await PageWhenAsync(leader, static page => Sum(page, "etcd_server_has_leader") == 0
-                && Sum(page, "etcd_server_proposals_failed_total") >= 1
-                && Sum(page, "grpc_server_handled_total", "grpc_method=\"Put\"", "grpc_code=\"(Unavailable|DeadlineExceeded)\"") >= 1);
-            using var health = await _http.GetAsync($"http://{leader.Endpoint}/health");
-            Assert.Equal(1, Sum(await PageAsync(leader), "etcd_server_health_failures"));
-        }
-        finally
-        {
-            await Task.WhenAll(servers.Select(static server => server.DisposeAsync().AsTask()));
-        }
+        // A call is counted after its response is sent, which may be after the client has received it.
+        await PageWhenAsync(leader, static page => Sum(page, "etcd_server_has_leader") == 0
+            && Sum(page, "etcd_server_proposals_failed_total") >= 1
+            && Sum(page, "grpc_server_handled_total", "grpc_method=\"Put\"", "grpc_code=\"(Unavailable|DeadlineExceeded)\"") >= 1);
+        using var health = await _http.GetAsync($"http://{leader.Endpoint}/health");
+        Assert.Equal(1, Sum(await PageAsync(leader), "etcd_server_health_failures"));
     }
 
     private static async Task PutAsync(KvServer server)

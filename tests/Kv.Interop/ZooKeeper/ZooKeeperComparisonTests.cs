@@ -17,7 +17,9 @@ public sealed class ZooKeeperComparisonTests(ITestOutputHelper output)
     public async Task Random_requests_get_the_same_answers()
     {
         await using var servers = await ServerPair.StartAsync();
-        var (seeds, requests, notifications) = (TestLength.Of(brief: 3, full: 500), 0, 0);
+        var seeds = TestLength.Of(brief: 3, full: 500);
+        var requests = 0;
+        var notifications = 0;
         foreach (var seed in Enumerable.Range(TestSeeds.First, seeds))
         {
             using var sequence = new RandomSequence(servers, seed);

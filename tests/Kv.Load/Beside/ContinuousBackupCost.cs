@@ -91,7 +91,8 @@ internal sealed record ContinuousBackupCost(ServerKind Kind, string DataRoot)
             await etcd.KillAsync();
             Directory.Delete($"{etcd.Folder}/data", recursive: true);
             await Command.RunAsync("sync", [], limit: _patience);
-            var (began, peer) = (Stopwatch.GetTimestamp(), etcd.Server.PeerUrl);
+            var began = Stopwatch.GetTimestamp();
+            var peer = etcd.Server.PeerUrl;
             string[] flags = [$"--data-dir={etcd.Folder}/data", $"--initial-cluster=default={peer}", $"--initial-advertise-peer-urls={peer}"];
             (await Command.RunAsync("etcdutl", ["snapshot", "restore", snapshot, .. flags], limit: _patience)).Succeeded();
             var tool = Stopwatch.GetElapsedTime(began).TotalSeconds;
