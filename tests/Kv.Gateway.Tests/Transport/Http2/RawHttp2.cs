@@ -85,6 +85,10 @@ internal sealed class RawHttp2 : IDisposable
             {
                 ended.Add($"reset {stream} {BinaryPrimitives.ReadInt32BigEndian(payload)}");
             }
+            else if (type == Headers)
+            {
+                ReadFields(payload, []);                       // later responses may refer to the fields that this one adds to HPACK's table
+            }
 
             if (type == GoAway || (type == Ping && flags != 0))
             {
@@ -176,7 +180,7 @@ internal sealed class RawHttp2 : IDisposable
 
             if (type == Headers)
             {
-                ReadFields(payload, found);
+                ReadFields(payload, stream == _last ? found : []);
             }
 
             if (stream == _last && type == Reset)
