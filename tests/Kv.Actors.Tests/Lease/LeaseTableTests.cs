@@ -2,6 +2,7 @@ using System.Text;
 using Kv.Actors.Auth;
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Lease;
@@ -102,13 +103,15 @@ public sealed class LeaseTableTests
         Assert.True(mine.CanWriteAll(table.KeysOf(lease)));
         Assert.False(mine.CanReadAll(table.KeysOf(lease)));
         Assert.False(table.AllKeys.All(mine.CanReadAll));
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var i = 0; i < 100_000; i++)                      // 10^10 keys: minutes, if each were looked at
+        var allocated = Allocations.Of(() =>
         {
-            Assert.True(mine.CanWriteAll(table.KeysOf(lease)));
-        }
+            for (var i = 0; i < 100_000; i++)                  // 10^10 keys: minutes, if each were looked at
+            {
+                Assert.True(mine.CanWriteAll(table.KeysOf(lease)));
+            }
+        });
 
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1000);
+        Assert.InRange(allocated, 0, 1000);
         table.Attach(lease, "xx"u8.ToArray());
         Assert.False(mine.CanWriteAll(table.KeysOf(lease)));
         table.Detach(lease, "xx"u8.ToArray());

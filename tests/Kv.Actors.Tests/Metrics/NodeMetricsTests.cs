@@ -1,4 +1,5 @@
 using Kv.Actors.Metrics;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Metrics;
@@ -90,14 +91,15 @@ public class NodeMetricsTests
             metrics.Keys.Set(5);
         }
 
-        Record();
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var i = 0; i < 1000; i++)
+        var allocated = Allocations.Of(() =>
         {
-            Record();
-        }
+            for (var i = 0; i < 1000; i++)
+            {
+                Record();
+            }
+        });
 
-        Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
+        Assert.Equal(0, allocated);
     }
 
     /// <summary>Names that dashboards, alerts and etcdctl read (check datascale, check perf).</summary>

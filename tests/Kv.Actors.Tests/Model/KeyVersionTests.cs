@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Actors.Tests.Model;
@@ -32,14 +33,15 @@ public sealed class KeyVersionTests
     public void A_version_without_a_lease_takes_64_bytes()
     {
         var (key, versions) = (new byte[1], new KeyVersion[1000]);
-        versions[0] = Make(key);
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var i = 0; i < versions.Length; i++)
+        var allocated = Allocations.Of(() =>
         {
-            versions[i] = Make(key);
-        }
+            for (var i = 0; i < versions.Length; i++)
+            {
+                versions[i] = Make(key);
+            }
+        });
 
-        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / versions.Length, 1, 64);
+        Assert.InRange(allocated / versions.Length, 1, 64);
 
         static KeyVersion Make(byte[] key) => new(key, key, new Revision(1_000_000_000_009, 0), 1_000_000_000_002, 4, LeaseId.None);
     }

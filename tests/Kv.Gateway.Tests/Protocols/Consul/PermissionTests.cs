@@ -224,7 +224,6 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
     public async Task Listing_keys_does_no_work_for_hidden_keys()
     {
         await host.DoAsync("a", "PUT kv/a/listed?flags=7 1");
-        Measure();
         var few = Measure();
         await host.DoAsync("b", $"PUT txn [{string.Join(',', Enumerable.Range(0, 128).Select(static i => $"{{'KV':{{'Verb':'set','Key':'b/many/{i}'}}}}"))}]");
         Assert.InRange(Measure(), 1, few + 2000);
@@ -232,10 +231,11 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
         long Measure()
         {
             host.State.Auth.FindAccess("a", out var access);
-            var txn = new Actors.Adapters.Consul.Keys.KvTxn(new Actors.Adapters.Shared.StoreView(host.State, access));
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            Assert.Contains(txn.List([]), static entry => entry.Meta.Flags == 7);
-            return GC.GetAllocatedBytesForCurrentThread() - before;
+            return Allocations.Of(() =>
+            {
+                var txn = new Actors.Adapters.Consul.Keys.KvTxn(new Actors.Adapters.Shared.StoreView(host.State, access));
+                Assert.Contains(txn.List([]), static entry => entry.Meta.Flags == 7);
+            });
         }
     }
 

@@ -7,6 +7,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -47,9 +48,7 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
             var record = System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(service, CatalogJson.Default.ServiceRecord);
             await CommitAsync(new TxnRequest { Success = { TxnParts.Put(CatalogKeys.Bytes(key), record) } });
             Assert.NotNull(Changes.Update(key, "0", CheckDefinition.Passing, ""));
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            Assert.NotNull(Changes.Update(key, "1", CheckDefinition.Passing, ""));
-            return GC.GetAllocatedBytesForCurrentThread() - before;
+            return Allocations.Of(() => Assert.NotNull(Changes.Update(key, "1", CheckDefinition.Passing, "")));
         }
     }
 
