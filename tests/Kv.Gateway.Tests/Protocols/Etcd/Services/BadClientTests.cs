@@ -29,6 +29,7 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
         await stalled.CreateAsync(new WatchCreateRequest { Key = B("stalled"), PrevKv = true });
         using var healthy = new WatchCall(node, node.Connect());
         await healthy.CreateAsync(new WatchCreateRequest { Key = B("stalled") });
+        var before = GC.GetTotalMemory(forceFullCollection: true);
         var last = 0L;
         for (var i = 0; i < Writes; i++)
         {
@@ -40,9 +41,10 @@ public sealed class BadClientTests(BadClientTests.Host node) : IClassFixture<Bad
 
         await node.Kv.CompactAsync(new CompactionRequest { Revision = last, Physical = true });
 
-        // The compaction's hash keeps the removed values until it has been computed.
-        await Eventually.ReturnsAsync(() => Task.FromResult(node.Node.PublishedState.CompactionHashes.TryGet(last, out _)), static isHashed => isHashed);
-        var held = GC.GetTotalMemory(forceFullCollection: true);
+        // The compaction's hash or a checkpoint may keep the removed values for a while. The watch must not keep them.
+        var written = Writes * value.Length;
+        var held = await Eventually.ReturnsAsync(
+            static () => Task.FromResult(GC.GetTotalMemory(forceFullCollection: true)), bytes => bytes - before < written / 2);
         stalled.Dispose();
         await Eventually.ReturnsAsync(() => node.MetricAsync("etcd_debugging_mvcc_watch_stream_total"), static streams => streams == 1);
         var released = held - GC.GetTotalMemory(forceFullCollection: true);
