@@ -93,13 +93,16 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
 
         var figures = (await _page.GetAsync("api/figures"))["members"]!.AsArray().Single()!;
         Assert.All((string[])["writes", "reads", "syncP99Ms", "dbBytes"], name => Assert.Equal(360, figures[name]!.AsArray().Count));
-        var usage = await _page.GetAsync("api/usage");
-        Assert.Contains(
-            usage["methods"]!.AsArray(),
-            static method => (string)method!["method"]! == "KV.Put" && (double)method["callsPerMinute"]! >= 20 && (double)method["p99Ms"]! > 0);
-        Assert.Contains(
-            usage["clients"]!.AsArray(),
-            static client => ((string)client!["client"]!).StartsWith("127.0.0.1", StringComparison.Ordinal) && (double)client["writesPerMinute"]! >= 20);
+
+        // A call is counted after its response is sent.
+        await Eventually.ReturnsAsync(
+            () => _page.GetAsync("api/usage"),
+            static usage => usage["methods"]!.AsArray().Any(static method =>
+                (string)method!["method"]! == "KV.Put" && (double)method["callsPerMinute"]! >= 20 && (double)method["p99Ms"]! > 0));
+        await Eventually.ReturnsAsync(
+            () => _page.GetAsync("api/usage"),
+            static usage => usage["clients"]!.AsArray().Any(static client =>
+                ((string)client!["client"]!).StartsWith("127.0.0.1", StringComparison.Ordinal) && (double)client["writesPerMinute"]! >= 20));
         await Eventually.ReturnsAsync(
             () => _page.GetAsync("api/usage"),
             static usage => usage["prefixes"]!.AsArray().Any(static prefix => Text(prefix!["prefix"]) == "used/" && (long)prefix["bytes"]! > 200_000));
@@ -127,7 +130,10 @@ public sealed class UiApiTests(NodeHost node) : IClassFixture<NodeHost>, IDispos
         var lease = (await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = 100 })).ID;
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("leased"), Value = B("old") })).Header.Revision;
         await node.Kv.PutAsync(new PutRequest { Key = B("leased"), Value = B("new"), Lease = lease });
-        var (now, old) = (await _page.GetAsync($"api/key?key={Q("leased")}"), await _page.GetAsync($"api/key?key={Q("leased")}&revision={before}"));
+
+        // The lease's times are null if the leader takes more than a second to report them.
+        var now = await Eventually.ReturnsAsync(() => _page.GetAsync($"api/key?key={Q("leased")}"), static key => key["lease"]!["ttl"] is not null);
+        var old = await _page.GetAsync($"api/key?key={Q("leased")}&revision={before}");
         Assert.Equal(("new", $"{lease:x}", 100), (Text(now["value"]), (string)now["lease"]!["id"]!, (long)now["lease"]!["ttl"]!));
         Assert.InRange((long)now["lease"]!["remaining"]!, 1, 100);
         Assert.Equal("old", Text(old["value"]));

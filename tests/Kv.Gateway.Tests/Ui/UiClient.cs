@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Gateway.Tests.Ui;
@@ -30,6 +31,9 @@ internal sealed class UiClient(string endpoint, Metadata? login = null) : IDispo
         Assert.True(status == HttpStatusCode.OK, $"{question}: {status} {answer}");
         return answer!;
     }
+
+    /// <summary>Returns a page of a list. Asks again if the scan, which has a low priority, ran out of time.</summary>
+    public Task<JsonNode> GetListAsync(string question) => Eventually.ReturnsAsync(() => GetAsync(question), static list => (bool)list["complete"]!);
 
     /// <summary>Returns the response to a query, or to a call if there is a body.</summary>
     public async Task<(HttpStatusCode Status, JsonNode? Answer)> AskAsync(string question, string? body = null)

@@ -72,7 +72,9 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
             locks.Select(static item => $"{Text(item!["key"])} {item["kind"]}: " + string.Join(", ", item["queue"]!.AsArray().Select(static entry =>
                 $"{entry!["lease"]}{((bool)entry["holds"]! ? " holds" : "")}{((bool)entry["stray"]! ? "stray" : "")}"))));
 
-        var holder = Assert.Single(await ListAsync("locks", alice))!["queue"]![0]!;
+        // The remaining time is null if the leader takes more than a second to report it.
+        var own = await ListAsync("locks", alice, static items => items.All(static item => item!["queue"]![0]!["remaining"] is not null));
+        var holder = Assert.Single(own)!["queue"]![0]!;
         Assert.Equal(("first", 100, "locker"), (Text(holder["value"]), (int)holder["ttl"]!, (string)holder["by"]!["user"]!));
         Assert.InRange((int)holder["remaining"]!, 1, 100);
         Assert.Empty(await ListAsync("locks", bob));
@@ -245,6 +247,6 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
     private async Task<JsonArray> ListAsync(string question, Metadata login, Func<JsonArray, bool>? isCurrent = null)
     {
         using var page = new UiClient(_node.Endpoint, login);
-        return await Eventually.ReturnsAsync(async () => (await page.GetAsync($"api/{question}"))["items"]!.AsArray(), isCurrent ?? (static _ => true));
+        return await Eventually.ReturnsAsync(async () => (await page.GetListAsync($"api/{question}"))["items"]!.AsArray(), isCurrent ?? (static _ => true));
     }
 }

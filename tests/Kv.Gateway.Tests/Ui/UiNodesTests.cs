@@ -60,7 +60,7 @@ public sealed class UiNodesTests : IAsyncLifetime
         Assert.Equal("b of 3", await ChildrenAsync("path=/app&offset=1&limit=1"));
         Assert.Equal("c of 1", await ChildrenAsync("path=/app&text=C"));
         Assert.Equal(" of 0", await ChildrenAsync("path=/missing"));
-        var listed = Assert.Single((await reader.GetAsync("api/sessions?text=app/b"))["items"]!.AsArray())!;
+        var listed = Assert.Single((await reader.GetListAsync("api/sessions?text=app/b"))["items"]!.AsArray())!;
         Assert.Equal(($"{session:x}", 40_000, 1), ((string)listed["id"]!, (int)listed["timeoutMs"]!, (int)listed["ephemeralCount"]!));
         Assert.Equal("/app/b", Text(listed["ephemerals"]![0]!["key"]));
 
@@ -73,7 +73,7 @@ public sealed class UiNodesTests : IAsyncLifetime
 
         async Task<string> ChildrenAsync(string query)
         {
-            var page = await reader.GetAsync($"api/children?{query}");
+            var page = await reader.GetListAsync($"api/children?{query}");
             return $"{string.Join(' ', page["items"]!.AsArray().Select(static child => Text(child!["key"])))} of {(int)page["total"]!}";
         }
     }
