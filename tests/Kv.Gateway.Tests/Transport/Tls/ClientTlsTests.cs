@@ -142,6 +142,7 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, host.Port);
         var silent = $"{socket.LocalEndPoint}";
+        var earlierLines = host.Count(silent);                 // a refused client of another test may have had the same port
         socket.Shutdown(SocketShutdown.Send);
         Assert.Equal(0, await socket.ReceiveAsync(new byte[1]));
 
@@ -149,7 +150,8 @@ public sealed class ClientTlsTests(TlsHost host) : IClassFixture<TlsHost>
         using var strangers = new Certificates();
         using var later = host.Connect(strangers.Make("later"));
         await Assert.ThrowsAsync<RpcException>(() => PutAsync(later));
-        Assert.DoesNotContain(silent, await host.LoggedAsync("certificate=CN=later"), StringComparison.Ordinal);
+        await host.LoggedAsync("certificate=CN=later");
+        Assert.Equal(earlierLines, host.Count(silent));
     }
 
     [Fact]
