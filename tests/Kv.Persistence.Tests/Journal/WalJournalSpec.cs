@@ -107,6 +107,9 @@ public sealed class WalJournalSpec
             await Delete(plugin, 30, "kept");
             await Delete(plugin, 390, "a");
             await Delete(plugin, 380, "b");
+
+            // Segments are removed in the background, and closing the log drops a removal that has not begun.
+            await Eventually.HoldsAsync(() => !disk.FileExists("/wal/0000000000000001.kvwal"));
         }
 
         disk.Crash();
