@@ -25,7 +25,8 @@ public class FailureOutputTests : KvExtensionTest
             1,
             static async members =>
             {
-                await Task.Delay(1);
+                // Without forced yielding, a delay that has already ended would continue on the simulation's thread.
+                await Task.Delay(1).ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.ContinueOnCapturedContext);
                 await members.CommitAsync(new KvTxn().Put("config/a", "1"));
             },
             static state => true));
