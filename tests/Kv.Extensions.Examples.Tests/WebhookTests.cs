@@ -38,6 +38,9 @@ public sealed class WebhookTests : KvExtensionTest
         await kv.CommitAsync(new KvTxn().Put("orders/1", "tea"));
         await kv.CommitAsync(new KvTxn().Delete("orders/1"));
         Assert.Equal(new Webhook.Order("orders/1", "tea", 2), await NextAsync());
+
+        // Virtual time stands still until the position is stored. Otherwise that write could time out, and the order would be posted again.
+        await UntilAsync(() => kv.State.Get("webhook/position") is not null);
         Assert.Equal(new Webhook.Order("orders/1", null, 3), await NextAsync());
         Assert.Equal(0, _refusals);
     }
