@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Grpc.Core;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing;
@@ -32,6 +33,10 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
         public async ValueTask InitializeAsync()
         {
             await Node.InitializeAsync();
+
+            // The member registers its node in the background. Until then, instances at that node are listed as invalid.
+            var ownNode = new RangeRequest { Key = B(CatalogKeys.Node("default")) };
+            await Eventually.ReturnsAsync(() => Node.Kv.RangeAsync(ownNode).ResponseAsync, static found => found.Count == 1);
             Root = await Node.RootAsync();
         }
 
