@@ -214,6 +214,14 @@ public sealed partial class RaftActorTests : PatientTestKit
     {
         await StartAsync(voters: 3);
         await LeadAsync();
+
+        // The leader's first entry must be durable, because its write may already have lasted a tick.
+        while (_status.CommitIndex < 4)
+        {
+            await SettledAsync();
+            await AcknowledgeAsync();
+        }
+
         await SettledAsync();
         await _two.TakeAsync();
         _journal.Hold();
@@ -278,7 +286,10 @@ public sealed partial class RaftActorTests : PatientTestKit
     {
         await StartAsync(voters: 3);
         await FollowTwoAsync();
-        await SettledAsync();
+
+        // The answer follows the write of the new term. During that write, the second snapshot would replace the first.
+        Receive(new RaftMessage.Append(3, 1, default, 3) { From = 2, To = Self, Term = 2 });
+        await _two.NextAsync<RaftMessage.AppendAccepted>();
         _journal.Hold();
         var (ten, twenty) = (Arrive(10), Arrive(20));
         await _journal.Asked.WaitAsync(Patience);
