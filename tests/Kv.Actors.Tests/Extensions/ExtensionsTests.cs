@@ -83,7 +83,9 @@ public sealed class ExtensionsTests : IDisposable
             await Eventually.HoldsAsync(() => Get(node, "to/x") is not null);
             await Eventually.HoldsAsync(() =>
                 double.Parse(Metric(node, "kvactors_extension_blocked_seconds", "Blocker"), System.Globalization.CultureInfo.InvariantCulture) > 0);
-            Assert.Equal("0", Metric(node, "kvactors_extension_blocked_seconds", "Copier"));
+
+            // After a pause of the process, two checks can run before an idle thread has answered the first.
+            await Eventually.HoldsAsync(() => Metric(node, "kvactors_extension_blocked_seconds", "Copier") == "0");
         }
         finally
         {
@@ -139,7 +141,8 @@ public sealed class ExtensionsTests : IDisposable
             last = await KvNodeTests.PutAsync(node, $"slow/{i % 10}", "x");
         }
 
-        await node.ProposeAsync<CompactionResponse>(Compact(last));
+        // The changes stay readable until the compaction has finished, so wait for its end.
+        await node.ProposeAsync<CompactionResponse>(Compact(last, physical: true));
         SlowReader.Release.SetResult();
         await log.HasAsync("/user/extensions/SlowReader reads changes too slowly: the changes from revision");
         await Eventually.HoldsAsync(() => Get(node, "gap")?.EndsWith(" 10", StringComparison.Ordinal) == true);
@@ -148,8 +151,9 @@ public sealed class ExtensionsTests : IDisposable
     [Fact]
     public async Task An_extension_of_another_version_is_named_with_a_remedy()
     {
-        await using var node = await KvNodeTests.StartAsync(_dir, Hocon("Outdated") + LogLines.Hocon);
+        await using var node = await KvNodeTests.OpenAsync(_dir, Hocon("Outdated") + LogLines.Hocon);
         var log = new LogLines(node.System);
+        Assert.Equal(KvError.None, await node.PublishAsync());     // starts the extension
         await log.HasAsync(
             "extension Outdated failed, and starts again in 2 s: Method not found: 'Kv.Actors.Extensions.KvContext.Vanished'. "
                 + "Build it against this version of the service.");
