@@ -114,8 +114,13 @@ public sealed class WatchActorTests : PatientTestKit
         var client = await Open(hub, isBlocked: true);
         await client.Stream.CreateAsync(Spec("a")).WaitAsync(Patience);
         await client.Began.WaitAsync(Patience);
+        var stream = await Sys.ActorSelection(hub.Path / "*").ResolveOne(Patience);
+        await WatchAsync(stream);
         Write(hub, "a=1");
         var closing = client.Stream.CloseAsync();
+
+        // Until the stream's actor has stopped, it may still pass the event on.
+        await ExpectTerminatedAsync(stream, cancellationToken: TestContext.Current.CancellationToken);
         Assert.False(closing.IsCompleted);
         client.Unblock();
         await closing.WaitAsync(Patience);
