@@ -119,7 +119,11 @@ public sealed class LessorActorTests : PatientTestKit
         var (lessor, _) = Start();
         await Sync(lessor, Granted(1, 2));
         Advance(TimeSpan.FromSeconds(2.1));
-        (await Next(_revokes)).Done.SetException(new TimeoutException("no quorum"));
+        var asked = await Next(_revokes);
+        await Sync(lessor);
+
+        // The failure restarts the timer, so it must be handled before time advances. Without a synchronization context it is sent at once.
+        await Task.Run(() => asked.Done.SetException(new TimeoutException("no quorum")), TestContext.Current.CancellationToken);
         await Sync(lessor);
         Assert.False(_revokes.Reader.TryRead(out _));
         Advance(TimeSpan.FromSeconds(3.1));
