@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
+using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Adapters.Consul.Common;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Consul.Requests;
 using Kv.Gateway.Tests.Services;
+using Kv.Testing;
 using Kv.Testing.Processes;
 using Microsoft.AspNetCore.Http;
 using Xunit;
@@ -32,6 +34,19 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
 
         /// <summary>A client of Consul's API.</summary>
         public HttpClient Consul { get; }
+
+        /// <summary>Waits until a member has added itself to the catalog, which it does in the background after its start.</summary>
+        public static Task RegisteredAsync(NodeHost member)
+        {
+            var key = CatalogKeys.Bytes(CatalogKeys.Published("consul", "default", "consul"));
+            return Eventually.HoldsAsync(() => member.Node.PublishedState.Current.Kv.Get(key) is not null);
+        }
+
+        public override async ValueTask InitializeAsync()
+        {
+            await base.InitializeAsync();
+            await RegisteredAsync(this);
+        }
     }
 
     [Theory]
@@ -72,7 +87,9 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
         var store = new ConsulStore(() => node.Node, new ConsulUsers(() => node.Node, null!, null!), TimeProvider.System, stopping.Token);
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/a"), Value = B("1") })).Header.Revision;
         var reads = 0;
-        var waiting = Enumerable.Range(0, 100).Select(_ => AskAsync($"/x?index={before}")).ToList();
+
+        // A stale query joins its group before the call returns. After a linearizable read it could arrive when the others have left.
+        var waiting = Enumerable.Range(0, 100).Select(_ => AskAsync($"/x?index={before}&stale")).ToList();
         await Task.WhenAll(waiting.Select(static _ => Task.CompletedTask).Append(store.Adapter.Feed.WatchingAsync()));
         await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/b"), Value = B("1") });
         Assert.Equal("1", await AskAsync("/x"));

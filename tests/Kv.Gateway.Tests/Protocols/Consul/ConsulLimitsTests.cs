@@ -22,6 +22,7 @@ public sealed class ConsulLimitsTests
             "kv.auth.bcrypt-cost = 4, kv.limits.response-bytes = 2MiB, kv.consul.version = \"1.9.9\"",
             "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{port}", "--listen-consul-dns=");
         await member.InitializeAsync();
+        await ConsulApiTests.Host.RegisteredAsync(member);
         await member.AddUserAsync("app", "consul/");
         await member.PermitAsync("app", "services/");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}"), Timeout = ServiceHost.Patience };

@@ -70,6 +70,7 @@ public sealed class CatalogTests(ConsulApiTests.Host node) : IClassFixture<Consu
         await Eventually.ReturnsAsync(() => Published("fades"), static address => address is null);
         await PutAsync("agent/check/pass/service:fades");
         await Eventually.ReturnsAsync(() => Published("fades"), static address => address is not null);
+        await PutAsync("agent/service/deregister/fades");      // its next expiry would change the revision during another test
     }
 
     /// <summary>A service that Kv.Client registers, or any key in the same layout, is also a Consul service.</summary>

@@ -65,7 +65,7 @@ public class NodeHost : IAsyncLifetime
 
     public Api.Cluster.ClusterClient Cluster => new(Channel);
 
-    public async ValueTask InitializeAsync()
+    public virtual async ValueTask InitializeAsync()
     {
         Endpoint = Environment.GetEnvironmentVariable("KV_TEST_ENDPOINT") ?? await StartAsync();
         Channel = Connect();
