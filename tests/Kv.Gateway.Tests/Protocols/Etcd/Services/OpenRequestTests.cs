@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
+using Kv.Testing;
 using Xunit;
 using static Kv.Gateway.Tests.Http2.RawHttp2;
 
@@ -46,9 +47,15 @@ public sealed class OpenRequestTests
             await client.SendAsync([.. Head(id, "short"), .. Frame(Data, End, id, ServiceHost.Frame(new byte[10_000]))]);
         }
 
-        Assert.Equal(20, _requests.Count);
-        GC.Collect();
-        Assert.InRange(_requests.Count(static request => request.IsAlive), 0, 2);          // a stack may still have the last
+        // After a slow call, the next calls run on the thread pool and may end after the ping is answered.
+        await Eventually.HoldsAsync(() => _requests.Count == 20);
+        await Eventually.ReturnsAsync(() => Task.FromResult(CountAlive()), static alive => alive <= 2);       // a stack may still have the last
+
+        int CountAlive()
+        {
+            GC.Collect();
+            return _requests.Count(static request => request.IsAlive);
+        }
     }
 
     private Task<ServiceHost> StartAsync(long memoryBytes = long.MaxValue) => ServiceHost.StartAsync(
