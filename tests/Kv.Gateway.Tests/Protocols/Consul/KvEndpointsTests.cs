@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -35,8 +36,9 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
     public async Task A_lock_is_free_when_its_session_has_expired_and_the_delay_is_over(string behavior)
     {
         var key = $"expires/{behavior}";
-        var first = await CreateAsync($$"""{"TTL":"1s","LockDelay":"500ms","Behavior":"{{behavior}}"}""");
         var second = await CreateAsync("""{"LockDelay":"0s"}""");
+        var clock = Stopwatch.StartNew();
+        var first = await CreateAsync($$"""{"TTL":"1s","LockDelay":"500ms","Behavior":"{{behavior}}"}""");
         Assert.Equal("true", await PutAsync($"{key}?acquire={first}", "1"));
         var held = await GetAsync(key);
         Assert.Equal(first, (string?)held["Session"]);
@@ -47,7 +49,10 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
             Assert.DoesNotContain("Session", await freed.Content.ReadAsStringAsync());
         }
 
-        Assert.Equal("false", await PutAsync($"{key}?acquire={second}", "2"));
+        // A session lives for twice its TTL, so the delay ends after 2.5 s at the earliest. Timers may be a few milliseconds early.
+        var early = await PutAsync($"{key}?acquire={second}", "2");
+        var elapsed = clock.Elapsed;
+        Assert.True(early == "false" || elapsed > TimeSpan.FromMilliseconds(2450), $"the answer after {elapsed} was {early}");
         await Eventually.ReturnsAsync(() => PutAsync($"{key}?acquire={second}", "2"), static answer => answer == "true");
         Assert.Equal(second, (string?)(await GetAsync(key))["Session"]);
         Assert.Equal(
@@ -59,7 +64,7 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
     [Fact]
     public async Task A_heartbeat_writes_nothing()
     {
-        var session = await CreateAsync("""{"TTL":"1s"}""");
+        var session = await CreateAsync("""{"TTL":"1h"}""");
 
         // The sessions of earlier tests expire on this node meanwhile. One series of renewals without a new entry proves that they write none.
         var entries = ulong.MaxValue;

@@ -18,7 +18,6 @@ public sealed class LeaseServiceTests(NodeHost node) : IClassFixture<NodeHost>
             var raised = await node.Lease.LeaseGrantAsync(new LeaseGrantRequest { TTL = ttl });
             Assert.Equal((2, ""), (raised.TTL, raised.Error));
             Assert.True(raised.ID > 0);
-            await node.Lease.LeaseRevokeAsync(new LeaseRevokeRequest { ID = raised.ID });
         }
 
         const string TooLarge = "etcdserver: too large lease TTL";
