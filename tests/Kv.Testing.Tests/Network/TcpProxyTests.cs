@@ -153,13 +153,8 @@ public sealed class TcpProxyTests : IAsyncLifetime
     public async Task A_reset_ends_the_open_connections_without_delivering_held_data()
     {
         var (from, to) = await ConnectAsync();
-
-        // The proxy may forward a connection before it has registered it, but accepts the next one only afterwards.
-        var (nextFrom, nextTo) = await ConnectAsync();
         using (from)
         using (to)
-        using (nextFrom)
-        using (nextTo)
         {
             using (_links["from", "to"].Hold())
             {

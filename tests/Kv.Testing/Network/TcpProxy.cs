@@ -80,7 +80,11 @@ internal sealed class TcpProxy : IAsyncDisposable
             while (true)
             {
                 var connection = new ProxyConnection(await _listener.AcceptSocketAsync(_stop.Token));
-                _connections[connection] = ServeAsync(connection);
+
+                // Forwarding begins after the connection is listed. Otherwise a reset could miss a connection that the target has already seen.
+                var listed = new TaskCompletionSource();
+                _connections[connection] = ServeAsync(connection, listed.Task);
+                listed.SetResult();
                 foreach (var (closed, _) in _connections.Where(static each => each.Value.IsCompletedSuccessfully))
                 {
                     _connections.TryRemove(closed, out _);
@@ -94,8 +98,9 @@ internal sealed class TcpProxy : IAsyncDisposable
         }
     }
 
-    private async Task ServeAsync(ProxyConnection connection)
+    private async Task ServeAsync(ProxyConnection connection, Task listed)
     {
+        await listed;
         using (connection)
         {
             if (await RouteAsync(connection.SourcePort) is { } route)
