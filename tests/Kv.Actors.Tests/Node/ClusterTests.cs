@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
@@ -107,7 +108,7 @@ public sealed class ClusterTests
         var leader = await cluster.LeaderAsync();
         await cluster[leader].ProposeAsync<LeaseGrantResponse>(Grant(7, 60));
         Assert.Equal(KvError.NotLeader, (await cluster[cluster.Follower(leader)].Leases.TimeToLiveAsLeaderAsync(new LeaseId(7), withKeys: false)).Error);
-        cluster[leader].Leases.Lessor.Demote();
+        await DropDeadlinesAsync(cluster[leader]);
         Assert.Equal(KvError.LeaderChanged, (await cluster[leader].Leases.TimeToLiveAsync(new LeaseId(7), withKeys: false)).Error);
     }
 
@@ -132,7 +133,8 @@ public sealed class ClusterTests
         await using var cluster = new TestCluster();
         string[] names = ["a", "b", "c"];
         await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names, more: name == "a" ? "kv.raft.election-timeout = 4s" : "")));
-        await cluster.LeaderAsync();
+        var leader = await cluster.LeaderAsync();
+        await DropDeadlinesAsync(cluster[leader]);             // a lease of 1 s could otherwise expire before it is checked
         foreach (var name in names)
         {
             var id = name[0];
@@ -185,8 +187,10 @@ public sealed class ClusterTests
                 cluster.Nodes.Values.All(static node => Checkpointed(node, 7) is > 0 and <= 58 && Checkpointed(node, 8) is > 0 and <= 58));
         }
 
+        var sinceRenewal = Stopwatch.StartNew();
         Assert.Equal(60, (await cluster[leader].Leases.KeepAliveAsync(new LeaseId(8))).TtlSeconds);
-        Assert.NotInRange(Checkpointed(cluster[leader], 8), 1, 58);
+        var checkpoint = Checkpointed(cluster[leader], 8);
+        Assert.True(checkpoint == 0 || checkpoint >= 60 - sinceRenewal.Elapsed.TotalSeconds, $"a checkpoint of {checkpoint} s after the renewal");
         Assert.True(checkpoints == Checkpointed(cluster[leader], 7) > 0);
 
         var next = cluster.Follower(leader);
@@ -194,8 +198,9 @@ public sealed class ClusterTests
         await Eventually.HoldsAsync(() => cluster[next].Leases.Lessor.IsPrimary);
         Assert.True(cluster[next].Leases.Lessor.TryRemaining(new LeaseId(7), out var idle, out _));
         Assert.True(cluster[next].Leases.Lessor.TryRemaining(new LeaseId(8), out var kept, out _));
-        Assert.True(checkpoints == idle < TimeSpan.FromSeconds(58 + ElectionSeconds + 0.1), $"{idle} left of an idle lease");
-        Assert.InRange(kept.TotalSeconds, 59, 60 + ElectionSeconds);
+        var leastOfFullTtl = 60 - sinceRenewal.Elapsed.TotalSeconds;
+        Assert.True(checkpoints ? idle.TotalSeconds < 58 + ElectionSeconds + 0.1 : idle.TotalSeconds >= leastOfFullTtl, $"{idle} left of an idle lease");
+        Assert.InRange(kept.TotalSeconds, leastOfFullTtl, 60 + ElectionSeconds);
 
         static long Checkpointed(KvNode node, long lease) =>
             node.PublishedState.Current.Leases.InOrder().Single(held => held.Id.Value == lease).RemainingSeconds;
@@ -209,6 +214,7 @@ public sealed class ClusterTests
         await cluster.PutAsync(leader, "k", "1");
         var added = new ClusterMember(new NodeId(0xd), "", [cluster.Url("d")], [], IsLearner: false);
         Assert.Equal(4, await cluster.ChangeAsync(cluster.Follower(leader), new ConfChange(ConfChangeType.AddNode, 0xd, added.ToJson())));
+        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", ["a", "b", "c", "d"], state: "existing");
         Assert.Equal((new NodeId(0xd), cluster["a"].Status.Cluster), (cluster["d"].Status.Self, cluster["d"].Status.Cluster));
         Assert.Equal("1", await cluster.GetAsync("d", "k"));
@@ -306,5 +312,12 @@ public sealed class ClusterTests
         await cluster.LeaderAsync();
         await cluster.PutAsync(leader, "k", "2");
         await cluster.ConvergedAsync();
+    }
+
+    /// <summary>Makes a leader forget its lease deadlines and keep no new ones, as if it had lost leadership.</summary>
+    private static async Task DropDeadlinesAsync(KvNode leader)
+    {
+        await Eventually.HoldsAsync(() => leader.Leases.Lessor.IsPrimary);
+        leader.Leases.Lessor.Demote();
     }
 }

@@ -49,6 +49,7 @@ public sealed class RemoteClusterTests
 
         var added = new ClusterMember(new NodeId(0xd), "", [cluster.Url("d")], [], IsLearner: false);
         Assert.Equal(4, await cluster.ChangeAsync(leader, new ConfChange(ConfChangeType.AddNode, 0xd, added.ToJson())));
+        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", ["a", "b", "c", "d"], state: "existing");
         Assert.EndsWith("39", await cluster.GetAsync("d", "k7"), StringComparison.Ordinal);
         await cluster.PutAsync("d", "k0", big);
@@ -68,9 +69,13 @@ public sealed class RemoteClusterTests
         await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names, more: name == "a" ? "kv.limits.max-request-bytes = 8000000" : "")));
         foreach (var leads in (string[])["b", "a"])
         {
-            var (value, leader) = (leads + new string('x', 6_000_000), await cluster.LeaderAsync());
-            Assert.Equal(
-                KvError.None, await cluster[leader].TransferLeaderAsync(cluster[leads].Status.Self, CancellationToken.None).WaitAsync(TestCluster.Patience));
+            // A transfer is given up after an election timeout, and its target may need longer to write the previous value.
+            await Eventually.HoldsAsync(async () =>
+            {
+                var leader = await cluster.LeaderAsync();
+                return await cluster[leader].TransferLeaderAsync(cluster[leads].Status.Self, CancellationToken.None) == KvError.None;
+            });
+            var value = leads + new string('x', 6_000_000);
             await cluster.PutAsync("a", "large", value).WaitAsync(TestCluster.Patience);
             await cluster.PutAsync("b", "after", leads).WaitAsync(TestCluster.Patience);
             Assert.Equal(value, await cluster.GetAsync("c", "large"));
@@ -84,6 +89,8 @@ public sealed class RemoteClusterTests
     {
         await using var cluster = await TestCluster.BootstrapAsync(remote: true, names: ["a", "b", "c"]);
         var follower = cluster.Follower(await cluster.LeaderAsync());
+        await cluster.StopAsync(follower);
+        await cluster.StartAsync(follower, more: TestCluster.PatientMember);       // on a busy machine, 60 MB may take longer than the usual time-out
         var value = new string('x', 1_000_000);
         var puts = Enumerable.Range(0, 60).Select(i => cluster[follower].ProposeAsync<PutResponse>(Put($"k{i}", value))).ToArray();
         Assert.All(await Task.WhenAll(puts).WaitAsync(TestCluster.Patience), static put => Assert.Equal(KvError.None, put.Error));

@@ -29,7 +29,7 @@ public sealed class SplitTests
         await cluster.StartAsync("b", _names, publish: false);
         await cluster.StartAsync("a", _names, publish: false);
 
-        Assert.Contains("has already been bootstrapped", await cluster.RefusalAsync("c", _names), StringComparison.Ordinal);
+        Assert.Contains("has already been bootstrapped", await cluster.RefusalAsync("c", _names, TestCluster.PatientMember), StringComparison.Ordinal);
 
         cluster.LoseData("c");
         cluster.MoveData("c.kept", "c");
@@ -66,7 +66,7 @@ public sealed class SplitTests
         await cluster.PutAsync("a", "k", "new");
 
         cluster.MoveData("c", "c.replaced");
-        await cluster.StartAsync("c", _names);
+        await cluster.StartAsync("c", _names, more: TestCluster.PatientMember);
         Assert.Equal("new", await cluster.GetAsync("c", "k"));
     }
 

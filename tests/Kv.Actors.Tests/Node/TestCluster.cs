@@ -18,6 +18,9 @@ namespace Kv.Actors.Tests.Node;
 /// <summary>Runs whole nodes in this process, over a simulated network or over loopback.</summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
+    /// <summary>A setting for a single member. At its start it waits 10 s instead of 300 ms for the others, and its requests time out after 25 s.</summary>
+    public const string PatientMember = "kv.raft.election-timeout = 10s";
+
     public static readonly TimeSpan Patience = PatientTestKit.Patience;
 
     private readonly string _root = Directory.CreateTempSubdirectory("kv-cluster-").FullName;
@@ -63,13 +66,14 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Bootstraps a cluster of these members and waits until all are published.</summary>
+    /// <summary>Bootstraps a cluster of these members and waits until each knows that all are published.</summary>
     public static async Task<TestCluster> BootstrapAsync(bool remote = false, string hocon = "", params string[] names)
     {
         var cluster = new TestCluster(remote, hocon);
         try
         {
             await Task.WhenAll(names.Select(name => cluster.StartAsync(name, names)));
+            await cluster.CaughtUpAsync();
             return cluster;
         }
         catch
@@ -220,6 +224,14 @@ internal sealed class TestCluster : IAsyncDisposable
                 return Value(root.Value!, key);
             }
         }
+    }
+
+    /// <summary>Waits until every member has applied what any member has applied so far.</summary>
+    /// <remarks>A starting member believes the first member list that it gets, so call this between a membership change and such a start.</remarks>
+    public Task CaughtUpAsync()
+    {
+        var index = _nodes.Values.Max(static node => node.Status.AppliedIndex);
+        return Eventually.HoldsAsync(() => _nodes.Values.All(node => node.Status.AppliedIndex >= index));
     }
 
     /// <summary>Waits until these members have applied the same index, and checks that their states are equal.</summary>

@@ -27,12 +27,16 @@ public sealed class MembershipServiceTests
         Assert.Equal(KvError.LearnerNotReady, (await cluster[follower].Membership.PromoteAsync(id)).Error);
         Assert.Equal(KvError.BadLeaderTransferee, await cluster[leader].TransferLeaderAsync(id, CancellationToken.None));
 
+        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", ["a", "b", "c", "d"], state: "existing");
         Assert.Equal(id, cluster["d"].Status.Self);
         Assert.True(cluster["d"].Status.Raft.IsLearner);
         var promoted = await PromoteAsync(cluster[follower], id);
         Assert.False(promoted.Find(id)!.IsLearner);
-        Assert.Equal(KvError.MemberNotLearner, (await cluster["d"].Membership.PromoteAsync(id)).Error);
+
+        // The leader checks a member's log before its role, and in so short a log two unacknowledged entries are too many.
+        var again = await Eventually.ReturnsAsync(() => cluster["d"].Membership.PromoteAsync(id), static result => result.Error != KvError.LearnerNotReady);
+        Assert.Equal(KvError.MemberNotLearner, again.Error);
         Assert.Equal(KvError.MemberNotFound, (await cluster["d"].Membership.PromoteAsync(new NodeId(99))).Error);
         Assert.Equal("v", await cluster.GetAsync("d", "k"));
         await Eventually.HoldsAsync(() => !cluster["d"].Status.Raft.IsLearner);
@@ -116,7 +120,8 @@ public sealed class MembershipServiceTests
         var id = cluster[lost].Status.Self;
         await cluster.StopAsync(lost);
         cluster.LoseData(lost);
-        var refused = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], state: state, publish: false));
+        var refused = await Assert.ThrowsAsync<InvalidDataException>(
+            () => cluster.StartAsync(lost, ["a", "b", "c"], state: state, publish: false, more: TestCluster.PatientMember));
         Assert.Contains($"member {id} has already been bootstrapped", refused.Message, StringComparison.Ordinal);
         Assert.Contains($"etcdctl member remove {id}; etcdctl member add", refused.Message, StringComparison.Ordinal);
         Assert.Contains("--initial-cluster-state=existing", refused.Message, StringComparison.Ordinal);
@@ -137,13 +142,17 @@ public sealed class MembershipServiceTests
         await cluster.StopAsync(lost);
         cluster.LoseData(lost);
         Assert.Equal(KvError.None, (await cluster[leader].Membership.RemoveAsync(id)).Error);
-        var removed = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], publish: false));
+        await cluster.CaughtUpAsync();
+        var removed = await Assert.ThrowsAsync<InvalidDataException>(
+            () => cluster.StartAsync(lost, ["a", "b", "c"], publish: false, more: TestCluster.PatientMember));
         Assert.Contains(
             $"etcdctl member add {lost} --peer-urls={cluster.Url(lost)}; and start it with the flags that this prints, "
                 + "including --initial-cluster-state=existing", removed.Message, StringComparison.Ordinal);
 
         var added = (await cluster[leader].Membership.AddAsync([cluster.Url(lost)], isLearner: true)).Added;
-        var again = await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(lost, ["a", "b", "c"], publish: false));
+        await cluster.CaughtUpAsync();
+        var again = await Assert.ThrowsAsync<InvalidDataException>(
+            () => cluster.StartAsync(lost, ["a", "b", "c"], publish: false, more: TestCluster.PatientMember));
         Assert.Contains($"It was added as {added}: start it with the flags that etcdctl member add printed", again.Message, StringComparison.Ordinal);
     }
 

@@ -92,7 +92,9 @@ public sealed class RejoinTests
         await Eventually.HoldsAsync(() => cluster[leader].Membership.CheckAdd(isLearner: true) == KvError.None);
         var (_, id) = await cluster[leader].Membership.AddAsync([cluster.Url("d")], isLearner: true);
         string[] all = [.. _names, "d"];
+        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", all, state: "existing");
+        await cluster.CaughtUpAsync();
         await cluster.StopAsync("d");
         cluster.LoseData("d");
         var back = await cluster.StartAsync("d", all, state: "existing");
@@ -216,8 +218,7 @@ public sealed class RejoinTests
         await cluster.StopAsync(one);
         cluster.MoveData(one, "kept");
         cluster.MoveData("x", one);
-        Assert.Contains(
-            "of cluster", (await Assert.ThrowsAsync<InvalidDataException>(() => cluster.StartAsync(one, _names))).Message, StringComparison.Ordinal);
+        Assert.Contains("of cluster", await cluster.RefusalAsync(one, _names, TestCluster.PatientMember), StringComparison.Ordinal);
         cluster.MoveData(one, "x");
 
         await cluster.StopAsync(other);
