@@ -139,15 +139,16 @@ public class UploadFaultTests
 
             return Task.CompletedTask;
         };
-        for (var bases = 2; bases <= 3; bases++)
+        foreach (var key in (string[])["k2", "k3"])
         {
-            await cluster.PutAsync("a", $"k{bases}", "v");
-            await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count >= bases);
+            await cluster.PutAsync("a", key, "v");
+            await Eventually.HoldsAsync(() => cluster.Objects($"/bases/{cluster["a"].PublishedState.Current.AppliedIndex:x16}").Count > 0);
         }
 
         Assert.Equal(cluster.Objects("/segments/"), puts);
+        var bases = cluster.Objects("/bases/").Count;
         Assert.True(cluster.Bucket.TryRemove(puts[0], out _));
-        await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count == 4);
+        await Eventually.HoldsAsync(() => cluster.Objects("/bases/").Count == bases + 1);
         Assert.Equal([puts[0], puts[1], puts[0]], puts);
     }
 
