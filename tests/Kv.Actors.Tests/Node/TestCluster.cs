@@ -23,6 +23,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public static readonly TimeSpan Patience = PatientTestKit.Patience;
 
+    /// <summary>No test here loses power. A real sync can take longer than the election timeout on a busy machine, and the leader would step down.</summary>
+    private static readonly HostServices _host = HostServices.Real with { Disk = new UnsyncedDisk(HostServices.Real.Disk) };
+
     private readonly string _root = Directory.CreateTempSubdirectory("kv-cluster-").FullName;
     private readonly bool _remote;
     private readonly string _hocon;
@@ -88,11 +91,11 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         var hocon = HoconOf(name, members, state, more);
         var environment = _remote
-            ? HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls) }
-            : HostServices.Real with
+            ? _host with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls) }
+            : _host with
             {
                 Transport = Network.From(Url(name)),
-                Disk = Disks.GetValueOrDefault(name, HostServices.Real.Disk),
+                Disk = Disks.GetValueOrDefault(name, _host.Disk),
                 ReadStatefulSet = ReadStatefulSet,
                 OpenObjectStore = _ => StoreOf(name),
             };
