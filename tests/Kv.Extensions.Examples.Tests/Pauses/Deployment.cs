@@ -9,6 +9,9 @@ namespace Kv.Extensions.Examples.Tests.Pauses;
 /// <param name="hasProxies">Whether the members reach each other through proxies, so that one can be cut off.</param>
 internal sealed class Deployment(bool isEmbedded, int members = 3, bool hasProxies = false) : IAsyncDisposable
 {
+    /// <summary>Starting applications keep the processors busy. If several deployments started at once, they would stall those that are measured.</summary>
+    private static readonly SemaphoreSlim _starting = new(1);
+
     private readonly List<Application> _all = [];
 
     /// <summary>The members. If they are embedded, these only provide ports and folders.</summary>
@@ -43,6 +46,25 @@ internal sealed class Deployment(bool isEmbedded, int members = 3, bool hasProxi
         }
 
         await Servers.LaunchAsync();
+    }
+
+    /// <summary>Starts as many applications as there are members, and waits until they have formed a cluster.</summary>
+    public async Task StartApplicationsAsync(string hocon, string? program)
+    {
+        await _starting.WaitAsync();
+        try
+        {
+            for (var number = 0; number < Servers.Count; number++)
+            {
+                Start(number, hocon, program);
+            }
+
+            await FormedAsync();
+        }
+        finally
+        {
+            _starting.Release();
+        }
     }
 
     /// <summary>Starts an application. An embedded one runs the member with its number.</summary>

@@ -35,12 +35,7 @@ internal sealed class PauseScenario(ITestOutputHelper output)
                 "leader" or "cut" when isEmbedded => "akka.cluster.sharding.rebalance-interval = 1h",
                 _ => "",
             };
-            for (var number = 0; number < size; number++)
-            {
-                deployment.Start(number, hocon, program);
-            }
-
-            await deployment.FormedAsync();
+            await deployment.StartApplicationsAsync(hocon, program);
             await using var customers = deployment.StartCustomers(entities: fault == "eviction" ? 2 : 6);
             silences = customers.Silences(_limit);
             await customers.AllAnswerAsync(commands: 10);
