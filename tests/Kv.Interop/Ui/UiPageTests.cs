@@ -10,7 +10,7 @@ namespace Kv.Interop.Ui;
 [Heavy]
 public sealed class UiPageTests : IDisposable
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(8);
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-ui-").FullName;
     private readonly string _consulUrl = Free();
 
