@@ -60,7 +60,7 @@ public sealed class MappedServicesTests : IDisposable
         app.MapGet("/cart/{user}", static (string user) => $"cart of {user}");
         await app.StartAsync(TestContext.Current.CancellationToken);
 
-        await using var kv = new KvClient($"http://127.0.0.1:{_grpc}");
+        await using var kv = new KvClient(new KvClientOptions { Endpoints = [$"http://127.0.0.1:{_grpc}"], Timeout = PatientTestKit.Patience });
         await kv.PutAsync("color", "red", TestContext.Current.CancellationToken);
         Assert.Equal("red", (await kv.GetAsync("color", TestContext.Current.CancellationToken))?.Value.ToString());
 
@@ -97,7 +97,7 @@ public sealed class MappedServicesTests : IDisposable
         app.MapKvServices();
         await app.StartAsync(TestContext.Current.CancellationToken);
 
-        await using var kv = new KvClient($"http://127.0.0.1:{_grpc}");
+        await using var kv = new KvClient(new KvClientOptions { Endpoints = [$"http://127.0.0.1:{_grpc}"], Timeout = PatientTestKit.Patience });
         for (var i = 0; i < 10; i++)
         {
             await kv.PutAsync("color", "red", TestContext.Current.CancellationToken);

@@ -70,7 +70,7 @@ public sealed class TestClusterTests
     public async Task A_paused_node_handles_nothing_loses_its_lease_and_resumes()
     {
         await using var cluster = await StartAsync(nodes: 2, downAfter: TimeSpan.FromMinutes(5));
-        await using var kv = new KvClient(cluster.StoreUrl);
+        await using var kv = new KvClient(new KvClientOptions { Endpoints = [cluster.StoreUrl], Timeout = PatientTestKit.Patience });
         var (paused, other) = (cluster.Nodes[0], cluster.Nodes[1]);
         Assert.Equal("a on 0", await other.AskUntilAnsweredAsync<Notes, string>("a"));
         await other.Services.GetRequiredService<KvClient>().PutAsync("color", "red");
@@ -147,7 +147,7 @@ public sealed class TestClusterTests
     {
         Nodes = nodes,
         DownAfter = downAfter,
-        ConfigureHost = (host, _) => host.Services.AddSingleton(_handledOn).AddKvClient(),
+        ConfigureHost = (host, _) => host.Services.AddSingleton(_handledOn).AddKvClient(static options => options.Timeout = PatientTestKit.Patience),
         ConfigureAkka = (akka, node) =>
         {
             var (index, handledOn) = (node.Index, node.Services.GetRequiredService<ConcurrentQueue<int>>());

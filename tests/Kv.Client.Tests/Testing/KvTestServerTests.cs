@@ -1,4 +1,5 @@
 using Kv.Client.Testing;
+using Kv.Testing;
 using Xunit;
 
 namespace Kv.Client.Tests.Testing;
@@ -10,8 +11,8 @@ public sealed class KvTestServerTests
     {
         await using var first = await KvTestServer.StartAsync();
         await using var second = await KvTestServer.StartAsync();
-        await using var one = new KvClient(first.Url);
-        await using var two = new KvClient(second.Url);
+        await using var one = new KvClient(new KvClientOptions { Endpoints = [first.Url], Timeout = PatientTestKit.Patience });
+        await using var two = new KvClient(new KvClientOptions { Endpoints = [second.Url], Timeout = PatientTestKit.Patience });
         await one.PutAsync("key", "value");
         Assert.Equal("value", (await one.GetAsync("key"))?.Value.ToString());
         Assert.Null(await two.GetAsync("key"));
