@@ -279,6 +279,22 @@ public sealed class LinearizabilityCheckerTests
         Assert.False(result.Ok);
     }
 
+    /// <summary>The slow put comes first by its call, and the read that rules this out is only called after the revocation has returned.</summary>
+    [Fact]
+    public void Unknown_writes_are_not_tried_beyond_the_revision_of_a_later_call()
+    {
+        var story = new Story();
+        for (var i = 0; i < 20; i++)
+        {
+            story.Unknown(1, new KvRequest.Put($"unknown/{i}", "v"));
+        }
+
+        story.Put(2, 10, "a", "1", revision: 2);
+        story.Known(3, 4, new KvRequest.Revoke(7), new KvAnswer.Revoke());
+        story.Get(5, 6, "a", revision: 1);
+        Assert.Equal(Verdict.Linearizable, LinearizabilityChecker.Check(story.Operations, maxSteps: 2000).Verdict);
+    }
+
     private static KvRequest.Txn Swap(string key, long mod, string value) =>
         new([new KvCompare(key, CompareOf.Mod, mod)], [new KvRequest.Put(key, value)], []);
 }

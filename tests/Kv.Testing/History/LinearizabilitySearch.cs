@@ -19,6 +19,7 @@ internal sealed class LinearizabilitySearch
     private readonly RevisionHints _hints;
     private readonly Operation[] _known;
     private readonly Operation[] _unknown;
+    private readonly long[] _ceilings;             // for each known operation, the lowest ceiling of it and of those called later
     private readonly bool[] _used;                 // for each operation with an unknown outcome
     private readonly int[] _next;                  // the list: 0 is the head, 1 + 2k the call of known k, 2 + 2k its return
     private readonly int[] _previous;
@@ -42,6 +43,7 @@ internal sealed class LinearizabilitySearch
         _known = [.. all.Where(static o => o.Fate == Fate.Answered)];
         _unknown = [.. all.Where(static o => o.Fate == Fate.Unknown)];
         _used = new bool[_unknown.Length];
+        _ceilings = CeilingsOf(_known);
         _left = _known.Length;
         _target = model.Revisions ? hints.Highest : 0;
         (_next, _previous) = Link(_known);
@@ -130,11 +132,7 @@ internal sealed class LinearizabilitySearch
         for (; node != Head && IsCall(node); node = _next[node])
         {
             var index = (node - 1) / 2;
-            if (_model.Revisions && _known[index].Answer is { Revision: > 0 } answer)
-            {
-                ceiling = Math.Min(ceiling, answer.Revision - (answer.Changed ? 1 : 0));
-            }
-
+            ceiling = Math.Min(ceiling, CeilingOf(_known[index]));
             if (CouldAnswerNow(_known[index]) && Step(_known[index]) is { } next)
             {
                 found.Add((index, false, next));
@@ -146,6 +144,7 @@ internal sealed class LinearizabilitySearch
             return found;                              // an acknowledged write must come next
         }
 
+        ceiling = Math.Min(ceiling, CeilingOfCallsAfter(node));
         var firstReturn = node == Head ? long.MaxValue : _known[(node - 1) / 2].Return.Order;
         for (var i = 0; i < _unknown.Length && _unknown[i].Call.Order < firstReturn; i++)
         {
@@ -156,6 +155,41 @@ internal sealed class LinearizabilitySearch
         }
         // Prefer the clients' requests: an expiry is assumed only if nothing else explains the revision.
         return found.Count < 2 ? found : [.. found.OrderBy(c => c.Item2 && _unknown[c.Item1].Request is KvRequest.Revoke { Expired: true })];
+    }
+
+    /// <summary>The lowest ceiling of the operations that are called after a point of the list. None of them has been chosen.</summary>
+    private long CeilingOfCallsAfter(int node)
+    {
+        while (node != Head && !IsCall(node))
+        {
+            node = _next[node];
+        }
+
+        return node == Head ? long.MaxValue : _ceilings[(node - 1) / 2];
+    }
+
+    /// <summary>The highest revision that the store can have before an operation; <see cref="long.MaxValue"/> if its answer shows none.</summary>
+    private static long CeilingOf(Operation operation)
+    {
+        if (operation.Answer is not { Revision: > 0 } answer)
+        {
+            return long.MaxValue;
+        }
+
+        return answer.Changed ? answer.Revision - 1 : answer.Revision;
+    }
+
+    private static long[] CeilingsOf(Operation[] known)
+    {
+        var ceilings = new long[known.Length];
+        var lowest = long.MaxValue;
+        for (var i = known.Length - 1; i >= 0; i--)
+        {
+            lowest = Math.Min(lowest, CeilingOf(known[i]));
+            ceilings[i] = lowest;
+        }
+
+        return ceilings;
     }
 
     /// <summary>Returns the state after an operation; null if its answer or a hint rules it out at this point.</summary>
