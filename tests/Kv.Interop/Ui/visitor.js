@@ -8,13 +8,13 @@ const modules = { paths: [process.env.KV_INTEROP_NODE_MODULES] };
 const { chromium } = require(require.resolve('playwright-core', modules));
 const axe = fs.readFileSync(require.resolve('axe-core/axe.min.js', modules), 'utf8');
 
-const PATIENCE = 60_000;                                   // ms; other tests use the machine as well
+const TIMEOUT_MS = 60_000;                                 // other tests use the machine as well
 const browserPath = () => process.env.PATH.split(path.delimiter).map((folder) => path.join(folder, 'chromium')).find((file) => fs.existsSync(file));
 
 class Visitor {
   constructor(browser, context, page, setting) {
     Object.assign(this, { browser, context, page, setting, faults: [] });
-    page.setDefaultTimeout(PATIENCE);
+    page.setDefaultTimeout(TIMEOUT_MS);
     page.on('pageerror', (fault) => this.faults.push(fault.stack));
     page.on('console', (message) => {
       // The browser logs every request that the member refuses to the console, as well as violations of the page's security policy.
@@ -66,7 +66,7 @@ class Visitor {
 
   /** Waits until a condition holds. */
   async until(what, holds) {
-    const end = Date.now() + PATIENCE;
+    const end = Date.now() + TIMEOUT_MS;
     for (;;) {
       const seen = await holds();
       if (seen) return seen;
