@@ -68,11 +68,26 @@ internal sealed class FirstStartFacts(KvSettings settings, PeerQuestions peers, 
     /// <summary>Asks for the member list of the cluster to join.</summary>
     public async Task<PeerAnswers.JoinReply> AskToJoinAsync()
     {
-        var answer = await peers.PreferServingAsync(await peers.AskAsync(PeerQuestions.JoinTimeout).ConfigureAwait(false)).ConfigureAwait(false);
+        var first = await peers.AskAsync(PeerQuestions.JoinTimeout).ConfigureAwait(false);
+        var answer = await peers.PreferServingAsync(first).ConfigureAwait(false);
+        if (answer is not null && NeedsMemberAdd(answer))
+        {
+            answer = await AskForNewerListAsync(answer).ConfigureAwait(false) ?? answer;
+        }
+
         return new PeerAnswers.JoinReply(answer, [.. peers.Others.SelectMany(static other => other.PeerUrls)]);
     }
 
     /// <summary>Looks for backups of the cluster that this member would bootstrap.</summary>
     public DiskFacts.FoundBackups FindEarlierBackups(MemberIdentity initial) =>
         new(BackupGuard.Find(host.Disk, settings.Backup, BackupOwner.Of(settings, initial.Cluster)));
+
+    /// <summary>Whether this list admits the member only after an operator has added it.</summary>
+    private bool NeedsMemberAdd(PeerMessage.MemberListResponse answer) => MemberLists.FindSelf(answer, settings) is { } self
+        ? InitialCluster.IsBootstrapped(self) && !settings.ManagesMembers
+        : !settings.Size.IsGiven;
+
+    /// <summary>Waits for a list to which this member was added after the given one, whose sender may not have applied <c>member add</c> yet.</summary>
+    private Task<PeerMessage.MemberListResponse?> AskForNewerListAsync(PeerMessage.MemberListResponse earlier) => peers.AskAsync(
+        peers.Question, message => message is PeerMessage.MemberListResponse list && MemberLists.AddsSelf(earlier, list, settings), peers.ListenTime);
 }

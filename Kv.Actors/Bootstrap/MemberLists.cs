@@ -13,4 +13,17 @@ internal static class MemberLists
     /// <summary>Finds the member that has this member's peer URLs.</summary>
     public static ClusterMember? FindSelf(PeerMessage.MemberListResponse answer, KvSettings settings) =>
         answer.Members.FirstOrDefault(member => member.IsAt(settings.AdvertisePeerUrls));
+
+    /// <summary>Whether a list of the same cluster has this member under an id that an earlier answer has neither as a member nor as removed.</summary>
+    /// <remarks>Ids are not reused, so such a list is the newer one.</remarks>
+    public static bool AddsSelf(PeerMessage.MemberListResponse earlier, PeerMessage.MemberListResponse answer, KvSettings settings)
+    {
+        var isSameCluster = answer.Cluster == earlier.Cluster && answer.SenderLineage.Tag == earlier.SenderLineage.Tag;
+        if (!isSameCluster || FindSelf(answer, settings) is not { } self)
+        {
+            return false;
+        }
+
+        return !earlier.RemovedIds.Contains(self.Id.Value) && !earlier.Members.Any(member => member.Id == self.Id);
+    }
 }

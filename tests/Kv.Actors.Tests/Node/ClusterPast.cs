@@ -14,7 +14,6 @@ internal static class ClusterPast
     {
         string[] members = [.. cluster.Nodes.Keys, name];
         await cluster.AddAsync(name);
-        await cluster.CaughtUpAsync();
         await cluster.StartAsync(name, members, state: "existing");
     }
 

@@ -214,7 +214,6 @@ public sealed class ClusterTests
         await cluster.PutAsync(leader, "k", "1");
         var added = new ClusterMember(new NodeId(0xd), "", [cluster.Url("d")], [], IsLearner: false);
         Assert.Equal(4, await cluster.ChangeAsync(cluster.Follower(leader), new ConfChange(ConfChangeType.AddNode, 0xd, added.ToJson())));
-        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", ["a", "b", "c", "d"], state: "existing");
         Assert.Equal((new NodeId(0xd), cluster["a"].Status.Cluster), (cluster["d"].Status.Self, cluster["d"].Status.Cluster));
         Assert.Equal("1", await cluster.GetAsync("d", "k"));

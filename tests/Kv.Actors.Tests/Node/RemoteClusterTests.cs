@@ -49,7 +49,6 @@ public sealed class RemoteClusterTests
 
         var added = new ClusterMember(new NodeId(0xd), "", [cluster.Url("d")], [], IsLearner: false);
         Assert.Equal(4, await cluster.ChangeAsync(leader, new ConfChange(ConfChangeType.AddNode, 0xd, added.ToJson())));
-        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", ["a", "b", "c", "d"], state: "existing");
         Assert.EndsWith("39", await cluster.GetAsync("d", "k7"), StringComparison.Ordinal);
         await cluster.PutAsync("d", "k0", big);

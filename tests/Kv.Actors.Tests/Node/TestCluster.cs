@@ -230,7 +230,6 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Waits until every member has applied what any member has applied so far.</summary>
-    /// <remarks>A starting member believes the first member list that it gets, so call this between a membership change and such a start.</remarks>
     public Task CaughtUpAsync()
     {
         var index = _nodes.Values.Max(static node => node.Status.AppliedIndex);

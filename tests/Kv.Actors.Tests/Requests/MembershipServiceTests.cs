@@ -27,14 +27,13 @@ public sealed class MembershipServiceTests
         Assert.Equal(KvError.LearnerNotReady, (await cluster[follower].Membership.PromoteAsync(id)).Error);
         Assert.Equal(KvError.BadLeaderTransferee, await cluster[leader].TransferLeaderAsync(id, CancellationToken.None));
 
-        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", ["a", "b", "c", "d"], state: "existing");
         Assert.Equal(id, cluster["d"].Status.Self);
         Assert.True(cluster["d"].Status.Raft.IsLearner);
         var promoted = await PromoteAsync(cluster[follower], id);
         Assert.False(promoted.Find(id)!.IsLearner);
 
-        // The leader checks a member's log before its role, and in so short a log two unacknowledged entries are too many.
+        // As in etcd, the leader checks a member's log before its role. In so short a log two unacknowledged entries are too many.
         var again = await Eventually.ReturnsAsync(() => cluster["d"].Membership.PromoteAsync(id), static result => result.Error != KvError.LearnerNotReady);
         Assert.Equal(KvError.MemberNotLearner, again.Error);
         Assert.Equal(KvError.MemberNotFound, (await cluster["d"].Membership.PromoteAsync(new NodeId(99))).Error);

@@ -92,7 +92,6 @@ public sealed class RejoinTests
         await Eventually.HoldsAsync(() => cluster[leader].Membership.CheckAdd(isLearner: true) == KvError.None);
         var (_, id) = await cluster[leader].Membership.AddAsync([cluster.Url("d")], isLearner: true);
         string[] all = [.. _names, "d"];
-        await cluster.CaughtUpAsync();
         await cluster.StartAsync("d", all, state: "existing");
         await cluster.CaughtUpAsync();
         await cluster.StopAsync("d");
