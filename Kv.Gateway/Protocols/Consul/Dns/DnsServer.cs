@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Kv.Gateway.Kestrel;
@@ -15,6 +16,7 @@ namespace Kv.Gateway.Consul.Dns;
 internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsForwarder? forwarder, TimeProvider clock, ILogger log) : IAsyncDisposable
 {
     private const int MaxConnections = 256;
+    private const int MaxBindAttempts = 10;
 
     /// <summary>The idle timeout of a TCP connection.</summary>
     private static readonly TimeSpan _idle = TimeSpan.FromSeconds(10);
@@ -31,30 +33,25 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
     /// <exception cref="IOException">The port is in use, or may not be bound.</exception>
     public void Start()
     {
-        try
+        for (var attempt = 1; ; attempt++)
         {
-            var local = DualStack.ToBind(address, Socket.OSSupportsIPv6);
-            _tcp = DualStack.CreateSocket(local, SocketType.Stream, ProtocolType.Tcp);
-            _tcp.Bind(local);
-            _tcp.Listen();
-            _udp = DualStack.CreateSocket(local, SocketType.Dgram, ProtocolType.Udp);
-            if (ReplySource.IsNeeded(local.Address))
+            try
             {
-                // Packets that arrive before the first read need their destination too.
-                _udp.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.PacketInformation, true);
-                if (local.AddressFamily == AddressFamily.InterNetworkV6)
+                Bind();
+                break;
+            }
+            catch (SocketException failed)
+            {
+                _tcp?.Dispose();
+                _udp?.Dispose();
+
+                // For port 0, the system chooses a free TCP port, which a UDP socket may have.
+                var mayChooseAgain = address.Port == 0 && failed.SocketErrorCode == SocketError.AddressAlreadyInUse && attempt < MaxBindAttempts;
+                if (!mayChooseAgain)
                 {
-                    _udp.SetSocketOption(SocketOptionLevel.IPv6, SocketOptionName.PacketInformation, true);
+                    throw new IOException($"listen for DNS on {address}: {failed.Message}; kv.consul.dns-address names another address, or none", failed);
                 }
             }
-
-            _udp.Bind(_tcp.LocalEndPoint!);
-        }
-        catch (SocketException taken)
-        {
-            _tcp?.Dispose();
-            _udp?.Dispose();
-            throw new IOException($"listen for DNS on {address}: {taken.Message}; kv.consul.dns-address names another address, or none", taken);
         }
 
         _serving = Task.WhenAll(ServeUdpAsync(_udp), AcceptAsync(_tcp));
@@ -67,6 +64,27 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
         _udp?.Dispose();
         _tcp?.Dispose();
         await _serving.ConfigureAwait(false);
+    }
+
+    [MemberNotNull(nameof(_tcp), nameof(_udp))]
+    private void Bind()
+    {
+        var local = DualStack.ToBind(address, Socket.OSSupportsIPv6);
+        _tcp = DualStack.CreateSocket(local, SocketType.Stream, ProtocolType.Tcp);
+        _tcp.Bind(local);
+        _tcp.Listen();
+        _udp = DualStack.CreateSocket(local, SocketType.Dgram, ProtocolType.Udp);
+        if (ReplySource.IsNeeded(local.Address))
+        {
+            // Packets that arrive before the first read need their destination too.
+            _udp.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.PacketInformation, true);
+            if (local.AddressFamily == AddressFamily.InterNetworkV6)
+            {
+                _udp.SetSocketOption(SocketOptionLevel.IPv6, SocketOptionName.PacketInformation, true);
+            }
+        }
+
+        _udp.Bind(_tcp.LocalEndPoint!);
     }
 
     /// <summary>Answers UDP packets on the receiving thread, so that a backlog is handled without waking another thread.</summary>

@@ -13,6 +13,7 @@ namespace Kv.Gateway.Tests.Consul.Dns;
 /// <summary>Tests the DNS server from a resolver's side, with fixed names.</summary>
 public sealed class DnsServerTests : IAsyncLifetime
 {
+    private static readonly IPEndPoint _any = new(IPAddress.Loopback, 0);
     private readonly DnsServer _server = Server(new FixedNames(), forwarder: null);
 
     public ValueTask InitializeAsync()
@@ -139,7 +140,7 @@ public sealed class DnsServerTests : IAsyncLifetime
     {
         var responder = new DnsResponder(new FixedNames(), "consul", "dc1", isForwarding: true, TimeProvider.System);
         await using var server = new DnsServer(
-            new IPEndPoint(IPAddress.Any, FreePorts.Next()), responder, new DnsForwarder([], TimeProvider.System), TimeProvider.System, NullLogger.Instance);
+            new IPEndPoint(IPAddress.Any, 0), responder, new DnsForwarder([], TimeProvider.System), TimeProvider.System, NullLogger.Instance);
         server.Start();
         foreach (var address in OperatingSystem.IsLinux() ? (string[])["127.0.0.2", "127.0.0.3", "127.0.0.1"] : ["127.0.0.1"])
         {
@@ -150,13 +151,29 @@ public sealed class DnsServerTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Avoids port 0, for which the system chooses a free TCP port that a UDP client may be using.</summary>
-    private static DnsServer Server(IDnsNames names, DnsForwarder? forwarder, string zone = "consul")
+    /// <summary>The system chooses the port for TCP, regardless of UDP. With 500 of about 30,000 ports in use, several of these starts meet one.</summary>
+    [Fact]
+    public async Task Port_0_becomes_a_port_that_is_free_for_both_protocols()
     {
-        var address = new IPEndPoint(IPAddress.Loopback, FreePorts.Next());
-        var responder = new DnsResponder(names, zone, "dc1", forwarder is not null, TimeProvider.System);
-        return new DnsServer(address, responder, forwarder, TimeProvider.System, NullLogger.Instance);
+        var others = Enumerable.Range(0, 500).Select(static _ => new UdpClient(_any)).ToList();
+        try
+        {
+            var taken = others.Select(static other => other.Client.LocalEndPoint).ToList();
+            for (var start = 0; start < 400; start++)
+            {
+                await using var server = Server(new FixedNames(), forwarder: null);
+                server.Start();
+                Assert.DoesNotContain(server.Address, taken);
+            }
+        }
+        finally
+        {
+            others.ForEach(static other => other.Dispose());
+        }
     }
+
+    private static DnsServer Server(IDnsNames names, DnsForwarder? forwarder, string zone = "consul") =>
+        new(_any, new DnsResponder(names, zone, "dc1", forwarder is not null, TimeProvider.System), forwarder, TimeProvider.System, NullLogger.Instance);
 
     private static LookupClient Client(DnsServer server) => new(new LookupClientOptions(server.Address)
     {
