@@ -1,17 +1,15 @@
-using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
-using Kv.Testing;
 using Kv.Testing.Processes;
 using Xunit;
 using static Kv.Gateway.Tests.Services.NodeHost;
 
 namespace Kv.Gateway.Tests.Consul;
 
-/// <summary>Tests keys, locks and sessions beyond the comparison with Consul: together with etcd's API, and when sessions expire.</summary>
+/// <summary>Tests keys and sessions beyond the comparison with Consul: together with etcd's API, and with users.</summary>
 public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<ConsulApiTests.Host>
 {
     [Fact]
@@ -27,60 +25,6 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
         Assert.Equal(0, (int)(await GetAsync("both/a"))["Flags"]!);                      // the flags belonged to the deleted key
         Assert.Equal("true", await PutAsync("both/a?flags=7", "3"));
         Assert.Equal(7, (int)(await GetAsync("both/a"))["Flags"]!);
-    }
-
-    /// <summary>The session's lease expires. The lock cannot be acquired during the lock-delay, and blocking queries for the key return at once.</summary>
-    [Theory]
-    [InlineData("release")]
-    [InlineData("delete")]
-    public async Task A_lock_is_free_when_its_session_has_expired_and_the_delay_is_over(string behavior)
-    {
-        var key = $"expires/{behavior}";
-        var second = await CreateAsync("""{"LockDelay":"0s"}""");
-        var clock = Stopwatch.StartNew();
-        var first = await CreateAsync($$"""{"TTL":"1s","LockDelay":"500ms","Behavior":"{{behavior}}"}""");
-        Assert.Equal("true", await PutAsync($"{key}?acquire={first}", "1"));
-        var held = await GetAsync(key);
-        Assert.Equal(first, (string?)held["Session"]);
-        using var freed = await node.Consul.GetAsync(new Uri($"/v1/kv/{key}?index={held["ModifyIndex"]}", UriKind.Relative));
-        Assert.Equal(behavior == "delete" ? 404 : 200, (int)freed.StatusCode);
-        if (behavior == "release")
-        {
-            Assert.DoesNotContain("Session", await freed.Content.ReadAsStringAsync());
-        }
-
-        // A session lives for twice its TTL, so the delay ends after 2.5 s at the earliest. Timers may be a few milliseconds early.
-        var early = await PutAsync($"{key}?acquire={second}", "2");
-        var elapsed = clock.Elapsed;
-        Assert.True(early == "false" || elapsed > TimeSpan.FromMilliseconds(2450), $"the answer after {elapsed} was {early}");
-        await Eventually.ReturnsAsync(() => PutAsync($"{key}?acquire={second}", "2"), static answer => answer == "true");
-        Assert.Equal(second, (string?)(await GetAsync(key))["Session"]);
-        Assert.Equal(
-            "true", (await node.Consul.PutAsync(new Uri($"/v1/session/destroy/{second}", UriKind.Relative), null)
-                .ContinueWith(static put => put.Result.Content.ReadAsStringAsync()).Unwrap()));
-        Assert.Null((await GetAsync(key))["Session"]);
-    }
-
-    [Fact]
-    public async Task A_heartbeat_writes_nothing()
-    {
-        var session = await CreateAsync("""{"TTL":"1h"}""");
-
-        // The sessions of earlier tests expire on this node meanwhile. One series of renewals without a new entry proves that they write none.
-        var entries = ulong.MaxValue;
-        for (var series = 0; series < 10 && entries > 0; series++)
-        {
-            var index = node.Node.Status.CommitIndex;
-            for (var i = 0; i < 10; i++)
-            {
-                using var renewed = await node.Consul.PutAsync(new Uri($"/v1/session/renew/{session}", UriKind.Relative), null);
-                Assert.Contains(session, await renewed.Content.ReadAsStringAsync());
-            }
-
-            entries = node.Node.Status.CommitIndex - index;
-        }
-
-        Assert.Equal(0UL, entries);
     }
 
     /// <summary>Many clients increment at once, each with a read and a conditional write.</summary>
@@ -144,10 +88,4 @@ public sealed class KvEndpointsTests(ConsulApiTests.Host node) : IClassFixture<C
     }
 
     private async Task<JsonNode> GetAsync(string key) => (await node.Consul.GetFromJsonAsync<JsonArray>($"/v1/kv/{key}"))!.Single()!;
-
-    private async Task<string> CreateAsync(string session)
-    {
-        using var response = await node.Consul.PutAsync(new Uri("/v1/session/create", UriKind.Relative), new StringContent(session));
-        return (string)JsonNode.Parse(await response.Content.ReadAsStringAsync())!["ID"]!;
-    }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -13,10 +12,13 @@ namespace Kv.Gateway.Tests.Json;
 /// of the response for later requests. In responses, <c>$any</c> matches anything and <c>$member</c> must be the same everywhere. For streams,
 /// <c>ended</c> says whether the response ends by itself.
 /// </remarks>
-public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<NodeHost>, IDisposable
+public sealed partial class RecordedCallsTests(RecordedCallsTests.Host node) : IClassFixture<RecordedCallsTests.Host>, IDisposable
 {
-    /// <summary>The call that grants a lease of 2 s, and the call that expects it first in the list of leases.</summary>
-    private const int GrantsShortLease = 111, ListsShortLease = 117;
+    /// <summary>A node whose leases do not expire. The calls expect to find one of 2 s.</summary>
+    public sealed class Host : NodeHost
+    {
+        public Host() => Clock = new ManualTimestamps();
+    }
 
     /// <summary>Time without data after which a stream counts as silent. On a slow machine this proves less, but fails no test.</summary>
     private static readonly TimeSpan _silence = TimeSpan.FromMilliseconds(300);
@@ -51,24 +53,13 @@ public sealed partial class RecordedCallsTests(NodeHost node) : IClassFixture<No
     {
         using var http = new HttpClient(_handler) { BaseAddress = new Uri($"http://{node.Endpoint}"), Timeout = ServiceHost.Patience };
         var different = new List<string>();
-        var shortLeaseAge = new Stopwatch();
         foreach (var line in await File.ReadAllLinesAsync(
             Path.Combine(Repository.Root, "tests", "Kv.Gateway.Tests", "Protocols", "Etcd", "Json", "etcd-3.5-calls.jsonl")))
         {
             var call = JsonNode.Parse(line.Replace("\"name\": \"n1\"", "\"name\": \"default\"", StringComparison.Ordinal))!;
             var number = (int)call["n"]!;
             var expected = _otherwise.TryGetValue(number, out var other) ? JsonNode.Parse(other.Answer)! : call["response"]!;
-            if (number == GrantsShortLease)
-            {
-                shortLeaseAge.Start();
-            }
-
             var answer = await SendAsync(http, call["request"]!, expected);
-            if (number == ListsShortLease && shortLeaseAge.Elapsed.TotalSeconds >= 2 && answer["json"]?[0]?["leases"] is JsonArray { Count: 1 })
-            {
-                expected["json"]![0]!["leases"]!.AsArray().RemoveAt(0);        // it has expired
-            }
-
             if (expected.AsObject().FirstOrDefault(part => part.Key is not "note" && !IsAlike(part.Value, answer[part.Key])) is { Key: { } key })
             {
                 different.Add(

@@ -46,6 +46,9 @@ public class NodeHost : IAsyncLifetime
     /// <summary>Receives the gateway's log lines.</summary>
     internal ILoggerProvider Logs { get; init; } = NullLoggerProvider.Instance;
 
+    /// <summary>The node's clock. The gateway always uses the real one.</summary>
+    internal TimeProvider Clock { get; init; } = TimeProvider.System;
+
     /// <summary>Address for clients.</summary>
     public string Endpoint { get; private set; } = "";
 
@@ -164,9 +167,14 @@ public class NodeHost : IAsyncLifetime
             GrpcServerInUse,
             File.ReadAllText);
         var options = Assert.IsType<ConfigResult.Run>(resolved).Options;
+        var host = HostServices.Real with
+        {
+            Clock = Clock,
+            Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls),
+            OpenObjectStore = ObjectStores.Open,
+        };
         _node = await KvNode.StartAsync(
-            [options.HoconOverlay, options.HoconText, "akka { loglevel = OFF, stdout-loglevel = OFF }"], new NodeMetrics(new MetricsRegistry()),
-            HostServices.Real with { Network = static settings => new TcpPeerNetwork(settings.ListenPeerUrls), OpenObjectStore = ObjectStores.Open });
+            [options.HoconOverlay, options.HoconText, "akka { loglevel = OFF, stdout-loglevel = OFF }"], new NodeMetrics(new MetricsRegistry()), host);
         _app = GatewayHost.Build(options, () => Node, _node.Metrics, Logs);
         Assert.Equal(Actors.Model.KvError.None, await _node.PublishAsync());
         await _app.StartAsync();
