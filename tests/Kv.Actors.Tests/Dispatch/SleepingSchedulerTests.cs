@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Kv.Actors.Node;
 using Kv.Testing;
@@ -15,16 +14,23 @@ public sealed class SleepingSchedulerTests()
     public void Timers_run_in_the_order_in_which_they_are_due_and_none_too_early()
     {
         Assert.IsType<SleepingScheduler>(Sys.Scheduler);
-        var started = Stopwatch.GetTimestamp();
-        Sys.Scheduler.ScheduleTellOnce(TimeSpan.FromHours(1), TestActor, "scheduled first, due last", ActorRefs.NoSender);
+        int[] delays = [600, 300, 300, 0, 450, 150];
+        var timers = delays.Select(static delay => Ms(delay)).Select(Schedule).ToList();
+        var order = ReceiveN(timers.Count).Cast<Fired>().ToList();
 
-        // The others are scheduled in their order, so that a pause of this thread cannot change which is due first.
-        Sys.Scheduler.ScheduleTellOnce(TimeSpan.Zero, TestActor, "first", ActorRefs.NoSender);
-        Sys.Scheduler.ScheduleTellOnce(Ms(30), TestActor, "second", ActorRefs.NoSender);
-        Sys.Scheduler.ScheduleTellOnce(Ms(30), TestActor, "third", ActorRefs.NoSender);
-        Sys.Scheduler.ScheduleTellOnce(Ms(60), TestActor, "fourth", ActorRefs.NoSender);
-        Assert.Equal(["first", "second", "third", "fourth"], ReceiveN(4).Cast<string>());
-        Assert.True(Stopwatch.GetElapsedTime(started) >= Ms(60));
+        Assert.All(order, fired => Assert.True(fired.At >= timers[fired.Timer].Earliest, $"timer {fired.Timer} ran early"));
+        var pairs = order.Zip(order.Skip(1));
+        Assert.All(pairs, pair => Assert.True(timers[pair.First.Timer].Earliest <= timers[pair.Second.Timer].Latest, $"wrong order: {pair}"));
+        Assert.Equal([1, 2], order.Select(static fired => fired.Timer).Where(timer => delays[timer] == 300));
+
+        // This thread may pause while it schedules a timer, so the due time is known only within bounds.
+        (TimeSpan Earliest, TimeSpan Latest) Schedule(TimeSpan delay, int timer)
+        {
+            var scheduler = Sys.Scheduler;
+            var earliest = scheduler.MonotonicClock + delay;
+            scheduler.Advanced.ScheduleOnce(delay, () => TestActor.Tell(new Fired(timer, scheduler.MonotonicClock)));
+            return (earliest, scheduler.MonotonicClock + delay);
+        }
     }
 
     [Fact]
@@ -95,4 +101,6 @@ public sealed class SleepingSchedulerTests()
     {
         public ThreadReader() => ReceiveAny(_ => Sender.Tell(Thread.CurrentThread));
     }
+
+    private sealed record Fired(int Timer, TimeSpan At);
 }

@@ -80,17 +80,19 @@ public sealed class ConsulApiTests(ConsulApiTests.Host node) : IClassFixture<Con
     public async Task Etcds_port_serves_none_of_it() => Assert.Equal(404, (await node.GetAsync("/v1/agent/self")).Http);
 
     /// <summary>A change of another key neither wakes the query nor causes a read.</summary>
-    [Fact]
-    public async Task A_query_waits_for_what_it_asked_about()
+    [Theory]
+    [InlineData("consistent")]
+    [InlineData("stale")]
+    public async Task A_query_waits_for_what_it_asked_about(string mode)
     {
         using var stopping = new CancellationTokenSource();
         var store = new ConsulStore(() => node.Node, new ConsulUsers(() => node.Node, null!, null!), TimeProvider.System, stopping.Token);
         var before = (await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/a"), Value = B("1") })).Header.Revision;
         var reads = 0;
 
-        // A stale query joins its group before the call returns. After a linearizable read it could arrive when the others have left.
-        var waiting = Enumerable.Range(0, 100).Select(_ => AskAsync($"/x?index={before}&stale")).ToList();
-        await Task.WhenAll(waiting.Select(static _ => Task.CompletedTask).Append(store.Adapter.Feed.WatchingAsync()));
+        // At a single member, even a linearizable read completes at once. So each query has joined its group when the call returns.
+        var waiting = Enumerable.Range(0, 100).Select(_ => AskAsync($"/x?index={before}&{mode}")).ToList();
+        await store.Adapter.Feed.WatchingAsync();
         await node.Kv.PutAsync(new PutRequest { Key = B("consul/test/b"), Value = B("1") });
         Assert.Equal("1", await AskAsync("/x"));
         Assert.Equal((1, 0), (reads, waiting.Count(static one => one.IsCompleted)));

@@ -223,19 +223,19 @@ public sealed class PermissionTests(TeamsHost host) : IClassFixture<TeamsHost>
     [Fact]
     public async Task Listing_keys_does_no_work_for_hidden_keys()
     {
-        await host.DoAsync("a", "PUT kv/a/listed?flags=7 1");
-        var few = Measure();
+        var few = await Allocations.OfFirstRunAsync(PrepareListAsync);
         await host.DoAsync("b", $"PUT txn [{string.Join(',', Enumerable.Range(0, 128).Select(static i => $"{{'KV':{{'Verb':'set','Key':'b/many/{i}'}}}}"))}]");
-        Assert.InRange(Measure(), 1, few + 2000);
+        Assert.InRange(await Allocations.OfFirstRunAsync(PrepareListAsync), 1, few + 2000);
 
-        long Measure()
+        async Task<Action> PrepareListAsync(int run)
         {
+            await host.DoAsync("a", $"PUT kv/a/listed?flags=7 {run}");
             host.State.Auth.FindAccess("a", out var access);
-            return Allocations.Of(() =>
+            return () =>
             {
                 var txn = new Actors.Adapters.Consul.Keys.KvTxn(new Actors.Adapters.Shared.StoreView(host.State, access));
                 Assert.Contains(txn.List([]), static entry => entry.Meta.Flags == 7);
-            });
+            };
         }
     }
 

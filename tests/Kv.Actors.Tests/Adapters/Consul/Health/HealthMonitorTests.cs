@@ -38,17 +38,18 @@ public sealed class HealthMonitorTests : ConsulActorTest, IHealthLog
     [Fact]
     public async Task The_work_for_a_result_does_not_depend_on_the_other_checks_of_its_record()
     {
-        var few = await MeasureResultAsync("few", 2);
-        Assert.InRange(await MeasureResultAsync("all", CheckLimits.MaxChecks + 1), 1, few * 1.1);
+        var few = await Allocations.OfFirstRunAsync(run => PrepareResultAsync($"few{run}", 2));
+        var all = await Allocations.OfFirstRunAsync(run => PrepareResultAsync($"all{run}", CheckLimits.MaxChecks + 1));
+        Assert.InRange(all, 1, few * 1.1);
 
-        async Task<double> MeasureResultAsync(string id, int count)
+        async Task<Action> PrepareResultAsync(string id, int count)
         {
             var service = Instance(id) with { Checks = [.. Enumerable.Range(0, count).Select(static i => new CheckDefinition($"{i}", "", ""))] };
             var key = CatalogKeys.Instance(service.Name, service.Node, id);
             var record = System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(service, CatalogJson.Default.ServiceRecord);
             await CommitAsync(new TxnRequest { Success = { TxnParts.Put(CatalogKeys.Bytes(key), record) } });
             Assert.NotNull(Changes.Update(key, "0", CheckDefinition.Passing, ""));
-            return Allocations.Of(() => Assert.NotNull(Changes.Update(key, "1", CheckDefinition.Passing, "")));
+            return () => Assert.NotNull(Changes.Update(key, "1", CheckDefinition.Passing, ""));
         }
     }
 
