@@ -17,7 +17,7 @@ public sealed class ConsulFaultTests
     /// There are enough services that each member runs some checks. When the target stops, all checks must turn critical, including those of the
     /// killed member.
     /// </summary>
-    [Fact(Timeout = 300_000)]
+    [Fact(Timeout = 120_000)]
     public async Task The_checks_of_a_member_that_is_killed_are_taken_over()
     {
         KvServer[] members = [KvServer.Prepare("a"), KvServer.Prepare("b"), KvServer.Prepare("c")];
@@ -56,7 +56,7 @@ public sealed class ConsulFaultTests
             entries.SelectMany(static entry => entry.Checks).Count(check => check.ServiceName == "web" && status.Equals(check.Status));
     }
 
-    [Fact(Timeout = 300_000)]
+    [Fact(Timeout = 60_000)]
     public async Task Large_answers_are_refused_while_clients_that_do_not_read_hold_the_memory()
     {
         var settings = Path.GetTempFileName();
@@ -88,7 +88,7 @@ public sealed class ConsulFaultTests
         }
     }
 
-    [Fact(Timeout = 300_000)]
+    [Fact(Timeout = 60_000)]
     public async Task A_listener_that_bypasses_client_certificates_is_warned_of()
     {
         using var authority = new Kv.Testing.Certificates();

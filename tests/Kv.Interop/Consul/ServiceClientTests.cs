@@ -41,7 +41,7 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
     }
 
     /// <summary>The package Consul, which Ocelot and others use.</summary>
-    [Fact(Timeout = 300_000)]
+    [Fact(Timeout = 60_000)]
     public async Task The_dotnet_client_registers_reports_and_waits()
     {
         using var client = new ConsulClient(settings => settings.Address = new Uri($"http://127.0.0.1:{_consul}"));
@@ -71,7 +71,7 @@ public sealed class ServiceClientTests(ServiceClientTests.Host host) : IClassFix
         Assert.DoesNotContain("shop-1", (await client.Agent.Services()).Response.Keys);
     }
 
-    [Fact(Timeout = 300_000)]
+    [Fact(Timeout = 60_000)]
     public async Task Steeltoe_registers_an_application_and_finds_it()
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();

@@ -8,7 +8,7 @@ const modules = { paths: [process.env.KV_INTEROP_NODE_MODULES] };
 const { chromium } = require(require.resolve('playwright-core', modules));
 const axe = fs.readFileSync(require.resolve('axe-core/axe.min.js', modules), 'utf8');
 
-const TIMEOUT_MS = 60_000;                                 // other tests use the machine as well
+const TIMEOUT_MS = 20_000;
 const browserPath = () => process.env.PATH.split(path.delimiter).map((folder) => path.join(folder, 'chromium')).find((file) => fs.existsSync(file));
 
 class Visitor {
