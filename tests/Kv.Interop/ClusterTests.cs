@@ -17,7 +17,7 @@ public sealed class ClusterTests : IAsyncLifetime
     private string All => string.Join(',', _servers.Select(static server => server.Endpoint));
 
     /// <inheritdoc/>
-    public async ValueTask InitializeAsync() => _servers.AddRange(await ProcessCluster.StartAsync(3));
+    public async ValueTask InitializeAsync() => _servers.AddRange(await KvServer.StartClusterAsync(3));
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

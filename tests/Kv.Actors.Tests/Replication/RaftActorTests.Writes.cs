@@ -15,12 +15,7 @@ public sealed partial class RaftActorTests
     {
         await StartAsync(voters: 3);
         await LeadAsync();
-        while (_status.CommitIndex < 4)
-        {
-            await SettledAsync();
-            await AcknowledgeAsync();
-        }
-
+        await CommitFirstEntryAsync();
         Receive(new RaftMessage.AppendAccepted(4) { From = 3, To = Self, Term = _status.Raft.Term });
         await _store.NextAsync<StoreCommand.Apply>();
         _journal.Hold();

@@ -216,12 +216,7 @@ public sealed partial class RaftActorTests : PatientTestKit
         await LeadAsync();
 
         // The leader's first entry must be durable, because its write may already have lasted a tick.
-        while (_status.CommitIndex < 4)
-        {
-            await SettledAsync();
-            await AcknowledgeAsync();
-        }
-
+        await CommitFirstEntryAsync();
         await SettledAsync();
         await _two.TakeAsync();
         _journal.Hold();
@@ -510,6 +505,14 @@ public sealed partial class RaftActorTests : PatientTestKit
         await AcknowledgeAsync();
         await _store.NextAsync<StoreCommand.LeaderChanged>(static change => change.IsLeader);
     }
+
+    /// <summary>Acknowledges until the leader's first entry is committed, which also needs its own write.</summary>
+    private Task CommitFirstEntryAsync() => Eventually.HoldsAsync(async () =>
+    {
+        await SettledAsync();
+        await AcknowledgeAsync();
+        return _status.CommitIndex >= 4;
+    });
 
     private async Task<int> AcknowledgeAsync()
     {

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Grpc.Core;
-using Kv.Actors.Adapters.Consul.Catalog;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Gateway.Tests.Services;
 using Kv.Testing;
@@ -35,8 +34,7 @@ public sealed class UiListsTests(UiListsTests.Member member) : IClassFixture<UiL
             await Node.InitializeAsync();
 
             // The member registers its node in the background. Until then, instances at that node are listed as invalid.
-            var ownNode = new RangeRequest { Key = B(CatalogKeys.Node("default")) };
-            await Eventually.ReturnsAsync(() => Node.Kv.RangeAsync(ownNode).ResponseAsync, static found => found.Count == 1);
+            await Consul.ConsulApiTests.Host.RegisteredAsync(Node);
             Root = await Node.RootAsync();
         }
 
