@@ -142,6 +142,17 @@ public sealed class StartTests : IDisposable
         Assert.Contains("address already in use (choose another with --listen-peer-urls)", text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_dns_port_in_use_is_refused()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        var text = await RefusedAsync(
+            "--enable-consul", $"--listen-consul-urls=http://127.0.0.1:{FreePorts.Next()}", $"--listen-consul-dns={taken.LocalEndpoint}");
+        Assert.Contains($"listen for DNS on {taken.LocalEndpoint}: Address already in use; --listen-consul-dns", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("choose another with --listen-peer-urls", text, StringComparison.Ordinal);
+    }
+
     /// <summary>The member list is checked at the first start only: see the next test.</summary>
     [Theory]
     [InlineData("--initial-cluster=x=http://127.0.0.1:1", "couldn't find local name \\\"default\\\" in the initial cluster configuration")]

@@ -49,7 +49,8 @@ internal sealed class DnsServer(IPEndPoint address, DnsResponder responder, DnsF
                 var mayChooseAgain = address.Port == 0 && failed.SocketErrorCode == SocketError.AddressAlreadyInUse && attempt < MaxBindAttempts;
                 if (!mayChooseAgain)
                 {
-                    throw new IOException($"listen for DNS on {address}: {failed.Message}; kv.consul.dns-address names another address, or none", failed);
+                    throw new IOException(
+                        $"listen for DNS on {address}: {failed.Message}; --listen-consul-dns or kv.consul.dns-address names another address, or none", failed);
                 }
             }
         }
