@@ -8,11 +8,13 @@ public sealed class SoakTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("kv-soak-").FullName;
 
+    private string Clone => Path.Combine(_folder, "clone");
+
     private string[] Calls => File.ReadAllLines(Path.Combine(_folder, "calls"));
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [InteropFact("python3")]
+    [InteropFact("python3", "git")]
     public async Task It_runs_every_scenario_of_the_manual_with_a_new_seed()
     {
         var manual = await File.ReadAllTextAsync(Path.Combine(KvServer.Repository(), "docs", "internals", "verification.md"));
@@ -27,7 +29,7 @@ public sealed class SoakTests : IDisposable
         Assert.Equal(2, calls.DistinctBy(static call => call[2]).Count());
     }
 
-    [InteropFact("python3")]
+    [InteropFact("python3", "git")]
     public async Task It_continues_after_a_failure_and_resumes_after_an_interruption()
     {
         var interrupted = await SoakAsync("*slow-syncs*) exit 1 ;; *peer-tls*) kill -9 $PPID ;;", "--only=chaos");
@@ -40,7 +42,20 @@ public sealed class SoakTests : IDisposable
         Assert.Equal(6, Calls.Length);
         Assert.Equal(Calls[2], Calls[4]);
         Assert.Equal(1, resumed.ExitCode);
-        Assert.Matches("passed .*\nFAILED .*--slow-syncs\n.*log: .*\n.*repeat: dotnet run .* --seed [0-9]+\npassed .*\npassed .*\n$", resumed.Output);
+        Assert.Matches("passed .*\nFAILED .*--slow-syncs\n.*log: .*\n.*repeat: .*\npassed .*\npassed .*\n$", resumed.Output);
+        var seed = Calls[1].Split(' ')[^1];
+        Assert.Contains($"repeat: .ci/run soak --only 'chaos run --minutes 20 --slow-syncs' --seed {seed}\n", resumed.Output, StringComparison.Ordinal);
+    }
+
+    [InteropFact("python3", "git")]
+    public async Task It_does_not_resume_after_the_sources_have_changed()
+    {
+        await SoakAsync("*slow-syncs*) kill -9 $PPID ;;", "--only=chaos");
+        await File.WriteAllTextAsync(Path.Combine(Clone, "Added.cs"), "");
+        var next = await SoakAsync("", "--only=chaos");
+
+        Assert.Contains("the sources have changed", next.Succeeded(), StringComparison.Ordinal);
+        Assert.Equal(2 + 4, Calls.Length);
     }
 
     [InteropFact("actionlint")]
@@ -53,11 +68,25 @@ public sealed class SoakTests : IDisposable
     /// <param name="cases">Branches of a shell's <c>case</c> over the arguments of <c>dotnet</c>.</param>
     private async Task<CommandResult> SoakAsync(string cases, params string[] options)
     {
+        await CopyScriptAsync();
         var dotnet = Path.Combine(_folder, "dotnet");
         await File.WriteAllTextAsync(dotnet, $"#!/bin/sh\necho \"$*\" >> '{_folder}/calls'\ncase \"$*\" in {cases} esac\n");
         (await Command.RunAsync("chmod", ["+x", dotnet])).Succeeded();
         return await Command.RunAsync(
-            Path.Combine(KvServer.Repository(), ".ci", "soak"), [$"--results={_folder}/results", .. options],
+            Path.Combine(Clone, ".ci", "soak"), [$"--results={_folder}/results", .. options],
             variables: new Dictionary<string, string> { ["PATH"] = $"{_folder}:{Environment.GetEnvironmentVariable("PATH")}" });
+    }
+
+    /// <summary>Gives the script a repository of its own, which changes only when the test changes it.</summary>
+    private async Task CopyScriptAsync()
+    {
+        foreach (var file in (string[])[".ci/soak", "docs/internals/verification.md", "tests/Kv.Chaos/Kv.Chaos.csproj"])
+        {
+            var copy = new FileInfo(Path.Combine(Clone, file));
+            copy.Directory!.Create();
+            File.Copy(Path.Combine(KvServer.Repository(), file), copy.FullName, overwrite: true);
+        }
+
+        (await Command.RunAsync("git", ["init", "--quiet", Clone])).Succeeded();
     }
 }
