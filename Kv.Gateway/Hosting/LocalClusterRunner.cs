@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using Kv.Gateway.Config;
 using Kv.Gateway.Kestrel;
 using Kv.Gateway.Unix;
@@ -131,7 +132,7 @@ internal sealed class LocalClusterRunner(LocalClusterPlan plan, TextWriter outpu
             var metrics = await _http.GetStringAsync(new Uri($"http://{member.Endpoint}/metrics"), stop).ConfigureAwait(false);
             return (health.IsSuccessStatusCode, metrics.Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal));
         }
-        catch (Exception down) when (down is HttpRequestException or TaskCanceledException && !stop.IsCancellationRequested)
+        catch (Exception down) when (down is HttpRequestException or SocketException or TaskCanceledException && !stop.IsCancellationRequested)
         {
             return (false, false);
         }

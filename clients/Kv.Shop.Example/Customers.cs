@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net.Sockets;
 
 namespace Kv.Shop.Example;
 
@@ -81,7 +82,7 @@ internal sealed class Customers : IDisposable
                 Interlocked.Add(ref _lost, Math.Max(0, bought - different));
                 Interlocked.Add(ref _doubled, cart.Items.Length - different);
             }
-            catch (Exception unanswered) when (unanswered is HttpRequestException or OperationCanceledException)
+            catch (Exception unanswered) when (unanswered is HttpRequestException or SocketException or OperationCanceledException)
             {
                 member++;                                      // the item may be in the cart already: asking again does not add it twice
             }

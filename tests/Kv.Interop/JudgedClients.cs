@@ -107,7 +107,7 @@ internal sealed class JudgedClients : IAsyncDisposable
         {
             pending.Failed(refused.Message);
         }
-        catch (Exception unclear) when (unclear is HttpRequestException or TaskCanceledException)
+        catch (Exception unclear) when (unclear is HttpRequestException or SocketException or TaskCanceledException)
         {
             pending.Unknown(unclear.Message);
         }

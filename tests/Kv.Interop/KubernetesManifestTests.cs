@@ -237,9 +237,9 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
                 tries.Add($"{member} {(int)answer.StatusCode} after {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0} ms");
                 return answer.IsSuccessStatusCode;
             }
-            catch (HttpRequestException gone)
+            catch (Exception gone) when (gone is HttpRequestException or SocketException)
             {
-                tries.Add($"{member} {gone.HttpRequestError} after {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0} ms");
+                tries.Add($"{member} {gone.GetBaseException().Message} after {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0} ms");
                 return false;                                  // the member stopped: retry on another, which may repeat the write
             }
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Kv.Testing.Processes;
 
@@ -110,7 +111,7 @@ internal sealed class PatroniServer
         {
             return await _http.GetStringAsync($"{Api}/{page}");
         }
-        catch (HttpRequestException)
+        catch (Exception down) when (down is HttpRequestException or SocketException)
         {
             return null;
         }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Testing;
@@ -340,7 +341,7 @@ public sealed class RunningTakeoverTests : IDisposable
             using var response = await _http.SendAsync(request);
             return (await response.Content.ReadFromJsonAsync<JsonNode>())!;
         }
-        catch (HttpRequestException down)
+        catch (Exception down) when (down is HttpRequestException or SocketException)
         {
             return new JsonObject { ["message"] = down.Message };
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
 namespace Kv.Testing;
@@ -49,7 +50,7 @@ internal static class Eventually
     /// <exception cref="TimeoutException">The condition did not hold within <see cref="Limit"/>.</exception>
     public static Task AnswersAsync(Func<Task<bool>> condition, Func<string>? details = null, [CallerArgumentExpression(nameof(condition))] string text = "")
     {
-        HttpRequestException? lastFailure = null;
+        Exception? lastFailure = null;
         return HoldsAsync(AskAsync, () => $"last failure: {lastFailure?.Message}\n{details?.Invoke()}", text);
 
         async Task<bool> AskAsync()
@@ -58,7 +59,7 @@ internal static class Eventually
             {
                 return await condition();
             }
-            catch (HttpRequestException failure)
+            catch (Exception failure) when (failure is HttpRequestException or SocketException)
             {
                 lastFailure = failure;
                 return false;

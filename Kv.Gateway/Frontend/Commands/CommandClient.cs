@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text.Json;
 using Grpc.Core;
 using Kv.Actors.Model;
@@ -123,7 +124,7 @@ internal sealed class CommandClient(IReadOnlyList<Uri> endpoints, EtcdClientOpti
         {
             throw Unavailable(silence.IsCancellationRequested ? "no response within --command-timeout" : "no connection within --dial-timeout");
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException or JsonException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or IOException or JsonException)
         {
             var mayNeedCertificate = Endpoint.Scheme == Uri.UriSchemeHttps && options.CertFile.Length == 0
                 && failure.GetBaseException() is HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded };

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Kv.Gateway.Tls.Chains;
@@ -104,7 +105,7 @@ internal sealed class HttpRegistry : IDiscoveryRegistry
         {
             throw new IOException("discovery: bad discovery endpoint");
         }
-        catch (Exception silent) when (silent is HttpRequestException or OperationCanceledException)
+        catch (Exception silent) when (silent is HttpRequestException or SocketException or OperationCanceledException)
         {
             throw new DiscoveryUnavailableException($"discovery: {_url}: {silent.GetBaseException().Message}", silent);
         }

@@ -1,5 +1,6 @@
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Kv.Actors.Membership;
@@ -55,7 +56,7 @@ internal sealed class StatefulSetReader(string folder, Func<string, string?> var
         {
             throw new IOException($"cannot read the CA certificates in {Path.Combine(folder, "ca.crt")}: {wrong.Message}", wrong);
         }
-        catch (Exception failure) when (failure is HttpRequestException or UnauthorizedAccessException or JsonException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or UnauthorizedAccessException or JsonException)
         {
             throw new IOException(failure.GetBaseException().Message, failure);
         }

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Grpc.Core;
 
 namespace Kv.Client.Connections;
@@ -29,7 +30,8 @@ internal static class CallFailures
             new RpcException(new Status(StatusCode.Unavailable, late.Message, new HttpRequestException(HttpRequestError.ConnectionError, late.Message, late))),
         OperationCanceledException when !cancelledByCaller.IsCancellationRequested =>
             new RpcException(new Status(StatusCode.DeadlineExceeded, "no answer in time")),
-        HttpRequestException or IOException => new RpcException(new Status(StatusCode.Unavailable, failure.Message, failure)),
+        // .NET throws a bare SocketException if the server resets a connection that it has just accepted.
+        HttpRequestException or IOException or SocketException => new RpcException(new Status(StatusCode.Unavailable, failure.Message, failure)),
         _ => null,
     };
 

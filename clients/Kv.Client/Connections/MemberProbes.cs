@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Grpc.Core;
 using Kv.Actors.Protos.Etcdserverpb;
 
@@ -29,7 +30,8 @@ internal sealed class MemberProbes(Endpoint[] endpoints, TokenSource? tokens) : 
             // A member checks for a leader before it checks the user, so a refusal shows that it has a leader.
             return new ProbeResult(kind is CallFailure.Refused or CallFailure.TokenRejected ? null : failure.Status.Detail);
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception failure) when (failure is HttpRequestException or IOException or SocketException
+            or OperationCanceledException or ObjectDisposedException)
         {
             return new ProbeResult(failure.Message);
         }

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Kv.Testing;
 using Kv.Testing.Processes;
 
@@ -81,7 +82,7 @@ internal sealed class PeerCertificates : IDisposable
             using var answer = await client.GetAsync(new Uri($"https://127.0.0.1:{member.PeerPort}/version"));
             return answer.IsSuccessStatusCode;
         }
-        catch (Exception refused) when (refused is HttpRequestException or TaskCanceledException)
+        catch (Exception refused) when (refused is HttpRequestException or SocketException or TaskCanceledException)
         {
             return false;
         }

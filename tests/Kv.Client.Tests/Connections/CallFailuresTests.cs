@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Grpc.Core;
 using Kv.Client.Connections;
 using Xunit;
@@ -25,6 +26,14 @@ public sealed class CallFailuresTests
         Assert.Equal(CallFailure.NotSent, Of(new HttpRequestException(HttpRequestError.SecureConnectionError)));
         Assert.Equal(CallFailure.Lost, Of(new HttpRequestException(HttpRequestError.ResponseEnded)));
         Assert.Equal(CallFailure.Lost, Of(new IOException("reset")));
+    }
+
+    /// <summary>.NET throws this without an <see cref="HttpRequestException"/> around it if the server resets a connection that it has just accepted.</summary>
+    [Fact]
+    public void A_socket_error_makes_the_member_unavailable()
+    {
+        var translated = CallFailures.Translate(new SocketException((int)SocketError.NotConnected), CancellationToken.None);
+        Assert.Equal(StatusCode.Unavailable, translated?.StatusCode);
     }
 
     [Fact]

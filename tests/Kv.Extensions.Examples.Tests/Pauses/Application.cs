@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Net.Sockets;
 using Kv.Testing.Processes;
 
 namespace Kv.Extensions.Examples.Tests.Pauses;
@@ -71,7 +72,7 @@ internal sealed class Application : IAsyncDisposable
             using var answer = await _http.SendAsync(request);
             return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync() : null;
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return null;
         }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
@@ -233,7 +234,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             using var answer = await _probes.GetAsync(new Uri($"http://{pod.Address}:{port}{page}"));
             return answer.IsSuccessStatusCode;
         }
-        catch (Exception none) when (none is HttpRequestException or TaskCanceledException)
+        catch (Exception none) when (none is HttpRequestException or SocketException or TaskCanceledException)
         {
             return false;
         }

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Kv.Testing.Network;
 
@@ -139,7 +140,7 @@ internal sealed class ProcessCluster : IReadOnlyList<KvServer>, IAsyncDisposable
             var status = await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonObject>();
             return new LeaderView(member, (string)status!["header"]!["member_id"]!, (string?)status["leader"]);
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return null;                                       // starting or paused
         }
