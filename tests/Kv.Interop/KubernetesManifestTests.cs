@@ -55,8 +55,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
             Assert.InRange(longest, TimeSpan.Zero, TimeSpan.FromSeconds(5));          // about a second on a dedicated machine
         }
 
-        Assert.True(
-            nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
+        Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
         await run(secure[1]);
         Assert.Contains("app", await run("kubectl exec kvactors-1 -- etcdctl user get alice"), StringComparison.Ordinal);
     });
@@ -95,8 +94,7 @@ public sealed partial class KubernetesManifestTests(ITestOutputHelper output) : 
         }
 
         Assert.Equal("greeting\nhello\n", await run("kubectl exec kvactors-1 -- etcdctl get greeting"));
-        Assert.True(
-            nodes.Restarts == 0, $"{nodes.Restarts} pods exited or were killed by the kubelet:\n{string.Join('\n', nodes.Log.Split('\n').TakeLast(60))}");
+        Assert.True(nodes.Restarts == 0, string.Join('\n', nodes.RestartReports));
 
         // Waits until the given number of members have started and are voters.
         static string Until(int voters) =>

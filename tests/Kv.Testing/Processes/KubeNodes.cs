@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
@@ -19,6 +20,7 @@ namespace Kv.Testing.Processes;
 public sealed partial class KubeNodes : IAsyncDisposable
 {
     private const string MergePatch = "application/merge-patch+json";
+    private const int HostsFileBytes = 4096;
     private readonly KubeApiServer _kube;
     private readonly IReadOnlyDictionary<string, string[]> _programs;
     private readonly string[] _folders;
@@ -28,6 +30,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
     private readonly CancellationTokenSource _over = new();
     private readonly HttpClient _probes = new() { Timeout = TimeSpan.FromSeconds(3) };
     private readonly BlockingCollection<Action> _launches = [];
+    private readonly ConcurrentQueue<string> _restarts = [];
     private Task _running = Task.CompletedTask;
     private int _addresses;
 
@@ -47,7 +50,10 @@ public sealed partial class KubeNodes : IAsyncDisposable
     }
 
     /// <summary>Number of pods that exited unexpectedly or were killed because their liveness probe failed.</summary>
-    public int Restarts { get; private set; }
+    public int Restarts => _restarts.Count;
+
+    /// <summary>For each of the <see cref="Restarts"/>, the cause and the pod's last output.</summary>
+    public IReadOnlyList<string> RestartReports => [.. _restarts];
 
     /// <summary>A folder with a <c>kubectl</c> wrapper that also supports <c>exec</c> for these pods.</summary>
     public string Tools => Path.Combine(_folder, "bin");
@@ -192,7 +198,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
         }
         else if (!pod.Process!.IsRunning)
         {
-            Restarts++;
+            var code = await pod.Process.Ended;
+            ReportRestart(pod, $"exited with code {code} after {pod.Failures} failed liveness probes");
             await pod.Process.DisposeAsync();
             await StartAsync(pod);
         }
@@ -200,6 +207,12 @@ public sealed partial class KubeNodes : IAsyncDisposable
         {
             await ProbeAsync(pod, path);
         }
+    }
+
+    private void ReportRestart(Pod pod, string cause)
+    {
+        var output = Log.Split('\n').Where(line => line.StartsWith($"{pod.Name} ", StringComparison.Ordinal));
+        _restarts.Enqueue($"{string.Join('\n', output.TakeLast(15))}\n{pod.Name} {cause}");
     }
 
     private async Task ProbeAsync(Pod pod, string path)
@@ -252,7 +265,7 @@ public sealed partial class KubeNodes : IAsyncDisposable
             }
             else if (DateTime.UtcNow > pod.KillAt)
             {
-                Restarts++;                                    // it exceeded its grace period
+                ReportRestart(pod, "exceeded its grace period");
                 await process.KillAsync();
             }
 
@@ -298,7 +311,10 @@ public sealed partial class KubeNodes : IAsyncDisposable
             }
         }
 
-        await File.WriteAllLinesAsync(Path.Combine(_folder, "hosts"), lines);       // in place, because the pods have this file mounted
+        // The pods have this file mounted, so it is overwritten in place, and never truncated.
+        var text = string.Join('\n', lines).PadRight(HostsFileBytes, '\n');
+        using var hosts = File.OpenHandle(Path.Combine(_folder, "hosts"), FileMode.OpenOrCreate, FileAccess.Write);
+        await RandomAccess.WriteAsync(hosts, Encoding.ASCII.GetBytes(text), fileOffset: 0);
     }
 
     private async Task StartAsync(Pod pod)
@@ -405,7 +421,8 @@ public sealed partial class KubeNodes : IAsyncDisposable
 
     private async Task<string> FolderOfAsync(Pod pod, JsonNode volume)
     {
-        var id = (string)volume["name"]!;
+        // Pods share no secret's folder, because one pod would read the files while they are written again for the next.
+        var id = $"{pod.Address}-{volume["name"]}";
         if (volume["persistentVolumeClaim"] is { } claim)
         {
             id = (string)(await _kube.SendAsync(
