@@ -2,6 +2,7 @@ using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Raft;
+using Kv.Actors.State;
 
 namespace Kv.Actors.Replication;
 
@@ -10,6 +11,7 @@ public sealed class NodeStatus
 {
     private long _commit;
     private long _possibleCommit;
+    private long _aloneSince;
     private long _applied;
     private long _leaseChanges;
     private long _leaderChanges;
@@ -70,6 +72,16 @@ public sealed class NodeStatus
         set => Volatile.Write(ref _possibleCommit, (long)value);
     }
 
+    /// <summary>
+    /// While this is the only member, an index beyond which no former member has an entry; otherwise <see cref="ulong.MaxValue"/>. Written by the Raft actor
+    /// before it sends a message to a new member.
+    /// </summary>
+    internal ulong AloneSince
+    {
+        get => (ulong)Volatile.Read(ref _aloneSince);
+        set => Volatile.Write(ref _aloneSince, unchecked((long)value));
+    }
+
     /// <summary>Highest index applied and published.</summary>
     public ulong AppliedIndex => (ulong)Interlocked.Read(ref _applied);
 
@@ -95,6 +107,15 @@ public sealed class NodeStatus
 
         _raft = view;
     }
+
+    /// <summary>Whether this is the only member, and its published root is known to contain every acknowledged write, without a read index.</summary>
+    /// <remarks>
+    /// A member acknowledges only writes that it has published, so this assumes that no other member has acknowledged a later one. It is not enough to be the
+    /// only voter: a learner acknowledges writes too, and a removed member may have done so. The root must also contain an entry of this term, or the log
+    /// of an earlier run may not be applied yet.
+    /// </remarks>
+    internal bool IsAloneAndCurrent(StoreRoot root) =>
+        _raft is { IsLeader: true, IsSoleVoter: true } view && root.AppliedTerm == view.Term && root.AppliedIndex >= AloneSince;
 
     /// <summary>Makes <see cref="HasCurrentData"/> false until a condition holds.</summary>
     internal void WaitForData(Func<bool> isCurrent) => _isDataCurrent = isCurrent;

@@ -67,16 +67,17 @@ public sealed class LeaseClient
     /// <remarks>
     /// Like a linearizable read, it first confirms that this member is still the leader and has applied every acknowledged write.
     /// Otherwise it could renew a lease whose revocation a faster member has already acknowledged, or a lease that the next leader
-    /// is already counting down. Renewals share read-index rounds with reads; a sole voter needs none.
+    /// is already counting down. Renewals share read-index rounds with reads; the only member of a cluster needs none.
     /// </remarks>
     internal ValueTask<KeepAliveReply> KeepAliveAsLeaderAsync(LeaseId lease)
     {
-        if (_setup.Member.PublishedState.Current.Takeover.IsActive)
+        var root = _setup.Member.PublishedState.Current;
+        if (root.Takeover.IsActive)
         {
             return RefuseAsync();
         }
 
-        return _setup.Member.Status.Raft.IsSoleVoter ? RenewAsync(lease) : ConfirmedAsync(lease);
+        return _setup.Member.Status.IsAloneAndCurrent(root) ? RenewAsync(lease) : ConfirmedAsync(lease);
 
         async ValueTask<KeepAliveReply> RefuseAsync()
         {
@@ -146,7 +147,7 @@ public sealed class LeaseClient
             return KvError.TakeoverFollowing;
         }
 
-        if (!_setup.Member.Status.Raft.IsSoleVoter && await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false) is { Ok: false } unconfirmed)
+        if (await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false) is { Ok: false } unconfirmed)
         {
             return unconfirmed.Error;
         }

@@ -25,16 +25,11 @@ public sealed class LinearizableReader(
     }
 
     /// <summary>Returns a root that contains every write acknowledged before this call, or the error.</summary>
-    /// <remarks>
-    /// A leader that is the only voter needs no read-index round: no other member can have acknowledged a write,
-    /// and it acknowledges only published writes. The root must contain an entry of this term, or the log of an earlier run may
-    /// not be applied yet.
-    /// </remarks>
+    /// <remarks>The only member of a cluster needs no read index.</remarks>
     public ValueTask<Outcome<StoreRoot>> LinearizableAsync(CancellationToken cancel)
     {
-        var view = status.Raft;
         var root = published.Current;
-        if (view.IsLeader && view.IsSoleVoter && root.AppliedTerm == view.Term)
+        if (status.IsAloneAndCurrent(root))
         {
             return ValueTask.FromResult<Outcome<StoreRoot>>(root);
         }

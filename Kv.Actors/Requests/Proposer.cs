@@ -94,7 +94,7 @@ internal sealed class Proposer(
         }
 
         // Another member may have acknowledged the clearing of an alarm that is not applied here yet. Applying the request checks again.
-        return refusal != KvError.None && status.Raft.IsLeader && (status.Raft.IsSoleVoter || root.AppliedIndex >= status.HighestPossibleCommit)
+        return refusal != KvError.None && status.Raft.IsLeader && (status.IsAloneAndCurrent(root) || root.AppliedIndex >= status.HighestPossibleCommit)
             ? Refused<TResponse>(refusal)
             : ProposeAsync<TResponse>(request, header, term: 0);
     }
