@@ -249,7 +249,8 @@ public sealed partial class RaftCore
     /// <summary>Campaigns when no leader was heard for the election timeout.</summary>
     private void TickElection()
     {
-        if (IsPromotable && _electionElapsed >= ElectionTimeoutTicks)
+        var hasTimedOut = HasElectionTimedOut();
+        if (IsPromotable && hasTimedOut)
         {
             _electionElapsed = 0;
             Campaign();

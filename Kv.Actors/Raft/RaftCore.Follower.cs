@@ -10,6 +10,9 @@ public sealed partial class RaftCore
     /// <summary>The time of this node's recent log writes, in microseconds; 0 if unknown. A follower reports it to the leader.</summary>
     internal ulong WriteMicroseconds { get; set; }
 
+    /// <summary>The time of the current or the last write if it is a long one, otherwise 0. A follower reports it instead, if it is the longer time.</summary>
+    internal ulong LongWriteMicroseconds { get; set; }
+
     /// <summary>
     /// Asks the leader to report commits immediately from now on, because this node has a subscriber to changes. Has no effect if the leader already does.
     /// </summary>
@@ -44,7 +47,7 @@ public sealed partial class RaftCore
                     From = _id,
                     To = heartbeat.From,
                     Term = Term,
-                    WriteMicroseconds = WriteMicroseconds,
+                    WriteMicroseconds = Math.Max(WriteMicroseconds, LongWriteMicroseconds),
                     Stable = _log.Stable,
                 });
                 break;
@@ -75,6 +78,7 @@ public sealed partial class RaftCore
         }
 
         _electionElapsed = 0;
+        ResetVoteDelay();
         Leader = leader;
     }
 

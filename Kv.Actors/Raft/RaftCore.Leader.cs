@@ -90,6 +90,7 @@ public sealed partial class RaftCore
     private void BecomeLeader()
     {
         Reset(Term);
+        ResetVoteDelay();
         Leader = _id;
         Role = Role.Leader;
         if (_peers.Find(_id) is { } self)

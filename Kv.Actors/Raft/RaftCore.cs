@@ -109,6 +109,11 @@ public sealed partial class RaftCore
             return;
         }
 
+        if (message is RaftMessage.VoteReply reply)
+        {
+            NoteLateVote(reply);
+        }
+
         if (!AcceptTerm(message))
         {
             return;              // stale, or a vote that must not move our term

@@ -8,6 +8,9 @@ namespace Kv.Actors.Replication;
 /// <content>The core's output: the writes to the journal, and the messages, entries and reads that do not wait for them.</content>
 internal sealed partial class RaftActor
 {
+    /// <summary>From this many ticks on, a write is reported to the leader while it is still in flight.</summary>
+    private const int LongWriteTicks = 2;
+
     private static readonly TimeSpan _timerResolution = TimeSpan.FromMilliseconds(1);
     private readonly GroupCommit _group = new();
     private readonly SlowLeaderDetector _slowLeader;
@@ -16,6 +19,8 @@ internal sealed partial class RaftActor
     private MonotonicTime _writeStart;
     private bool _isFlushQueued;
     private MonotonicTime _groupTimerAt = MonotonicTime.Never;
+
+    private TimeSpan PendingWriteTime => _writeTicks * _setup.Limits.TickInterval;
 
     /// <summary>Carries out the core's output, and begins the next write if none is in flight.</summary>
     /// <param name="urgent">
@@ -106,6 +111,7 @@ internal sealed partial class RaftActor
         var awaited = log.Handed - Math.Min(log.Handed, Math.Max(log.Stable, log.Committed));
         _group.Written(now, now.Since(_writeStart), awaited, log.LastIndex);
         _slowLeader.Written(now.Since(_writeStart));
+        _core.LongWriteMicroseconds = _writeTicks >= LongWriteTicks ? (ulong)PendingWriteTime.TotalMicroseconds : 0;
         Finish(ready);
     }
 
@@ -154,6 +160,28 @@ internal sealed partial class RaftActor
     {
         _groupTimerAt = MonotonicTime.Never;
         Drain(urgent: true);
+    }
+
+    /// <summary>Times the write in flight. A leader whose disk alone does not respond steps down, or its heartbeats would prevent an election.</summary>
+    private void CheckPendingWrite()
+    {
+        if (!_writing)
+        {
+            return;
+        }
+
+        _writeTicks++;
+        if (_writeTicks >= LongWriteTicks)
+        {
+            _core.LongWriteMicroseconds = Math.Max(_core.LongWriteMicroseconds, (ulong)PendingWriteTime.TotalMicroseconds);
+        }
+
+        var isStalledLeader = _core.Role == Role.Leader && _writeTicks >= _setup.Config.ElectionTicks;
+        if (isStalledLeader && StalledLeaderRule.ShouldStepDown(_core, PendingWriteTime))
+        {
+            _log.Warning("the disk has not answered for an election timeout, this leader steps down: term {0}", _core.Term);
+            _core.StepDown();
+        }
     }
 
     /// <summary>Reports the speed of this member's disk, and transfers leadership if it stays much slower than the followers' disks.</summary>

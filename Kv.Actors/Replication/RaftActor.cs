@@ -151,13 +151,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         }
 
         _setup.Member.Status.PublishTick(now);
-        // A leader steps down when its own disk has not responded for an election timeout. Its heartbeats would keep the others from electing a new leader.
-        if (_writing && ++_writeTicks >= _setup.Config.ElectionTicks && _core.Role == Role.Leader && !IsSoleVoter)
-        {
-            _log.Warning("the disk has not answered for an election timeout, this leader steps down: term {0}", _core.Term);
-            _core.StepDown();
-        }
-
+        CheckPendingWrite();
         CheckDiskSpeed(now);
         TickRollbackDetector();
         if (!_rollbackDetector.IsInDoubt)
