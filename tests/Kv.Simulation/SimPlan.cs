@@ -89,6 +89,18 @@ internal enum FaultKinds
     /// <summary>Not a fault: ZooKeeper's clients replace most of etcd's. Not in <see cref="All"/>, and combined only with its kinds.</summary>
     ZooKeeper = 131072,
 
+    /// <summary>Applying takes time, and sometimes seconds, so a store lags behind its Raft actor. Not in <see cref="All"/>.</summary>
+    Lag = 262144,
+
+    /// <summary>
+    /// Together with <see cref="Members"/>: the cluster shrinks to one voter, with or without learners, and clients use the learners too. Not in
+    /// <see cref="All"/>, because the last voter may need an operator after a crash or a lost message.
+    /// </summary>
+    OneVoter = 524288,
+
+    /// <summary>All disks are slow at once, by seconds. An overload may outlast the other faults, and the cluster must then write nevertheless.</summary>
+    Overload = 1048576,
+
     /// <summary>All faults that a member must tolerate without help.</summary>
     All = Crashes | Disks | Network | Time | Members | Stops,
 }
@@ -105,6 +117,9 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>The plan for a single member.</summary>
     public static SimPlan Alone { get; } = new(1, TimeSpan.FromSeconds(40));
+
+    /// <summary>Three members whose stores lag, and that shrink to one voter.</summary>
+    public static SimPlan OneVoter { get; } = Cluster with { Faults = FaultKinds.Members | FaultKinds.Lag | FaultKinds.OneVoter };
 
     /// <summary>Three members with auth on.</summary>
     public static SimPlan Users { get; } = Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Network | FaultKinds.Time | FaultKinds.Users };
@@ -165,6 +180,9 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
 
     /// <summary>Whether a process must survive any disk latency.</summary>
     public bool WaitsForDisks => Faults.HasFlag(FaultKinds.Accidents);
+
+    /// <summary>Whether clients write and read at learners, as those of Consul's API and of etcd's v2 API can.</summary>
+    public bool UsesLearners => Faults.HasFlag(FaultKinds.OneVoter);
 
     /// <summary>The command-line arguments of this plan.</summary>
     public string Arguments =>

@@ -225,6 +225,12 @@ internal sealed class SimRun
     {
         _absences?.Leave();
         _faults.End();
+        if (_faults.Overload.Delay > TimeSpan.Zero)
+        {
+            new ProgressChecker(_world).AwaitWrite(_faults.Overload.Delay, Advance);
+            _faults.Overload.End();
+        }
+
         if (_absences is not null)
         {
             if (_absences.MustServe)

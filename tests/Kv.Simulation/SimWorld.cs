@@ -79,6 +79,9 @@ internal sealed class SimWorld
     /// <summary>Asks the clients for a burst of calls, because something is about to happen that should meet calls in flight.</summary>
     public Action WantsLoad { get; set; } = static () => { };
 
+    /// <summary>Returns the time until a machine's store handles its next message; null if applying takes no time.</summary>
+    public Func<SimMachine, TimeSpan>? StoreDelay { get; set; }
+
     /// <summary>Answered writes and linearizable reads, by the member's role and the number of voters.</summary>
     public SortedDictionary<string, int> Served { get; } = new(StringComparer.Ordinal);
 

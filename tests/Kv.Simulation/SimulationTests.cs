@@ -23,6 +23,20 @@ public class SimulationTests(ITestOutputHelper output)
         Hold(SimPlan.Cluster with { Members = members }, seeds: 6);
 
     [Fact]
+    public void Members_whose_stores_lag_keep_their_guarantees_under_all_faults() =>
+        Hold(SimPlan.Cluster with { Faults = FaultKinds.All | FaultKinds.Lag }, seeds: 6);
+
+    /// <summary>Learners and members that were just removed may have acknowledged writes that the only voter has not applied yet.</summary>
+    [Fact]
+    public void The_only_voter_gives_no_stale_answer()
+    {
+        var reports = SimSeeds.Of(12, 100).Select(static seed => SimRun.Run(seed, SimPlan.OneVoter)).ToList();
+        var seen = reports.SelectMany(static report => report.Faults.Keys.Concat(report.Served.Keys)).ToHashSet(StringComparer.Ordinal);
+        string[] wanted = [StoreLag.Name, "1 voters: write at a learner", "1 voters: read at a learner", "1 voters: read at a leader"];
+        Assert.Empty(wanted.Except(seen));
+    }
+
+    [Fact]
     public void Power_fails_at_every_stage_of_a_write_while_followers_answer_clients()
     {
         var missing = Enum.GetValues<WriteStage>().Select(PowerCuts.NameOf)

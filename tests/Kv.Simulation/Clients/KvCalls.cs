@@ -65,10 +65,10 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
     public static bool IsSure(KvError error) => error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost
         or KvError.TimeoutWaitAppliedIndex or KvError.DeadlineExceeded or KvError.LeaderChanged or KvError.Stopped or KvError.Canceled or KvError.Unhealthy);
 
-    /// <summary>Proposes through a member, unless it is a learner, which refuses client proposals.</summary>
-    public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root)
+    /// <summary>Proposes through a member. A learner refuses that, as it does for etcd's v3 API, unless <paramref name="usesLearners"/> is set.</summary>
+    public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root, bool usesLearners = false)
         where T : class =>
-        node.Status.Raft.IsLearner
+        node.Status.Raft.IsLearner && !usesLearners
             ? Task.FromResult<Outcome<T>>(KvError.NotSupportedForLearner)
             : node.ProposeAsync<T>(request, CallerOf(node.PublishedState.Current.Auth, user));
 
@@ -96,11 +96,18 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
             world.Checker?.Reads.Wrote(machine, outcome.Value.Revision);
         }
 
-        var kind = $"{core.ConfState.Voters.Length} voters: {(isRead ? "read" : "write")} at a {(node.Status.Raft.IsLeader ? "leader" : "follower")}";
+        var kind = $"{core.ConfState.Voters.Length} voters: {(isRead ? "read" : "write")} at a {RoleOf(node)}";
         world.Served[kind] = world.Served.GetValueOrDefault(kind) + 1;
         world.Reached(machine, isRead ? WriteStage.ReadAnswered : WriteStage.WriteAnswered);
         return outcome;
     }
+
+    private static string RoleOf(KvNode node) => node.Status.Raft switch
+    {
+        { IsLeader: true } => "leader",
+        { IsLearner: true } => "learner",
+        _ => "follower",
+    };
 
     private static async Task<Outcome<KvAnswer>> DoAsync(KvNode node, KvRequest request, SimWorld world, string user)
     {
@@ -109,21 +116,23 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
             case KvRequest.Range range:
                 return await RangeAsync(node, range, world, user);
             case KvRequest.Put put:
-                var stored = await ProposeAsync<PutResponse>(node, new InternalRaftRequest { Put = KvMessages.Of(put) }, user);
+                var stored = await WriteAsync<PutResponse>(new InternalRaftRequest { Put = KvMessages.Of(put) });
                 return stored.Ok ? KvMessages.Of(stored.Value) : stored.Error;
             case KvRequest.Delete delete:
-                var deleted = await ProposeAsync<DeleteRangeResponseEncoder>(node, new InternalRaftRequest { DeleteRange = KvMessages.Of(delete) }, user);
+                var deleted = await WriteAsync<DeleteRangeResponseEncoder>(new InternalRaftRequest { DeleteRange = KvMessages.Of(delete) });
                 return deleted.Ok ? KvMessages.Of(deleted.Value) : deleted.Error;
             case KvRequest.Txn txn:
-                var done = await ProposeAsync<TxnResponse>(node, new InternalRaftRequest { Txn = KvMessages.Of(txn) }, user);
+                var done = await WriteAsync<TxnResponse>(new InternalRaftRequest { Txn = KvMessages.Of(txn) });
                 return done.Ok ? KvMessages.Of(done.Value) : done.Error;
             case KvRequest.Revoke revoke:
-                var revoked = await ProposeAsync<LeaseRevokeResponse>(
-                    node, new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = revoke.Lease } }, user);
+                var revoked = await WriteAsync<LeaseRevokeResponse>(new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = revoke.Lease } });
                 return revoked.Ok ? new KvAnswer.Revoke { Revision = 0 } : revoked.Error;
             default:
                 throw new ArgumentException($"nobody knows how to ask {request}");
         }
+
+        Task<Outcome<T>> WriteAsync<T>(InternalRaftRequest write)
+            where T : class => ProposeAsync<T>(node, write, user, world.Setup.Plan.UsesLearners);
     }
 
     private static async Task<Outcome<KvAnswer>> RangeAsync(KvNode node, KvRequest.Range range, SimWorld world, string user)
@@ -135,7 +144,7 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
         }
         else
         {
-            if (node.Status.Raft.IsLearner)
+            if (node.Status.Raft.IsLearner && !world.Setup.Plan.UsesLearners)
             {
                 return KvError.NotSupportedForLearner;
             }

@@ -22,6 +22,8 @@ internal sealed class LeaseClient(KvCalls calls)
     /// <summary>The lifetimes of its leases.</summary>
     public IReadOnlyList<LeaseLog> Leases => _logs;
 
+    private bool UsesLearners => calls.Caller.World.Setup.Plan.UsesLearners;
+
     /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
     {
@@ -75,9 +77,8 @@ internal sealed class LeaseClient(KvCalls calls)
         var id = (calls.Caller.Number * 1_000_000L) + ++_taken;
         var to = calls.AnyMember();
         var call = calls.History.Mark();
-        var reply = await calls.Caller.Call(
-            to, node => KvCalls.ProposeAsync<LeaseGrantResponse>(node, new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = id, TTL = ttl } }),
-            _patience);
+        var grant = new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = id, TTL = ttl } };
+        var reply = await calls.Caller.Call(to, node => KvCalls.ProposeAsync<LeaseGrantResponse>(node, grant, usesLearners: UsesLearners), _patience);
         var answer = !reply.Answered || !reply.Value.Ok ? LeaseAnswer.Unknown : LeaseAnswer.Alive;
         var span = TimeSpan.FromSeconds(reply.Value.Value?.TTL ?? ttl);
         var granted = new LeaseCall(calls.Name, call, answer == LeaseAnswer.Alive ? calls.History.Mark() : Moment.Never, answer, span);
@@ -98,7 +99,7 @@ internal sealed class LeaseClient(KvCalls calls)
         var to = calls.AnyMember();
         var call = calls.History.Mark();
         var reply = await calls.Caller.Call(
-            to, node => node.Status.Raft.IsLearner
+            to, node => node.Status.Raft.IsLearner && !UsesLearners
                 ? Task.FromResult(new KeepAliveReply(KvError.NotSupportedForLearner, 0))
                 : node.Leases.KeepAliveAsync(new LeaseId(lease.Id)).AsTask(), _patience);
         var answer = !reply.Answered || reply.Value.Error != KvError.None ? LeaseAnswer.Unknown

@@ -39,6 +39,7 @@ internal sealed class FaultInjector
         _damage = new FileDamage(world, random, Count);
         _operator = new Operator(world, random, _accidents, _damage, _members);
         _memory = new MemoryFaults(world, Count);
+        Overload = new DiskOverload(world, random, Count);
         _longestGap = 500 << random.NextInt(4);
         if (kinds.HasFlag(FaultKinds.Crashes))
         {
@@ -66,6 +67,23 @@ internal sealed class FaultInjector
         if (kinds.HasFlag(FaultKinds.Members))
         {
             _makers.AddRange([(3, _members.Transfer), (3, _members.Add), (2, _members.Remove)]);
+        }
+
+        if (kinds.HasFlag(FaultKinds.Members | FaultKinds.OneVoter))
+        {
+            _makers.Add((8, _ => _members.Shrink()));
+        }
+
+        if (kinds.HasFlag(FaultKinds.Lag))
+        {
+            var lag = new StoreLag(world, random, Count);
+            world.StoreDelay = lag.DelayOf;
+            _makers.Add((10, lag.Stall));
+        }
+
+        if (kinds.HasFlag(FaultKinds.Overload))
+        {
+            _makers.Add((1, Overload.Begin));
         }
 
         if (kinds.HasFlag(FaultKinds.Time))
@@ -124,6 +142,9 @@ internal sealed class FaultInjector
 
     /// <summary>Faults by kind.</summary>
     public IReadOnlyDictionary<string, int> Counts => _counts;
+
+    /// <summary>The overload of all disks, which <see cref="End"/> does not end.</summary>
+    public DiskOverload Overload { get; }
 
     /// <summary>Data that disks have lost and times that they hung, in order.</summary>
     public IReadOnlyList<string> Accidents => _accidents.Log;
@@ -184,6 +205,7 @@ internal sealed class FaultInjector
         _cuts?.End();
         _bucket?.End();
         _disks.End();
+        Overload.Hold();
         _damage.End();
         _members.End();
         _sizes?.End();

@@ -1,5 +1,6 @@
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Raft;
 using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Faults;
@@ -16,7 +17,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
     private const int MaxPromotions = 8;
 
     // Neither of two members can be removed safely. If the remaining member loses the unsynced commit of the removal, it needs the other's vote
-    // again. The same holds for etcd, whose operators would then force a new cluster.
+    // again. The same holds for etcd, whose operators would then force a new cluster. Only Shrink goes below this number.
     private const int FewestVoters = 2;
 
     private readonly HashSet<NodeId> _unwanted = [];
@@ -83,6 +84,35 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             if (replaced)
             {
                 Later(3000, () => Add(Any(), machine));
+            }
+        });
+    }
+
+    /// <summary>Removes a voter that is not the leader, even the last but one. It is repeated until the leader is the only voter.</summary>
+    public void Shrink()
+    {
+        var voters = world.Used.Where(machine => world.MemberOn(machine) is { IsLearner: false }).ToList();
+        var staying = voters.Where(voter => !_unwanted.Contains(world.MemberOn(voter)!.Id)).ToList();
+
+        // An earlier removal may have been refused, or may still take effect.
+        var removed = voters.Except(staying).FirstOrDefault();
+        if (removed is null && staying.Count > 1)
+        {
+            removed = staying.Find(static voter => voter.Process?.Raft is { Role: Role.Follower });
+        }
+
+        if (removed is null)
+        {
+            return;
+        }
+
+        var id = world.MemberOn(removed)!.Id;
+        _unwanted.Add(id);
+        Ask(Any(), async node =>
+        {
+            if ((await node.Membership.RemoveAsync(id)).Ok)
+            {
+                count("member removed", removed.Number);
             }
         });
     }

@@ -20,6 +20,9 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
     /// <remarks>If null, a step takes between <see cref="Fastest"/> and <see cref="Slowest"/>. Otherwise only a slowed disk adds that time.</remarks>
     public TimeSpan? SyncTime { get; set; }
 
+    /// <summary>The time that each step takes longer because the storage is overloaded.</summary>
+    public TimeSpan Overload { get; set; }
+
     /// <summary>Whether a write of the log is waiting for the disk.</summary>
     public bool IsWritingLog => _logSteps > 0;
 
@@ -27,7 +30,7 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
     public bool IsStuck { get; private set; }
 
     /// <summary>Whether the disk neither hangs nor is slowed by a fault.</summary>
-    public bool IsHealthy => !IsStuck && Slowest <= _normal;
+    public bool IsHealthy => !IsStuck && Slowest <= _normal && Overload == TimeSpan.Zero;
 
     /// <summary>Runs a step after the disk's latency.</summary>
     public void After(SimProcess process, string name, Action work)
@@ -45,7 +48,7 @@ internal sealed class SimDrive(SimMachine machine, Prng random)
             machine.World.Reached(machine, WriteStage.LogWriteBegun);
         }
 
-        machine.World.Timeline.After(Latency(), () =>
+        machine.World.Timeline.After(Latency() + Overload, () =>
         {
             _logSteps -= isLog ? 1 : 0;
             if (process.IsGone)

@@ -133,6 +133,12 @@ internal sealed class SimProcess
             _keys.Add(actor, key = ++_nextKey);
         }
 
+        if (Machine.World.StoreDelay is { } delayOf && IsStore(actor))
+        {
+            After(delayOf(Machine), Happening.Work, () => Insert(key, turn));
+            return;
+        }
+
         Insert(key, turn);
     }
 
@@ -162,6 +168,9 @@ internal sealed class SimProcess
             ((Action)turn)();
         }
     }
+
+    private bool IsStore(IRunnable mailbox) =>
+        Node?.Actors.Store is ActorRefWithCell { Underlying: ActorCell store } && ReferenceEquals(store.Mailbox, mailbox);
 
     private void Insert(long key, object turn)
     {

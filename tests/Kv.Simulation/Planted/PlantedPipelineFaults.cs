@@ -1,5 +1,8 @@
+using Kv.Actors.Membership;
+using Kv.Actors.Model;
 using Kv.Actors.Peers;
 using Kv.Actors.Raft;
+using Kv.Actors.State;
 using Kv.Simulation.Checkers;
 using Kv.Simulation.Machines;
 
@@ -28,6 +31,10 @@ internal static class PlantedPipelineFaults
             Plan(3, static world => world.Rewrite = AnswersNextRound), 2) { Rule = ReadChecker.Rule },
         new("a follower confirms a read with the leader among five voters", "a member that believes to lead answers its followers' reads at once",
             Plan(5, static world => world.Rewrite = AnswersReadsAtOnce, FaultKinds.Network | FaultKinds.Time), 379) { Rule = ReadChecker.Rule },
+        new("the only voter ignores its learners", "clients' reads at a leader with learners and no other voter use its own state",
+            ReadsOwnState(HasLearner), 1) { Rule = ReadChecker.Rule },
+        new("the only voter reads before it has applied a removal", "clients' reads at a leader whose store still has another voter use its own state",
+            ReadsOwnState(static members => members.Count > 1 && !HasLearner(members)), 1) { Rule = ReadChecker.Rule },
         new("a checkpoint is ahead of the log", "a journal that does not wait for entries that are committed already",
             Plan(3, static world => world.PlantedHocon = $"kv.persistence.journal.class = \"{typeof(SkipsWaitForCommitted).FullName}, Kv.Simulation\""), 9)
         { Rule = MajorityChecker.CheckpointRule },
@@ -37,6 +44,21 @@ internal static class PlantedPipelineFaults
 
     private static SimPlan Plan(int members, Action<SimWorld> plant, FaultKinds faults = FaultKinds.None) =>
         SimPlan.Cluster with { Members = members, Faults = faults, Plant = plant };
+
+    /// <summary>Reads at a leader that is the only voter do not wait for its store, if the members in that store meet a condition.</summary>
+    private static SimPlan ReadsOwnState(Func<MemberSet, bool> when) => SimPlan.OneVoter with
+    {
+        Plant = world => world.ReadFrom = node =>
+        {
+            var root = node.PublishedState.Current;
+            var isOnlyVoter = node.Status.Raft is { IsLeader: true, IsSoleVoter: true } view && root.AppliedTerm == view.Term;
+            return isOnlyVoter && when(root.Members)
+                ? Task.FromResult<Outcome<StoreRoot>>(root)
+                : node.Reads.LinearizableAsync(CancellationToken.None).AsTask();
+        },
+    };
+
+    private static bool HasLearner(MemberSet members) => members.All.Any(static member => member.IsLearner);
 
     /// <summary>Changes all messages of one kind. The function gets the message and the sender's core.</summary>
     private static Action<SimWorld> Rewrites<T>(Func<T, RaftCore, T> change)

@@ -1,0 +1,67 @@
+using Kv.Actors.Raft;
+using Kv.Simulation.Machines;
+using Kv.Testing.Scheduling;
+using Xunit;
+
+namespace Kv.Simulation;
+
+/// <summary>Slows disks down in a cluster without other faults.</summary>
+[Heavy]
+public class SlowDiskTests
+{
+    private static readonly TimeSpan _begin = TimeSpan.FromSeconds(5), _end = TimeSpan.FromSeconds(35);
+
+    [Theory]
+    [InlineData(3, 1.5)]
+    [InlineData(3, 5)]
+    [InlineData(5, 1.5)]
+    public void A_cluster_whose_disks_are_all_slow_keeps_its_leader_and_writes(int members, double syncSeconds)
+    {
+        foreach (var seed in SimSeeds.Of(3, 30))
+        {
+            var (terms, commits) = (new SortedSet<ulong>(), new SortedSet<ulong>());
+            Run(seed, members, (process, isSlow) =>
+            {
+                process.Machine.Drive.Overload = TimeSpan.FromSeconds(isSlow ? syncSeconds : 0);
+                if (isSlow && process.Raft is { } core)
+                {
+                    terms.Add(core.Term);
+                    commits.Add(core.Log.Committed);
+                }
+            });
+
+            Assert.True(terms.Count == 1, $"seed {seed}: terms {string.Join(' ', terms)}");
+            var syncs = (_end - _begin).TotalSeconds / syncSeconds;
+            Assert.True(commits.Count > syncs / 2, $"seed {seed}: {commits.Count} commits in the time of {syncs} syncs");
+        }
+    }
+
+    [Fact]
+    public void A_leader_whose_disk_alone_freezes_steps_down_within_two_seconds()
+    {
+        foreach (var seed in SimSeeds.Of(3, 30))
+        {
+            SimMachine? frozen = null;
+            var ledUntil = TimeSpan.Zero;
+            Run(seed, members: 3, (process, isSlow) =>
+            {
+                if (isSlow && process.Raft is { Role: Role.Leader } && (frozen ??= process.Machine) == process.Machine)
+                {
+                    ledUntil = new TimeSpan(process.Machine.World.Timeline.Now);
+                }
+
+                process.Machine.Drive.Overload = isSlow && process.Machine == frozen ? _end - _begin : TimeSpan.Zero;
+            });
+
+            Assert.InRange(ledUntil - _begin, TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(2));
+        }
+    }
+
+    /// <summary>Runs a seed. After each turn, the action is told whether it is the time for slow disks.</summary>
+    private static void Run(ulong seed, int members, Action<SimProcess, bool> afterTurn) => SimRun.Run(seed, SimPlan.Cluster with
+    {
+        Members = members,
+        Faults = FaultKinds.None,
+        Plant = world => world.AfterTurn = process => afterTurn(process, world.Timeline.Now >= _begin.Ticks && world.Timeline.Now < _end.Ticks),
+    });
+}
