@@ -16,7 +16,8 @@ namespace Kv.Simulation;
 /// <summary>Runs one seed: start, faults while clients work, recovery, and the final checks.</summary>
 internal sealed class SimRun
 {
-    private static readonly TimeSpan _startUp = TimeSpan.FromSeconds(60);
+    /// <summary>A member needs up to three proposals to start. A lossy link drops up to 30 % of them, and each is repeated only after 7.5 s.</summary>
+    private static readonly TimeSpan _startUp = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan _longestFault = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan _recovery = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan _between = TimeSpan.FromMilliseconds(5);
@@ -149,7 +150,7 @@ internal sealed class SimRun
 
             if (!Advance(AllServe, _startUp))
             {
-                throw new ViolationException($"not all members serve after {_startUp}");
+                throw new ViolationException($"not all members serve after {_startUp}, while {_world.Links.Loss:P0} of the messages are lost");
             }
         }
 
@@ -353,6 +354,15 @@ internal sealed class SimRun
     {
         var exits = string.Concat(
             _world.Machines.Where(static m => m.LastExit is not null).Select(static m => $"\n  n{m.Number} last exited by itself: {m.LastExit}"));
+        foreach (var machine in _world.Machines)
+        {
+            if (machine.Process?.Raft is { Log: var log } core)
+            {
+                exits += $"\n  n{machine.Number} is {core.Role} in term {core.Term}: "
+                    + $"last {log.LastIndex}, stable {log.Stable}, committed {log.Committed}, applied {log.Applied}";
+            }
+        }
+
         exits += string.Concat(_faults.Accidents.Select(static accident => $"\n  {accident}"));
         return $"seed {_world.Setup.Seed} at {_world.Timeline.Now / 1e7:F6} s of {_world.Setup}{exits}\n"
             + $"  see it again: dotnet run -c Release --project tests/Kv.Simulation -- replay {_world.Setup.Seed}{_world.Setup.Plan.Arguments}";
