@@ -177,7 +177,7 @@ internal sealed partial class RaftActor
         }
 
         var isStalledLeader = _core.Role == Role.Leader && _writeTicks >= _setup.Config.ElectionTicks;
-        if (isStalledLeader && StalledLeaderRule.ShouldStepDown(_core, PendingWriteTime))
+        if (isStalledLeader && SlowLeaderDetector.ShouldStepDown(_core, PendingWriteTime))
         {
             _log.Warning("the disk has not answered for an election timeout, this leader steps down: term {0}", _core.Term);
             _core.StepDown();

@@ -3,7 +3,7 @@ using Kv.Actors.Raft;
 
 namespace Kv.Actors.Replication;
 
-/// <summary>Measures this member's log writes, and decides when a leader with a slow disk transfers leadership.</summary>
+/// <summary>Measures this member's log writes, and decides when a leader with a slow disk transfers leadership or steps down.</summary>
 /// <remarks>
 /// A disk's time is that of its fastest write in the last second with writes, so a busy processor or a single slow sync does not count. Followers report their
 /// time with each heartbeat reply. The leader's disk is slow if it takes four times as long, and 10 ms longer, than the disks of a majority of the voters.
@@ -21,6 +21,14 @@ internal sealed class SlowLeaderDetector(TimeSpan timeout)
     private MonotonicTime _periodEnd;
     private MonotonicTime _quietUntil;
     private TimeSpan _slowFor;
+
+    /// <summary>Returns whether a leader whose current write has taken an election timeout or longer steps down.</summary>
+    /// <remarks>
+    /// It does so only if the voters that respond and are much faster are a majority. A member that reports no time counts as fast. If all disks are slow,
+    /// the next leader would be as slow, and its election would cost several more writes.
+    /// </remarks>
+    public static bool ShouldStepDown(RaftCore core, TimeSpan stalledFor) =>
+        FasterMajority(core, (ulong)stalledFor.TotalMicroseconds, static peer => peer.RecentActive) is not null;
 
     /// <summary>Records the duration of a write.</summary>
     public void Written(TimeSpan duration) => _fastest = _fastest < duration ? _fastest : duration;
@@ -50,11 +58,17 @@ internal sealed class SlowLeaderDetector(TimeSpan timeout)
     /// <summary>Returns the voter with the fastest disk, if a majority of the voters is much faster than the leader.</summary>
     private static Progress? FasterFollower(RaftCore core)
     {
+        var faster = FasterMajority(core, core.WriteMicroseconds, peer => peer is { State: ProgressState.Replicate, WriteMicroseconds: > 0 }
+            && peer.WriteMicroseconds + MarginMicroseconds <= core.WriteMicroseconds && peer.Match >= core.Log.Stable);
+        return faster?.MinBy(static peer => peer.WriteMicroseconds);
+    }
+
+    /// <summary>Returns the other voters that meet a condition and are much faster than the given time; null unless they are a majority.</summary>
+    private static List<Progress>? FasterMajority(RaftCore core, ulong microseconds, Func<Progress, bool> condition)
+    {
         var voters = core.ConfState.AllVoters;
-        var faster = voters.Select(core.ProgressOf).OfType<Progress>()
-            .Where(peer => peer is { State: ProgressState.Replicate, WriteMicroseconds: > 0 and var theirs } && theirs <= core.WriteMicroseconds / Factor
-                && theirs + MarginMicroseconds <= core.WriteMicroseconds && peer.Match >= core.Log.Stable)
-            .ToList();
-        return faster.Count > voters.Length / 2 ? faster.MinBy(static peer => peer.WriteMicroseconds) : null;
+        var others = voters.Where(id => id != core.Id).Select(core.ProgressOf).OfType<Progress>();
+        var faster = others.Where(peer => peer.WriteMicroseconds <= microseconds / Factor && condition(peer)).ToList();
+        return faster.Count > voters.Length / 2 ? faster : null;
     }
 }

@@ -1,11 +1,12 @@
 using Kv.Actors.Raft;
+using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
 using Kv.Testing.Scheduling;
 using Xunit;
 
 namespace Kv.Simulation;
 
-/// <summary>Slows disks down in a cluster without other faults.</summary>
+/// <summary>Slows the disks of a cluster down by seconds.</summary>
 [Heavy]
 public class SlowDiskTests
 {
@@ -34,6 +35,14 @@ public class SlowDiskTests
             var syncs = (_end - _begin).TotalSeconds / syncSeconds;
             Assert.True(commits.Count > syncs / 2, $"seed {seed}: {commits.Count} commits in the time of {syncs} syncs");
         }
+    }
+
+    [Fact]
+    public void Members_that_crash_on_overloaded_disks_elect_a_leader_and_write()
+    {
+        var plan = SimPlan.Cluster with { Faults = FaultKinds.Crashes | FaultKinds.Overload };
+        var reports = SimSeeds.Of(12, 100).Select(seed => SimRun.Run(seed, plan)).ToList();
+        Assert.Contains(reports, static report => report.Faults.ContainsKey(DiskOverload.Name));
     }
 
     [Fact]

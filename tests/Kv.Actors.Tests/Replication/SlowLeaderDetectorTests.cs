@@ -63,6 +63,18 @@ public sealed class SlowLeaderDetectorTests
         Assert.Equal((0UL, 20_000UL), (Write(20, seconds: 60), _nodes[1].WriteMicroseconds));
     }
 
+    [Theory]
+    [InlineData(1, 2, 2, true)]
+    [InlineData(1, 0, 0, true)]                                // release 0.1.0 reports no time
+    [InlineData(1, 900, 900, false)]
+    [InlineData(1, 2, 900, false)]                             // the next leader would need a slow disk too
+    [InlineData(4, 900, 900, true)]
+    public void A_stalled_leader_steps_down_if_a_majority_is_much_faster(double stalledSeconds, double two, double three, bool stepsDown)
+    {
+        Report(two, three);
+        Assert.Equal(stepsDown, SlowLeaderDetector.ShouldStepDown(_nodes[1], TimeSpan.FromSeconds(stalledSeconds)));
+    }
+
     private void Report(double two, double three)
     {
         (_nodes[2].WriteMicroseconds, _nodes[3].WriteMicroseconds) = ((ulong)(two * 1000), (ulong)(three * 1000));
