@@ -7,14 +7,20 @@ namespace Kv.Actors.Dispatch;
 /// <summary>Runs a dispatcher's actors on one dedicated thread, which sleeps while there is nothing to do.</summary>
 /// <remarks>
 /// Akka's fork-join-executor spins before it sleeps. With a single client, that took a third of a cluster's CPU time (<c>put-1</c>, three members).
+/// If the length of a turn is limited, a new thread replaces one whose turn keeps other actors waiting. The old thread finishes that turn and ends.
 /// </remarks>
 internal sealed class SingleThreadExecutor : ExecutorService
 {
+    private const long NoTurn = 0;
+
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _work = new(initialState: false);
-    private Queue<IRunnable> _waiting = new();
+    private readonly Queue<IRunnable> _waiting = new();
     private readonly bool _isLowPriority;
     private readonly bool _gathersWrites;
+    private int _threadNumber;                                 // of the thread that takes turns
+    private long _turnsTaken;
+    private long _runningTurn = NoTurn;                        // on that thread
     private bool _isAsleep;
     private bool _isOver;
 
@@ -22,11 +28,16 @@ internal sealed class SingleThreadExecutor : ExecutorService
     /// <param name="id">The dispatcher's id, which is also the thread's name.</param>
     /// <param name="isLowPriority">Whether the thread runs at low priority.</param>
     /// <param name="gathersWrites">Whether the thread accepts work for <see cref="AfterTurns"/>.</param>
-    public SingleThreadExecutor(string id, bool isLowPriority = false, bool gathersWrites = false)
+    /// <param name="maxTurn">A turn delays other turns for one to two times this long at most; zero for no limit.</param>
+    public SingleThreadExecutor(string id, bool isLowPriority = false, bool gathersWrites = false, TimeSpan maxTurn = default)
         : base(id)
     {
         (_isLowPriority, _gathersWrites) = (isLowPriority, gathersWrites);
-        new Thread(Run) { IsBackground = true, Name = id }.Start();
+        StartThread();
+        if (maxTurn > TimeSpan.Zero)
+        {
+            new Thread(() => WatchTurns(maxTurn)) { IsBackground = true, Name = "kv.turn-watchdog" }.Start();
+        }
     }
 
     /// <inheritdoc/>
@@ -64,7 +75,38 @@ internal sealed class SingleThreadExecutor : ExecutorService
         }
     }
 
-    private void Run()
+    private void StartThread()
+    {
+        var number = ++_threadNumber;
+        _runningTurn = NoTurn;
+        new Thread(() => Run(number)) { IsBackground = true, Name = Id }.Start();
+    }
+
+    /// <summary>Replaces the thread if it runs the same turn at two checks in a row while work waits. Polling keeps timers out of the short turns.</summary>
+    private void WatchTurns(TimeSpan interval)
+    {
+        var seenTurn = NoTurn;
+        while (true)
+        {
+            Thread.Sleep(interval);
+            lock (_gate)
+            {
+                if (_isOver)
+                {
+                    return;
+                }
+
+                if (_runningTurn != NoTurn && _runningTurn == seenTurn && _waiting.Count > 0)
+                {
+                    StartThread();
+                }
+
+                seenTurn = _runningTurn;
+            }
+        }
+    }
+
+    private void Run(int number)
     {
         if (_isLowPriority)
         {
@@ -76,36 +118,54 @@ internal sealed class SingleThreadExecutor : ExecutorService
             AfterTurns.Allow();
         }
 
-        var turns = new Queue<IRunnable>();
-        while (TryTake(ref turns))
+        while (WaitForTurns(number) is > 0 and var ready)
         {
-            while (turns.TryDequeue(out var turn))
+            for (; ready > 0 && Take(number) is { } turn; ready--)
             {
                 turn.Run();
             }
 
             AfterTurns.Run();
         }
-
-        _work.Dispose();
     }
 
-    /// <summary>Swaps the queue for an empty one and returns the queued work in order.</summary>
-    private bool TryTake(ref Queue<IRunnable> turns)
+    /// <summary>Returns the next turn, which <see cref="WaitForTurns"/> has counted; null if the calling thread was replaced.</summary>
+    private IRunnable? Take(int number)
+    {
+        lock (_gate)
+        {
+            if (number != _threadNumber)
+            {
+                return null;
+            }
+
+            _runningTurn = ++_turnsTaken;
+            return _waiting.Dequeue();
+        }
+    }
+
+    /// <summary>Returns the number of queued turns, once there are any; 0 if the calling thread is to end.</summary>
+    private int WaitForTurns(int number)
     {
         while (true)
         {
             lock (_gate)
             {
+                if (number != _threadNumber)
+                {
+                    return 0;
+                }
+
+                _runningTurn = NoTurn;
                 if (_waiting.Count > 0)
                 {
-                    (turns, _waiting) = (_waiting, turns);
-                    return true;
+                    return _waiting.Count;
                 }
 
                 if (_isOver)
                 {
-                    return false;
+                    _work.Dispose();
+                    return 0;
                 }
 
                 _isAsleep = true;

@@ -9,6 +9,9 @@ internal sealed class SingleThreadExecutorConfigurator(Config config, IDispatche
     : ExecutorServiceConfigurator(config, prerequisites)
 {
     /// <inheritdoc/>
-    public override ExecutorService Produce(string id) =>
-        new PacedExecutor(new SingleThreadExecutor(id, Config.GetBoolean("low-priority", false), Config.GetBoolean("gathers-writes", false)));
+    public override ExecutorService Produce(string id) => new PacedExecutor(new SingleThreadExecutor(
+        id,
+        Config.GetBoolean("low-priority", false),
+        Config.GetBoolean("gathers-writes", false),
+        Config.GetTimeSpan("max-turn", TimeSpan.Zero, allowInfinite: false)));
 }

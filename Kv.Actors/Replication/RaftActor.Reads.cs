@@ -10,6 +10,7 @@ internal sealed partial class RaftActor
 
     private readonly ReadIndexBatcher _reads;
     private bool _isReadRoundQueued;
+    private UnappliedLeaseChanges _leaseChanges = new();
 
     private void ReadIndex(RaftCommand.ReadIndex read)
     {
@@ -23,6 +24,14 @@ internal sealed partial class RaftActor
         {
             QueueReadRound();
         }
+    }
+
+    private void AskLeaseIndex(RaftCommand.AskLeaseIndex ask)
+    {
+        // The lessor learns of a change of leadership through the store, so it is current only if the store has applied an entry of this term.
+        var isLessorCurrent = _core.Role == Role.Leader && _applied.Term == _core.Term;
+        var index = isLessorCurrent ? _leaseChanges.IndexToAwait(_core.Log, ask.Confirmed, ask.Leases) : ask.Confirmed;
+        ask.Answer.TrySetResult(index);
     }
 
     /// <summary>Begins another round after the messages in the mailbox, so that it covers the reads among them.</summary>

@@ -23,6 +23,7 @@ internal sealed partial class RaftActor
         var (before, term) = (_soft, _softTerm);
         (_soft, _softTerm) = (soft, _core.Term);
         _forwards.Restart();
+        _leaseChanges = new UnappliedLeaseChanges();
         PublishStatus();
         if (soft == before && soft.Role != Role.Leader)
         {

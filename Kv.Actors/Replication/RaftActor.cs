@@ -64,6 +64,7 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
             Drain(urgent: true);
         });
         Command<RaftCommand.ReadIndex>(ReadIndex);
+        Command<RaftCommand.AskLeaseIndex>(AskLeaseIndex);
         Command<RaftCommand.BeginReadRound>(_ => BeginReadRound());
         Command<RaftCommand.GroupTimeout>(_ => EndGroupWait());
         Command<RaftCommand.TransferLeader>(TransferLeader);

@@ -77,6 +77,9 @@ internal abstract record RaftCommand
     /// <summary>Confirm leadership for a linearizable read; the promise gets the index to wait for, or an error.</summary>
     public sealed record ReadIndex(TaskCompletionSource<ReadIndexAnswer> Waiter) : RaftCommand;
 
+    /// <summary>Asks for the index that the store must apply before it knows the state of some leases as of a confirmed read index.</summary>
+    public sealed record AskLeaseIndex(ulong Confirmed, IReadOnlyList<LeaseId> Leases, TaskCompletionSource<ulong> Answer) : RaftCommand;
+
     /// <summary>Transfer leadership to a voter. Answered once this member follows that voter, or with an error if the transfer cannot start.</summary>
     public sealed record TransferLeader(ulong Target, TaskCompletionSource<KvError> Done) : RaftCommand;
 

@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Kv.Actors.Lease;
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 using Kv.Actors.Requests;
+using Kv.Actors.State;
 
 namespace Kv.Actors.Node;
 
@@ -64,11 +66,6 @@ public sealed class LeaseClient
     }
 
     /// <summary>Renews a lease on the leader.</summary>
-    /// <remarks>
-    /// Like a linearizable read, it first confirms that this member is still the leader and has applied every acknowledged write.
-    /// Otherwise it could renew a lease whose revocation a faster member has already acknowledged, or a lease that the next leader
-    /// is already counting down. Renewals share read-index rounds with reads; the only member of a cluster needs none.
-    /// </remarks>
     internal ValueTask<KeepAliveReply> KeepAliveAsLeaderAsync(LeaseId lease)
     {
         var root = _setup.Member.PublishedState.Current;
@@ -87,7 +84,7 @@ public sealed class LeaseClient
 
         async ValueTask<KeepAliveReply> ConfirmedAsync(LeaseId kept)
         {
-            var confirmed = await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false);
+            var confirmed = await ConfirmAsync([kept]).ConfigureAwait(false);
             return confirmed.Ok ? await RenewAsync(kept).ConfigureAwait(false)
                 : new KeepAliveReply(confirmed.Error == KvError.Stopped ? KvError.Stopped : KvError.NotPrimaryLessor, 0);
         }
@@ -97,7 +94,7 @@ public sealed class LeaseClient
     /// <returns>The leases that have expired or do not exist.</returns>
     internal async Task<Outcome<List<LeaseId>>> KeepAliveAsLeaderAsync(List<LeaseId> leases)
     {
-        if (!_setup.Member.Status.Raft.IsLeader || !(await _reads.LinearizableAsync(CancellationToken.None).ConfigureAwait(false)).Ok)
+        if (!_setup.Member.Status.Raft.IsLeader || !(await ConfirmAsync(leases).ConfigureAwait(false)).Ok)
         {
             return KvError.NotPrimaryLessor;
         }
@@ -189,6 +186,15 @@ public sealed class LeaseClient
         var ordered = Lessor.InOrderOfExpiry();
         return ordered.Length >= view.Count ? ordered : [.. view.InOrder().Select(static lease => lease.Id)];
     }
+
+    /// <summary>Confirms that this member is still the leader, and waits until it has applied every acknowledged change of some leases.</summary>
+    /// <remarks>
+    /// A renewal is not written to the log. That assumes that no later leader is counting the lease down, and that no faster member has acknowledged its
+    /// revocation. A read index proves the first. For the second, the store need not apply the entries that leave these leases alone, however long they take.
+    /// </remarks>
+    private ValueTask<Outcome<StoreRoot>> ConfirmAsync(IReadOnlyList<LeaseId> leases) => _reads.ReadAsync(
+        readIndex => _setup.AskAsync<ulong>(_actors.Raft, answer => new RaftCommand.AskLeaseIndex(readIndex, leases, answer), _stopping),
+        CancellationToken.None);
 
     private ValueTask<KeepAliveReply> RenewAsync(LeaseId lease)
     {

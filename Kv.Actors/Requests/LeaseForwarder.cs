@@ -24,11 +24,6 @@ internal sealed class LeaseForwarder(Func<PeerRpc, ReadOnlyMemory<byte>, Task<Pe
             }
 
             var id = LeaseKeepAliveRequest.Parser.ParseFrom(body.Span).ID;
-            if (!await IsUpToDateAsync(member, clock).ConfigureAwait(false))
-            {
-                return new PeerReply(KvError.TimeoutWaitAppliedIndex, default);
-            }
-
             var kept = await leases.KeepAliveAsLeaderAsync(new LeaseId(id)).ConfigureAwait(false);
             // "not primary", not "stopped": the caller then asks the next leader.
             var error = kept.Error == KvError.Stopped ? KvError.NotPrimaryLessor : kept.Error;

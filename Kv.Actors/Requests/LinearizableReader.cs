@@ -26,7 +26,12 @@ public sealed class LinearizableReader(
 
     /// <summary>Returns a root that contains every write acknowledged before this call, or the error.</summary>
     /// <remarks>The only member of a cluster needs no read index.</remarks>
-    public ValueTask<Outcome<StoreRoot>> LinearizableAsync(CancellationToken cancel)
+    public ValueTask<Outcome<StoreRoot>> LinearizableAsync(CancellationToken cancel) => ReadAsync(narrow: null, cancel);
+
+    /// <summary>Confirms a read index, and returns a root that contains as much of the log as the caller needs.</summary>
+    /// <param name="narrow">Called with the read index if the store is behind it. Returns the index to wait for instead.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    internal ValueTask<Outcome<StoreRoot>> ReadAsync(Func<ulong, Task<ulong>>? narrow, CancellationToken cancel)
     {
         var root = published.Current;
         if (status.IsAloneAndCurrent(root))
@@ -34,10 +39,10 @@ public sealed class LinearizableReader(
             return ValueTask.FromResult<Outcome<StoreRoot>>(root);
         }
 
-        return AskAsync(cancel);
+        return AskAsync(narrow, cancel);
     }
 
-    private async ValueTask<Outcome<StoreRoot>> AskAsync(CancellationToken cancel)
+    private async ValueTask<Outcome<StoreRoot>> AskAsync(Func<ulong, Task<ulong>>? narrow, CancellationToken cancel)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, stopping);
         var waiter = new TaskCompletionSource<ReadIndexAnswer>();              // completed on the thread pool, with the other reads of its round
@@ -51,7 +56,13 @@ public sealed class LinearizableReader(
                 return answer.Error;
             }
 
-            return await published.WaitForAsync(answer.Index).AsTask().WaitAsync(timeout, clock, either.Token).ConfigureAwait(false);
+            var index = answer.Index;
+            if (narrow is not null && published.Current.AppliedIndex < index)
+            {
+                index = await narrow(index).ConfigureAwait(false);
+            }
+
+            return await published.WaitForAsync(index).AsTask().WaitAsync(timeout, clock, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {

@@ -22,6 +22,9 @@ internal interface IStateModule
     /// <summary>Applies an entry and returns the response for its proposer. It must not throw, whatever the bytes.</summary>
     object Apply(IModuleHost host, ReadOnlyMemory<byte> command);
 
+    /// <summary>Returns the lease that an entry may grant or revoke; null for none. It must not throw, whatever the bytes.</summary>
+    LeaseId? LeaseChangedBy(ReadOnlyMemory<byte> command);
+
     /// <summary>Called when a lease with keys of the module is revoked, in the transaction that then deletes the lease's remaining keys.</summary>
     /// <param name="host">The state machine.</param>
     /// <param name="txn">The open transaction.</param>

@@ -105,15 +105,41 @@ internal sealed class SessionEndpoints(ConsulStore store) : IConsulEndpoints
 
     private async Task<ConsulAnswer> RenewAsync(ConsulRequest request)
     {
-        var state = await store.FindStateAsync(request).ConfigureAwait(false);
-        var id = IdIn(request);
-        if (Find(state, id) is not { } session || !(await store.Adapter.Sessions.RenewAsync(state, session).ConfigureAwait(false)).OrRefuse())
+        var session = await RenewFromLocalStateAsync(request).ConfigureAwait(false) ?? await RenewFromCurrentStateAsync(request).ConfigureAwait(false);
+        if (session is null)
         {
-            return ConsulAnswer.Text(StatusCodes.Status404NotFound, $"Session id '{id}' not found");
+            return ConsulAnswer.Text(StatusCodes.Status404NotFound, $"Session id '{IdIn(request)}' not found");
         }
 
         ConsulAudit.Renewed();
         return ConsulAnswer.Json(json => Write(json, [session]));
+    }
+
+    /// <summary>Renews a session with a TTL without waiting for this member's store. A session ends with its lease, which the leader checks.</summary>
+    /// <returns>Null if the session was not renewed. The local state may be behind, so that is not the final answer.</returns>
+    private async Task<Session?> RenewFromLocalStateAsync(ConsulRequest request)
+    {
+        var state = await store.TryLocalStateAsync(request).ConfigureAwait(false);
+        if (state is null || Find(state, IdIn(request)) is not { Ttl.Length: > 0, Lease.IsNone: false } session)
+        {
+            return null;
+        }
+
+        var renewed = await store.Adapter.Sessions.RenewAsync(state, session).ConfigureAwait(false);
+        return renewed.Error != StoreError.PermissionDenied && renewed.OrRefuse() ? session : null;
+    }
+
+    /// <returns>Null if the session does not exist.</returns>
+    private async Task<Session?> RenewFromCurrentStateAsync(ConsulRequest request)
+    {
+        var state = await store.FindStateAsync(request).ConfigureAwait(false);
+        if (Find(state, IdIn(request)) is not { } session)
+        {
+            return null;
+        }
+
+        var renewed = await store.Adapter.Sessions.RenewAsync(state, session).ConfigureAwait(false);
+        return renewed.OrRefuse() ? session : null;
     }
 
     private Task<ConsulAnswer> InfoAsync(ConsulRequest request)

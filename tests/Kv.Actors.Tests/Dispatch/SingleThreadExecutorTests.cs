@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Dispatch;
 using Kv.Actors.Dispatch;
 using Kv.Testing;
@@ -39,6 +40,33 @@ public sealed class SingleThreadExecutorTests
         executor.Execute(new Turn(last.SetResult));
         executor.Shutdown();
         await last.Task.WaitAsync(PatientTestKit.Patience);
+    }
+
+    [Fact]
+    public async Task Long_turns_do_not_hold_up_the_others_and_their_threads_end_with_them()
+    {
+        var executor = new SingleThreadExecutor("test", maxTurn: TimeSpan.FromMilliseconds(5));
+        var release = new TaskCompletionSource();
+        var blocked = new ConcurrentQueue<Thread>();
+        var last = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        for (var i = 0; i < 2; i++)
+        {
+            executor.Execute(new Turn(() =>
+            {
+                blocked.Enqueue(Thread.CurrentThread);
+                release.Task.Wait();
+            }));
+        }
+
+        executor.Execute(new Turn(last.SetResult));
+        await last.Task.WaitAsync(PatientTestKit.Patience);
+
+        release.SetResult();
+        await Eventually.HoldsAsync(() => blocked.Count(static thread => !thread.IsAlive) == 2);
+        var later = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        executor.Execute(new Turn(later.SetResult));
+        await later.Task.WaitAsync(PatientTestKit.Patience);
+        executor.Shutdown();
     }
 
     private sealed class Turn(Action action) : IRunnable

@@ -64,6 +64,14 @@ internal sealed class TreeModule : IStateModule
     }
 
     /// <inheritdoc/>
+    public LeaseId? LeaseChangedBy(ReadOnlyMemory<byte> command)
+    {
+        var entry = new JuteReader(command);
+        var startsOrEndsSession = command.Length > sizeof(long) && (TreeStep)entry.ReadByte() is TreeStep.Open or TreeStep.Close;
+        return startsOrEndsSession ? new LeaseId(entry.ReadLong()) : null;
+    }
+
+    /// <inheritdoc/>
     public void OnRevoke(IModuleHost host, MvccStore.WriteTxn txn, IReadOnlyList<byte[]> keys) => new SessionEnd(host, txn).Apply(keys);
 
     private static TreeResponse Open(IModuleHost host, MvccStore.WriteTxn txn, JuteReader entry)

@@ -62,6 +62,14 @@ internal sealed class ConsulStore
     public async ValueTask<StoreView> FindStateAsync(ConsulRequest request) =>
         (await _client.ReadAsync(CallerOf(request), request.IsStale).ConfigureAwait(false)).OrRefuse();
 
+    /// <summary>Authenticates a request against this member's own state, which may be behind.</summary>
+    /// <returns>Null if that fails. <see cref="FindStateAsync"/> then gives the final answer.</returns>
+    public async ValueTask<StoreView?> TryLocalStateAsync(ConsulRequest request)
+    {
+        var view = await StoreClient.AuthorizeAsync(CallerOf(request), _client.LocalState).ConfigureAwait(false);
+        return view.Ok ? view.Value : null;
+    }
+
     /// <summary>Answers a query. With the parameter <c>index</c> it is a blocking query.</summary>
     /// <param name="ranges">The keys that the response depends on.</param>
     /// <param name="read">Builds the response. Identical queries share it, so it may depend only on the state, the path and the parameters.</param>
