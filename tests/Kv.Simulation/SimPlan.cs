@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Actors.Replication;
 using Kv.Simulation.Recovery;
 
 namespace Kv.Simulation;
@@ -181,8 +182,8 @@ internal sealed record SimPlan(int Members, TimeSpan FaultTime, FaultKinds Fault
     /// <summary>Whether a process must survive any disk latency.</summary>
     public bool WaitsForDisks => Faults.HasFlag(FaultKinds.Accidents);
 
-    /// <summary>Whether clients write and read at learners, as those of Consul's API and of etcd's v2 API can.</summary>
-    public bool UsesLearners => Faults.HasFlag(FaultKinds.OneVoter);
+    /// <summary>The protocol whose calls the key, lease and watch clients stand for. It decides whether a learner serves them.</summary>
+    public CallKind Calls => Faults.HasFlag(FaultKinds.OneVoter) ? CallKind.Consul : CallKind.Etcd;
 
     /// <summary>The command-line arguments of this plan.</summary>
     public string Arguments =>

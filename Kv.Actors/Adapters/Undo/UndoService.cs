@@ -2,6 +2,7 @@ using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Auth;
 using Kv.Actors.ContinuousBackups;
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Actors.State;
 
@@ -128,7 +129,7 @@ internal sealed class UndoService(StoreClient store, Func<RevisionTimes> samples
     private async Task<Result<T>> RunAsync<T>(IStoreCaller caller, UndoScope scope, Func<StoreView, Task<Result<T>>> work)
         where T : notnull
     {
-        if (store.Node.Status.Raft.IsLearner)
+        if (!LearnerRule.Allows(store.Node.Status.Raft, CallKind.Undo))
         {
             return KvError.NotSupportedForLearner;
         }

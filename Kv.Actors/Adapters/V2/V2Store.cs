@@ -1,5 +1,6 @@
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 using Kv.Actors.State;
 
 namespace Kv.Actors.Adapters.V2;
@@ -11,7 +12,10 @@ internal sealed class V2Store(StoreClient store)
     private readonly SemaphoreSlim _changing = new(1);
 
     /// <summary>Returns null if this member can serve the v2 API now, otherwise the reason why it cannot.</summary>
-    public AdapterError? CheckAvailable() => Open(store.LocalState).Error ?? (store.Node.HasCurrentData ? null : new StoreError(KvError.NoLeader));
+    public AdapterError? CheckAvailable() =>
+        StoreError.Of(LearnerRule.Check(store.Node.Status.Raft, CallKind.EtcdV2))
+        ?? Open(store.LocalState).Error
+        ?? (store.Node.HasCurrentData ? null : new StoreError(KvError.NoLeader));
 
     /// <summary>Reads a node, and returns it with the index of the state that was read.</summary>
     /// <exception cref="OperationCanceledException"><paramref name="cancel"/> was cancelled.</exception>

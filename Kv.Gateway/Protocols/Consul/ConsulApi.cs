@@ -1,4 +1,5 @@
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 using Kv.Gateway.Config;
 using Kv.Gateway.Consul.Catalog;
 using Kv.Gateway.Consul.Dns;
@@ -164,6 +165,11 @@ internal sealed class ConsulApi : IAsyncDisposable
     /// <exception cref="ConsulRefusal">The request is refused.</exception>
     private async ValueTask AdmitAsync(ConsulRequest request)
     {
+        if (!LearnerRule.Allows(_store.Node.Status.Raft, CallKind.Consul))
+        {
+            throw ConsulRefusal.Of(KvError.NotSupportedForLearner);
+        }
+
         if (request.ParameterError is { } invalid)
         {
             throw ConsulRefusal.BadRequest(invalid);

@@ -5,6 +5,7 @@ using Kv.Actors.Auth;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Replication;
 using Kv.Gateway.Config;
 using Kv.Gateway.Grpc;
 using Kv.Gateway.Http;
@@ -29,6 +30,12 @@ internal sealed class V2Members(Func<KvNode> node)
         if (state.Auth.IsEnabled)
         {
             await RefuseUserAsync(http).ConfigureAwait(false);
+            return;
+        }
+
+        if (!LearnerRule.Allows(node().Status.Raft, CallKind.EtcdV2))
+        {
+            await RefuseAsync(http, KvError.NotSupportedForLearner, name).ConfigureAwait(false);
             return;
         }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Node;
+using Kv.Actors.Replication;
 using Kv.Actors.Settings;
 using Kv.Gateway.Config;
 
@@ -22,7 +23,7 @@ internal sealed class FourLetterWords(ZooKeeperAdapter adapter, ZooKeeperOptions
 
     private KvNode Node => adapter.Services.Store.Node;
 
-    private bool IsServing => Node is { HasCurrentData: true, Status.Raft: { HasLeader: true, IsLearner: false } };
+    private bool IsServing => Node is { HasCurrentData: true, Status.Raft: { HasLeader: true } raft } && LearnerRule.Allows(raft, CallKind.ZooKeeper);
 
     private string Mode => Node.Status.Raft.IsSoleVoter ? "standalone" : Node.Status.Raft.IsLeader ? "leader" : "follower";
 

@@ -5,6 +5,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
 using Kv.Actors.State;
 using Kv.Simulation.Faults;
 using Kv.Simulation.Machines;
@@ -65,10 +66,10 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
     public static bool IsSure(KvError error) => error is not (KvError.Timeout or KvError.TimeoutDueToLeaderFail or KvError.TimeoutDueToConnectionLost
         or KvError.TimeoutWaitAppliedIndex or KvError.DeadlineExceeded or KvError.LeaderChanged or KvError.Stopped or KvError.Canceled or KvError.Unhealthy);
 
-    /// <summary>Proposes through a member. A learner refuses that, as it does for etcd's v3 API, unless <paramref name="usesLearners"/> is set.</summary>
-    public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root, bool usesLearners = false)
+    /// <summary>Proposes through a member. A learner refuses that if it does not serve this kind of call.</summary>
+    public static Task<Outcome<T>> ProposeAsync<T>(KvNode node, InternalRaftRequest request, string user = AuthState.Root, CallKind call = CallKind.Etcd)
         where T : class =>
-        node.Status.Raft.IsLearner && !usesLearners
+        !LearnerRule.Allows(node.Status.Raft, call)
             ? Task.FromResult<Outcome<T>>(KvError.NotSupportedForLearner)
             : node.ProposeAsync<T>(request, CallerOf(node.PublishedState.Current.Auth, user));
 
@@ -132,7 +133,7 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
         }
 
         Task<Outcome<T>> WriteAsync<T>(InternalRaftRequest write)
-            where T : class => ProposeAsync<T>(node, write, user, world.Setup.Plan.UsesLearners);
+            where T : class => ProposeAsync<T>(node, write, user, world.Setup.Plan.Calls);
     }
 
     private static async Task<Outcome<KvAnswer>> RangeAsync(KvNode node, KvRequest.Range range, SimWorld world, string user)
@@ -144,7 +145,7 @@ internal sealed class KvCalls(SimCaller caller, HistoryRecorder history, string 
         }
         else
         {
-            if (node.Status.Raft.IsLearner && !world.Setup.Plan.UsesLearners)
+            if (!LearnerRule.Allows(node.Status.Raft, world.Setup.Plan.Calls))
             {
                 return KvError.NotSupportedForLearner;
             }

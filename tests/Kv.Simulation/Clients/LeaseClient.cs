@@ -2,6 +2,7 @@ using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
 using Kv.Testing.History;
 
 namespace Kv.Simulation.Clients;
@@ -22,7 +23,7 @@ internal sealed class LeaseClient(KvCalls calls)
     /// <summary>The lifetimes of its leases.</summary>
     public IReadOnlyList<LeaseLog> Leases => _logs;
 
-    private bool UsesLearners => calls.Caller.World.Setup.Plan.UsesLearners;
+    private CallKind Kind => calls.Caller.World.Setup.Plan.Calls;
 
     /// <summary>Runs until it is told to stop.</summary>
     public async Task RunAsync(Func<bool> stopped)
@@ -78,7 +79,7 @@ internal sealed class LeaseClient(KvCalls calls)
         var to = calls.AnyMember();
         var call = calls.History.Mark();
         var grant = new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = id, TTL = ttl } };
-        var reply = await calls.Caller.Call(to, node => KvCalls.ProposeAsync<LeaseGrantResponse>(node, grant, usesLearners: UsesLearners), _patience);
+        var reply = await calls.Caller.Call(to, node => KvCalls.ProposeAsync<LeaseGrantResponse>(node, grant, call: Kind), _patience);
         var answer = !reply.Answered || !reply.Value.Ok ? LeaseAnswer.Unknown : LeaseAnswer.Alive;
         var span = TimeSpan.FromSeconds(reply.Value.Value?.TTL ?? ttl);
         var granted = new LeaseCall(calls.Name, call, answer == LeaseAnswer.Alive ? calls.History.Mark() : Moment.Never, answer, span);
@@ -99,7 +100,7 @@ internal sealed class LeaseClient(KvCalls calls)
         var to = calls.AnyMember();
         var call = calls.History.Mark();
         var reply = await calls.Caller.Call(
-            to, node => node.Status.Raft.IsLearner && !UsesLearners
+            to, node => !LearnerRule.Allows(node.Status.Raft, Kind)
                 ? Task.FromResult(new KeepAliveReply(KvError.NotSupportedForLearner, 0))
                 : node.Leases.KeepAliveAsync(new LeaseId(lease.Id)).AsTask(), _patience);
         var answer = !reply.Answered || reply.Value.Error != KvError.None ? LeaseAnswer.Unknown

@@ -3,6 +3,7 @@ using Kv.Actors.Model;
 using Kv.Actors.Protos.Authpb;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Replication;
 using Kv.Actors.Watch;
 using Kv.Simulation.Checkers;
 using Kv.Testing.History;
@@ -90,7 +91,7 @@ internal sealed class UserClient(KvCalls administrator, KvCalls user, Permission
         {
             var stream = await user.Caller.Call(user.AnyMember(), async node =>
             {
-                if (node.Status.Raft.IsLearner)
+                if (!LearnerRule.Allows(node.Status.Raft, CallKind.Etcd))
                 {
                     return null;
                 }

@@ -1,6 +1,7 @@
 using Kv.Actors.Auth;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
+using Kv.Actors.Replication;
 using Kv.Actors.Watch;
 using Kv.Simulation.Machines;
 using Kv.Testing.History;
@@ -84,9 +85,9 @@ internal sealed class WatchClient(SimCaller caller, HistoryRecorder history, str
         process.Queue(() => _ = stream.CloseAsync());
     }
 
-    /// <summary>A learner serves no watches.</summary>
-    private static async Task<WatchStream?> OpenAsync(KvNode node, Func<WatchResponseBatch, Task> write) =>
-        node.Status.Raft.IsLearner ? null : await node.OpenWatchAsync(write);
+    /// <summary>Returns null if the member is a learner that refuses the watch.</summary>
+    private async Task<WatchStream?> OpenAsync(KvNode node, Func<WatchResponseBatch, Task> write) =>
+        LearnerRule.Allows(node.Status.Raft, caller.World.Setup.Plan.Calls) ? await node.OpenWatchAsync(write) : null;
 
     /// <summary>Acts like a connection: data arrives a little later and in order, or not at all once the stream is abandoned.</summary>
     private Task WriteAsync(SimMachine from, WatchResponseBatch batch, Session session, TaskCompletionSource over, bool slow)

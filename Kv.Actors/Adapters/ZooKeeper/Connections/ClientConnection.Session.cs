@@ -3,6 +3,7 @@ using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Adapters.ZooKeeper.Wire;
 using Kv.Actors.Apply;
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 
 namespace Kv.Actors.Adapters.ZooKeeper.Connections;
 
@@ -122,7 +123,7 @@ internal sealed partial class ClientConnection
     /// <summary>Returns why this member cannot take a session now; null if it can.</summary>
     private string? FindObstacle() => _services.Store.Node switch
     {
-        { Status.Raft.IsLearner: true } => "the member is a learner",
+        { Status.Raft: var raft } when !LearnerRule.Allows(raft, CallKind.ZooKeeper) => "the member is a learner",
         { Status.Raft.HasLeader: false } => "the member has no leader",    // a resume that waited here would later close the client's next connection
         { HasCurrentData: false } => "the member does not have the cluster's data yet",
         { PublishedState.Current.DataVersion: < DataVersion.HasModules } =>

@@ -44,7 +44,7 @@ internal sealed class CallMonitor(GrpcMetrics metrics, TimeSpan slowCall, Func<N
         }
 
         var raft = member.Raft;
-        if (!raft.IsLearner && raft.HasLeader)
+        if (LearnerRule.Allows(raft, CallKind.Etcd) && raft.HasLeader)
         {
             return null;
         }

@@ -22,12 +22,13 @@ internal static class MemberStateCheck
             return KvError.None;
         }
 
-        if (raft.IsLearner && path is not (StatusCall or SnapshotCall or RangeCall))
+        // Range passes here because the decision depends on the request: see CheckRange.
+        var call = path is StatusCall or SnapshotCall or RangeCall ? CallKind.EtcdLocalRead : CallKind.Etcd;
+        if (!LearnerRule.Allows(raft, call))
         {
             return KvError.NotSupportedForLearner;
         }
 
-        // Range passes here because the decision depends on the request: see CheckRange.
         return !raft.HasLeader && LeaderLossMonitor.IsAsked(hasLeader) ? KvError.NoLeader : KvError.None;
     }
 
@@ -36,7 +37,7 @@ internal static class MemberStateCheck
         path is RangeCall or SnapshotCall or "/etcdserverpb.KV/RangeStream" or "/etcdserverpb.KV/Txn" or "/etcdserverpb.Watch/Watch"
             or "/v3electionpb.Election/Leader" or "/v3electionpb.Election/Observe";
 
-    /// <summary>Checks a range request: a learner serves only serializable reads, because its state may be stale.</summary>
+    /// <summary>Checks a range request: only a serializable one is a local read.</summary>
     public static KvError CheckRange(RaftView raft, RangeRequest request) =>
-        raft.IsLearner && !request.Serializable ? KvError.NotSupportedForLearner : KvError.None;
+        LearnerRule.Check(raft, request.Serializable ? CallKind.EtcdLocalRead : CallKind.Etcd);
 }
