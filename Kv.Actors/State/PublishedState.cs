@@ -18,6 +18,18 @@ public sealed class PublishedState(StoreRoot first, BackgroundExecutor? executor
     /// <summary>The newest root.</summary>
     public StoreRoot Current => _current;
 
+    /// <summary>The number of callers that wait for a later root.</summary>
+    internal int Waiters
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _waiters.Count;
+            }
+        }
+    }
+
     /// <summary>Hashes taken by compactions, which HashKV returns for exactly their revisions. Set by the store actor.</summary>
     public CompactionHashes CompactionHashes
     {
