@@ -1,3 +1,4 @@
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
 using Kv.Actors.Raft;
@@ -71,21 +72,7 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             return;
         }
 
-        _unwanted.Add(member.Id);
-        var replaced = random.NextBool(0.5);
-        Ask(Any(), async node =>
-        {
-            if (!(await node.Membership.RemoveAsync(member.Id)).Ok)
-            {
-                return;
-            }
-
-            count(member.IsLearner ? "learner removed" : "member removed", machine.Number);
-            if (replaced)
-            {
-                Later(3000, () => Add(Any(), machine));
-            }
-        });
+        Remove(machine, member, isReplaced: random.NextBool(0.5));
     }
 
     /// <summary>Removes a voter that is not the leader, even the last but one. It is repeated until the leader is the only voter.</summary>
@@ -101,20 +88,10 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             removed = staying.Find(static voter => voter.Process?.Raft is { Role: Role.Follower });
         }
 
-        if (removed is null)
+        if (removed is not null)
         {
-            return;
+            Remove(removed, world.MemberOn(removed)!, isReplaced: false);
         }
-
-        var id = world.MemberOn(removed)!.Id;
-        _unwanted.Add(id);
-        Ask(Any(), async node =>
-        {
-            if ((await node.Membership.RemoveAsync(id)).Ok)
-            {
-                count("member removed", removed.Number);
-            }
-        });
     }
 
     /// <summary>
@@ -197,6 +174,24 @@ internal sealed class MembershipFaults(SimWorld world, Prng random, Action<strin
             if (learner)
             {
                 PromoteSoon(id, MaxPromotions);
+            }
+        });
+    }
+
+    private void Remove(SimMachine machine, ClusterMember member, bool isReplaced)
+    {
+        _unwanted.Add(member.Id);
+        Ask(Any(), async node =>
+        {
+            if (!(await node.Membership.RemoveAsync(member.Id)).Ok)
+            {
+                return;
+            }
+
+            count(member.IsLearner ? "learner removed" : "member removed", machine.Number);
+            if (isReplaced)
+            {
+                Later(3000, () => Add(Any(), machine));
             }
         });
     }
