@@ -139,7 +139,7 @@ internal sealed class SimRun
         _world.Setup.Plan.Plant?.Invoke(_world);
         if (_absences is not null)
         {
-            _absences.Found(Advance, AllServe);
+            _absences.Found(Advance, _world.AllServe);
         }
         else
         {
@@ -148,7 +148,7 @@ internal sealed class SimRun
                 machine.Start();
             }
 
-            if (!Advance(AllServe, _startUp))
+            if (!Advance(_world.AllServe, _startUp))
             {
                 throw new ViolationException($"not all members serve after {_startUp}, while {_world.Links.Loss:P0} of the messages are lost");
             }
@@ -198,6 +198,13 @@ internal sealed class SimRun
             _watching.Add(watcher.RunAsync(() => _watchEnds));
         }
 
+        if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Lag))
+        {
+            var revoker = new LeaseClient(Caller());
+            _lessees.Add(revoker);
+            _working.Add(revoker.RunRevocationsAsync(() => _workEnds));
+        }
+
         if (_continuous is not null)
         {
             _working.Add(_continuous.RunAsync(() => _workEnds));
@@ -236,7 +243,7 @@ internal sealed class SimRun
         {
             if (_absences.MustServe)
             {
-                Must(AllServe, $"does not serve without {_absences}");
+                Must(_world.AllServe, $"does not serve without {_absences}");
             }
 
             _absences.ComeBack(Advance);
@@ -244,7 +251,7 @@ internal sealed class SimRun
 
         _workEnds = true;
         _world.Trace?.Write("the faults end, clients finish");
-        Must(() => AllServe() && _faults.IsMended && _working.TrueForAll(static task => task.IsCompleted), "does not serve and answer");
+        Must(() => _world.AllServe() && _faults.IsMended && _working.TrueForAll(static task => task.IsCompleted), "does not serve and answer");
         _zooKeeper?.AwaitCleanup();
         Must(() => Running().All(static node => node.PublishedState.Current.Leases.Count == 0), "does not end leases that nobody keeps");
         Must(() => Same(static root => root.AppliedIndex) && Same(static root => (ulong)root.Kv.CurrentRevision), "does not bring its members to one index");
@@ -339,11 +346,6 @@ internal sealed class SimRun
             }
         }
     }
-
-    private bool AllServe() => _world.Machines.All(machine => machine.IsAway
-        || (_world.Members.Count == 0
-            ? machine.IsServing || !machine.IsUsed
-            : _world.MemberOn(machine) is null || (machine.IsServing && _world.IsMember(machine))));
 
     private IEnumerable<Actors.Node.KvNode> Running() =>
         _world.Machines.Where(_world.IsMember).Select(static machine => machine.Process?.Node).OfType<Actors.Node.KvNode>();

@@ -1,3 +1,4 @@
+using Kv.Actors.Lease;
 using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Node;
@@ -133,6 +134,9 @@ internal sealed class SimWorld
     /// <summary>Finds the root for a client's linearizable read; replaced by a deliberate bug.</summary>
     public Func<KvNode, Task<Outcome<StoreRoot>>> ReadFrom { get; set; } = static node => node.Reads.LinearizableAsync(CancellationToken.None).AsTask();
 
+    /// <summary>Renews a client's lease; replaced by a deliberate bug.</summary>
+    public Func<KvNode, LeaseId, Task<KeepAliveReply>> RenewAt { get; set; } = static (node, lease) => node.Leases.KeepAliveAsync(lease).AsTask();
+
     /// <summary>Opens a client's snapshot; replaced by a deliberate bug.</summary>
     public Func<KvNode, Task<Stream>> OpenSnapshot { get; set; } = static node => node.OpenSnapshotAsync(CancellationToken.None);
 
@@ -157,6 +161,12 @@ internal sealed class SimWorld
 
     /// <summary>Whether a machine holds the member that has its address, and not an earlier member or none.</summary>
     public bool IsMember(SimMachine machine) => MemberOn(machine) is { } member && machine.Self == member.Id;
+
+    /// <summary>Whether every member serves, except those that are kept down.</summary>
+    public bool AllServe() => Machines.All(machine => machine.IsAway
+        || (Members.Count == 0
+            ? machine.IsServing || !machine.IsUsed
+            : MemberOn(machine) is null || (machine.IsServing && IsMember(machine))));
 
     /// <summary>Lets time pass until a condition holds or a time limit is reached.</summary>
     /// <returns>Whether it is so.</returns>

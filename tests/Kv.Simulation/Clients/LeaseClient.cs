@@ -2,7 +2,9 @@ using Kv.Actors.Lease;
 using Kv.Actors.Model;
 using Kv.Actors.Protos.Etcdserverpb;
 using Kv.Actors.Protos.Internal;
+using Kv.Actors.Raft;
 using Kv.Actors.Replication;
+using Kv.Simulation.Machines;
 using Kv.Testing.History;
 
 namespace Kv.Simulation.Clients;
@@ -35,6 +37,45 @@ internal sealed class LeaseClient(KvCalls calls)
         }
     }
 
+    /// <summary>Runs overlapping leases that it revokes and then renews, until it is told to stop. No such renewal may succeed.</summary>
+    public async Task RunRevocationsAsync(Func<bool> stopped)
+    {
+        var leases = new List<Task>();
+        while (!stopped())
+        {
+            leases.Add(RevokeAndRenewAsync());
+            await calls.Caller.Sleep(TimeSpan.FromMilliseconds(calls.Caller.Random.NextInt(100, 1000)));
+        }
+
+        foreach (var lease in leases)
+        {
+            await lease;
+        }
+    }
+
+    /// <summary>The renewal goes to each member that believes to lead. Its store may lack the revocation, or it may have been replaced.</summary>
+    private async Task RevokeAndRenewAsync()
+    {
+        const int ttl = 8;
+        if (await GrantAsync(ttl) is not { } lease)
+        {
+            return;
+        }
+
+        await calls.Caller.Sleep(TimeSpan.FromMilliseconds(calls.Caller.Random.NextInt(4000)));
+        if (await calls.AskAsync(calls.AnyMember(), new KvRequest.Revoke(lease.Id)) is null)
+        {
+            return;
+        }
+
+        var leaders = calls.Caller.World.Used.Where(static machine => machine.Process?.Raft is { Role: Role.Leader });
+        List<Task> renewals = [.. leaders.Select(leader => KeepAliveAsync(leader, lease, ttl))];
+        foreach (var renewal in renewals)
+        {
+            await renewal;
+        }
+    }
+
     private async Task OneAsync(Func<bool> stopped)
     {
         var random = calls.Caller.Random;
@@ -56,7 +97,7 @@ internal sealed class LeaseClient(KvCalls calls)
         for (var rounds = random.NextInt(6); rounds > 0 && !stopped(); rounds--)
         {
             await calls.Caller.Sleep(TimeSpan.FromSeconds(ttl / 3.0 * (0.5 + random.NextDouble())));
-            if (!await KeepAliveAsync(lease, ttl))
+            if (!await KeepAliveAsync(calls.AnyMember(), lease, ttl))
             {
                 return;
             }
@@ -95,14 +136,13 @@ internal sealed class LeaseClient(KvCalls calls)
     }
 
     /// <returns>Whether the lease may still be alive.</returns>
-    private async Task<bool> KeepAliveAsync(LeaseLog lease, int ttl)
+    private async Task<bool> KeepAliveAsync(SimMachine to, LeaseLog lease, int ttl)
     {
-        var to = calls.AnyMember();
         var call = calls.History.Mark();
         var reply = await calls.Caller.Call(
             to, node => !LearnerRule.Allows(node.Status.Raft, Kind)
                 ? Task.FromResult(new KeepAliveReply(KvError.NotSupportedForLearner, 0))
-                : node.Leases.KeepAliveAsync(new LeaseId(lease.Id)).AsTask(), _patience);
+                : calls.Caller.World.RenewAt(node, new LeaseId(lease.Id)), _patience);
         var answer = !reply.Answered || reply.Value.Error != KvError.None ? LeaseAnswer.Unknown
             : reply.Value.TtlSeconds > 0 ? LeaseAnswer.Alive : LeaseAnswer.Gone;
         var kept = new LeaseCall(

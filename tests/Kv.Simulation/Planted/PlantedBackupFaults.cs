@@ -12,7 +12,7 @@ internal static class PlantedBackupFaults
     public static IReadOnlyList<PlantedFault> All { get; } =
     [
         new("a backup lacks the changes of leases and users", "a bucket that empties the uploaded entries which create no revision",
-            With(static bucket => bucket.Rewrite = (name, content) => WithOnlyRevisions(bucket, name, content)), 4) { Rule = RebuildChecker.Rule },
+            With(static bucket => bucket.Rewrite = (name, content) => WithOnlyRevisions(bucket, name, content)), 5) { Rule = RebuildChecker.Rule },
         new("retention deletes what an older base needs", "a bucket that lists only the newest base", With(ListNewestBase), 1)
         {
             Rule = BucketChecker.RetentionRule,

@@ -14,16 +14,26 @@ internal static class PlantedZooKeeperFaults
                 && !frames.Exists(static other => XidOf(other) == RequestWriter.SetWatchesXid))), 1) { Rule = ZooRules.Notifications },
         new("ZooKeeper's setWatches ignores missed changes", "requests whose zxid is raised to the maximum",
             With(static zoo => zoo.ToMember = WithoutMissedChanges), 2) { Rule = ZooRules.Reconnects },
+        new("ZooKeeper's sync is answered locally", "requests whose sync is replaced by a read of the root",
+            With(static zoo => zoo.ToMember = WithoutSync, FaultKinds.Lag), 1) { Rule = ZooRules.Reads },
     ];
 
-    private static SimPlan With(Action<ZooScenario> plant) => SimPlan.ZooKeeper with
+    private static SimPlan With(Action<ZooScenario> plant, FaultKinds faults = FaultKinds.Network) => SimPlan.ZooKeeper with
     {
-        Faults = FaultKinds.Network | FaultKinds.ZooKeeper,
+        Faults = faults | FaultKinds.ZooKeeper,
         FaultTime = TimeSpan.FromSeconds(8),
         Plant = world => plant(world.ZooKeeper!),
     };
 
     private static int XidOf(byte[] frame) => BinaryPrimitives.ReadInt32BigEndian(frame);
+
+    /// <summary>The client reads only the header of a sync's reply, so it takes the read's reply for it.</summary>
+    private static byte[] WithoutSync(byte[] frame)
+    {
+        var xid = XidOf(frame);
+        var isSync = frame.AsSpan().SequenceEqual(RequestWriter.Encode(xid, new ClientRequest.Sync()));
+        return isSync ? RequestWriter.Encode(xid, new ClientRequest.Exists("/", SetsWatch: false)) : frame;
+    }
 
     private static byte[] WithoutMissedChanges(byte[] frame)
     {
