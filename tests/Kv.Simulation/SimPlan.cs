@@ -87,7 +87,7 @@ internal enum FaultKinds
     /// </summary>
     Backup = 65536,
 
-    /// <summary>Not a fault: ZooKeeper's clients replace most of etcd's. Not in <see cref="All"/>, and combined only with its kinds.</summary>
+    /// <summary>Not a fault: ZooKeeper's clients replace most of etcd's. Not in <see cref="All"/>. Combines with its kinds, lag and one voter.</summary>
     ZooKeeper = 131072,
 
     /// <summary>Applying takes time, and sometimes seconds, so a store lags behind its Raft actor. Not in <see cref="All"/>.</summary>

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Kv.Simulation.Consul;
 
-/// <summary>Runs Consul's sessions, locks and health checks on three members under crashes, partitions and pauses.</summary>
+/// <summary>Runs Consul's sessions, locks and health checks under crashes, partitions and pauses, and while the membership changes.</summary>
 [Heavy]
 public sealed class ConsulTests
 {
@@ -17,6 +17,24 @@ public sealed class ConsulTests
 
     [Fact]
     public void The_health_checks_of_a_dead_member_are_taken_over() => Assert.All(Seeds(), static seed => ConsulWorld.Run(seed, HealthScenario.Run));
+
+    [Fact]
+    public void A_lock_has_one_holder_while_stores_lag_and_the_cluster_shrinks_to_one_voter()
+    {
+        var seen = Seeds().SelectMany(static seed => ConsulWorld.Run(seed, RunLocks, plan: SimPlan.OneVoter)).ToList();
+        Assert.Contains(ConsulWorld.AtLearner, seen);
+        Assert.Contains(ConsulWorld.AtOnlyVoter, seen);
+
+        static IEnumerable<string> RunLocks(ConsulWorld consul)
+        {
+            LockScenario.Run(consul);
+            return consul.World.Served.Keys;
+        }
+    }
+
+    [Fact]
+    public void The_health_checks_of_removed_members_are_taken_over() =>
+        Assert.All(Seeds(), static seed => ConsulWorld.Run(seed, HealthScenario.RunWithMembershipChanges, plan: SimPlan.OneVoter));
 
     [Fact]
     public void A_seed_gives_the_same_history_every_time()

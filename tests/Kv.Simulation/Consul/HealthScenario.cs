@@ -4,8 +4,10 @@ using Kv.Actors.Adapters.Consul.Health;
 using Kv.Actors.Adapters.Consul.Keys;
 using Kv.Actors.Adapters.Shared;
 using Kv.Actors.Auth;
+using Kv.Actors.Membership;
 using Kv.Actors.Model;
 using Kv.Actors.Mvcc;
+using Kv.Simulation.Machines;
 
 namespace Kv.Simulation.Consul;
 
@@ -23,16 +25,8 @@ internal static class HealthScenario
     /// <summary>Runs the scenario and returns the fingerprint of the run.</summary>
     public static ulong Run(ConsulWorld consul)
     {
-        var (targets, random) = (consul.Targets, consul.World.Random.Fork());
-        for (var i = 0; i < Instances; i++)
-        {
-            Register(consul, $"web-{i}", $"n{(i % 3) + 1}");
-        }
-
-        targets.IsHealthy = _ => random.NextBool(0.7);
-        consul.InjectFaults(TimeSpan.FromSeconds(20));
-        targets.IsHealthy = static _ => true;
-        consul.ExpectState("all members are registered and all checks pass", _takeover, static kv => RunningMembers(kv) == 3 && AllHave(kv, isHealthy: true));
+        var targets = consul.Targets;
+        FlapUnderFaults(consul);
         var owners = ObserveOwners(consul);
 
         // The victim runs the check that a session depends on. The check fails only after the victim has died.
@@ -61,12 +55,47 @@ internal static class HealthScenario
         return consul.World.Fingerprint.Value;
     }
 
-    private static void Register(ConsulWorld consul, string id, string node)
+    /// <summary>Runs the checks while members come and go. Those that remain, learners included, must then run all checks and store their results.</summary>
+    public static ulong RunWithMembershipChanges(ConsulWorld consul)
+    {
+        FlapUnderFaults(consul);
+        var world = consul.World;
+        Require(ObserveOwners(consul).Values.All(owner => world.IsMember(world.Machines[owner - 1])), "a removed member runs a check");
+        consul.Targets.IsHealthy = static _ => false;
+        consul.ExpectState("all checks fail", 3 * _interval, static kv => AllHave(kv, isHealthy: false));
+        return world.Fingerprint.Value;
+    }
+
+    /// <summary>Registers the instances, lets their checks flap during the faults, and waits until the catalog is correct again.</summary>
+    private static void FlapUnderFaults(ConsulWorld consul)
+    {
+        var (targets, random) = (consul.Targets, consul.World.Random.Fork());
+        for (var i = 0; i < Instances; i++)
+        {
+            Register(consul, $"web-{i}", consul.World.Machines[i % 3]);
+        }
+
+        targets.IsHealthy = _ => random.NextBool(0.7);
+        consul.InjectFaults(TimeSpan.FromSeconds(20));
+        targets.IsHealthy = static _ => true;
+        consul.ExpectState("only the members run, and all checks pass", _takeover, kv => AreRunning(kv, consul.World.Members) && AllHave(kv, isHealthy: true));
+    }
+
+    private static bool AreRunning(MvccRoot kv, MemberSet members)
+    {
+        var running = new ServiceCatalog(kv).Nodes().Where(static node => node.IsRunningMember).Select(static node => node.Node);
+        return running.ToHashSet().SetEquals(members.All.Select(static member => member.Name));
+    }
+
+    /// <summary>All attempts go to one member. At another, the caller would count as another machine, and might get a second instance.</summary>
+    private static void Register(ConsulWorld consul, string id, SimMachine member)
     {
         var check = new CheckDefinition(id, id, CheckDefinition.TcpType, Interval: _interval, Target: $"{id}.invalid:80");
-        var service = new ServiceRecord(id, Service, node, $"{id}.invalid", 80, Checks: [check]);
-        consul.Write($"{id} is registered", adapter =>
-            adapter.Agent.RegisterAsync(adapter.Store.Member, new StoreView(adapter.Store.LocalState, KeyAccess.All), service, replacesChecks: false));
+        var service = new ServiceRecord(id, Service, member.Name, $"{id}.invalid", 80, Checks: [check]);
+        consul.Write($"{id} is registered", RegisterAsync, member);
+
+        Task<AdapterError?> RegisterAsync(ConsulAdapter adapter) =>
+            adapter.Agent.RegisterAsync(adapter.Store.Member, new StoreView(adapter.Store.LocalState, KeyAccess.All), service, replacesChecks: false);
     }
 
     private static void LockWithSessionOf(ConsulWorld consul, string node, string check)

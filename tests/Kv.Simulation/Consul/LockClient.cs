@@ -116,12 +116,32 @@ internal sealed class LockClient(ConsulWorld consul, SimCaller client)
     private async Task<bool> RenewAsync(Session session)
     {
         var sent = consul.Now;
-        var reply = await consul.CallAsync(client, async adapter =>
-            await adapter.Store.ReadAsync(adapter.Store.Member) is { Ok: true } view
-            && Session.Find(view.Value.Kv, session.Id) is { } stored
-            && await adapter.Sessions.RenewAsync(view.Value, stored) is { Ok: true, Value: true });
-        _validUntil = reply.Value ? sent + (2 * _ttl) : _validUntil;
-        return reply.Value;
+        var reply = await consul.CallAsync(client, adapter => RenewAtAsync(adapter, session.Id));
+        if (reply.Value == false && consul.Now < _validUntil)
+        {
+            consul.Report($"session lost: {session.Id} is not found at {consul.Now}, but is valid until {_validUntil}");
+        }
+
+        _validUntil = reply.Value == true ? sent + (2 * _ttl) : _validUntil;
+        return reply.Value == true;
+    }
+
+    /// <returns>Whether the session exists; null after an error.</returns>
+    private static async Task<bool?> RenewAtAsync(ConsulAdapter adapter, string id)
+    {
+        var view = await adapter.Store.ReadAsync(adapter.Store.Member);
+        if (!view.Ok)
+        {
+            return null;
+        }
+
+        if (Session.Find(view.Value.Kv, id) is not { } stored)
+        {
+            return false;
+        }
+
+        var renewed = await adapter.Sessions.RenewAsync(view.Value, stored);
+        return renewed.Ok ? renewed.Value : null;
     }
 
     /// <returns>Whether the operation is known to have succeeded.</returns>

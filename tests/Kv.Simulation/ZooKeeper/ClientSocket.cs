@@ -108,6 +108,7 @@ internal sealed class ClientSocket : IClientSocket
             return;
         }
 
+        _scenario.CountConnection(process.Node!.Status.Raft);
         (_process, _connection) = (process, adapter.Accept(this));
         var gone = process.WhenGone(() =>
         {

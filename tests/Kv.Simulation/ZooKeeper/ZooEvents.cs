@@ -5,6 +5,8 @@ internal static class ZooEvents
 {
     public const string Opened = "zookeeper: session opened";
     public const string Resumed = "zookeeper: session resumed";
+    public const string AtLearner = "zookeeper: connection to a learner";
+    public const string AtOnlyVoter = "zookeeper: connection to the only voter";
     public const string Expired = "zookeeper: client told of expiry";
     public const string SilentMember = "zookeeper: silent member given up";
     public const string Notification = "zookeeper: notification";

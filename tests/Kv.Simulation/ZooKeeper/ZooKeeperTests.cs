@@ -17,6 +17,15 @@ public sealed class ZooKeeperTests
     }
 
     [Fact]
+    public void Clients_get_the_six_guarantees_while_stores_lag_and_the_cluster_shrinks_to_one_voter()
+    {
+        var plan = SimPlan.OneVoter with { Faults = SimPlan.OneVoter.Faults | FaultKinds.ZooKeeper };
+        var reports = SimSeeds.Of(3, 100).Select(seed => SimRun.Run(seed, plan)).ToList();
+        var seen = reports.SelectMany(static report => report.Served.Keys);
+        Assert.Empty(((string[])[ZooEvents.Resumed, ZooEvents.AtLearner, ZooEvents.AtOnlyVoter]).Except(seen));
+    }
+
+    [Fact]
     public void A_seed_gives_the_same_history_every_time()
     {
         var plan = SimPlan.ZooKeeper with { FaultTime = TimeSpan.FromSeconds(8) };

@@ -3,6 +3,7 @@ using Kv.Actors.Adapters.ZooKeeper;
 using Kv.Actors.Adapters.ZooKeeper.Connections;
 using Kv.Actors.Adapters.ZooKeeper.Tree;
 using Kv.Actors.Model;
+using Kv.Actors.Replication;
 using Kv.Simulation.Clients;
 using Kv.Simulation.Machines;
 
@@ -61,6 +62,15 @@ internal sealed class ZooScenario : IConnectionLog
     }
 
     public void Count(string name) => _world.Served[name] = _world.Served.GetValueOrDefault(name) + 1;
+
+    /// <summary>Counts a connection if its member is a learner or the only voter.</summary>
+    public void CountConnection(RaftView member)
+    {
+        if (member.IsLearner || member.IsSoleVoter)
+        {
+            Count(member.IsLearner ? ZooEvents.AtLearner : ZooEvents.AtOnlyVoter);
+        }
+    }
 
     /// <summary>Waits for the end of the sessions that the finished clients have left.</summary>
     public void AwaitCleanup()
