@@ -83,6 +83,7 @@ public sealed partial class RaftCore
     private void ForgetLeaderLog() => _leaderMatch = _leaderDurable = 0;
 
     /// <summary>Commits the entries on both disks. As on the leader, only an entry of this term commits by counting (Raft paper §5.4.2).</summary>
+    /// <remarks>This assumes that both copies are synced, and that the leader reports an entry only if the two members are a quorum for it.</remarks>
     private void CommitWithLeader()
     {
         var index = Math.Min(Math.Min(_leaderDurable, _leaderMatch), _log.Stable);

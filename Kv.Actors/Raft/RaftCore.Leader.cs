@@ -359,6 +359,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Advances the commit index (Raft paper §5.4.2): only entries of this term commit by counting, and earlier ones with them.</summary>
+    /// <remarks>The quorum need not include the leader. This assumes that each member, also the leader, is counted only for its synced entries.</remarks>
     private bool CommitIfReached()
     {
         var reached = Math.Min(_peers.CommittedIndex(), IsDiskBehind ? _log.Stable : ulong.MaxValue);

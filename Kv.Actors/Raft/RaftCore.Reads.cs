@@ -36,11 +36,13 @@ public sealed partial class RaftCore
     /// </summary>
     private bool HasCommittedInTerm => _log.TryTerm(_log.Committed, out var term) && term == Term;
 
+    /// <summary>Whether a read needs no heartbeat round. This assumes that no other node can be elected, and that the reader waits for the index.</summary>
     private bool MayAnswerAtOnce() => HasCommittedInTerm && _peers.IsSingleton;
 
     private void AcceptForwardedRead(RaftMessage.ReadIndex read)
     {
-        // If the sender was in this term, the request says as much as the answer to a heartbeat.
+        // If the sender was in this term, the request says as much as the answer to a heartbeat. This assumes that the two are a quorum, so that a
+        // later leader needs the vote of one of them, and that the request was sent after the read began.
         if (!HasCommittedInTerm || read.SenderTerm != Term || !_peers.IsQuorumWith(read.From) || _peers.Find(read.From) is not { } peer)
         {
             AcceptRead(read.From, read.Context);

@@ -54,6 +54,7 @@ internal sealed partial class ClientConnection
     }
 
     /// <summary>Answers when this member shows every write that was acknowledged before the request.</summary>
+    /// <remarks>Other reads use the local state. Clients assume that it is current after a sync, so a sync needs a read index, also on the leader.</remarks>
     private async Task SyncAsync(ClientRequest request)
     {
         await SendAsync().ConfigureAwait(false);
