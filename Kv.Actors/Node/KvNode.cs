@@ -269,7 +269,7 @@ public sealed partial class KvNode : IAsyncDisposable
     /// </returns>
     public Task<KvError> TransferLeaderAsync(NodeId target, CancellationToken cancel) => _parts.Transfer.TransferAsync(target, cancel);
 
-    /// <summary>Writes a checkpoint now and waits until it is on disk. This implements etcd's defragmentation.</summary>
+    /// <summary>Writes a checkpoint now and waits until it is on disk.</summary>
     /// <exception cref="IOException">It could not be written.</exception>
     /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
     public async Task CheckpointAsync(CancellationToken cancel)
@@ -278,6 +278,24 @@ public sealed partial class KvNode : IAsyncDisposable
         Actors.Raft.Tell(new RaftCommand.Checkpoint(done), ActorRefs.NoSender);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, _stopping.Token);
         await done.Task.WaitAsync(either.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Implements etcd's defragmentation: a checkpoint, and on a nearly full disk a second one, which deletes the files of the older.</summary>
+    /// <exception cref="IOException">A checkpoint could not be written, or has no room to free space. The message then names the bytes to free.</exception>
+    /// <exception cref="OperationCanceledException">The caller gave up, or the node stopped.</exception>
+    internal async Task DefragmentAsync(CancellationToken cancel)
+    {
+        var room = _setup.Member.Checkpoints.Segments.Room;
+        await CheckpointAsync(cancel).ConfigureAwait(false);
+        if (room.WantsCheckpoint)
+        {
+            await CheckpointAsync(cancel).ConfigureAwait(false);
+        }
+
+        if (room.WhyNoRewrite is { } reason)
+        {
+            throw new IOException(reason);
+        }
     }
 
     /// <summary>Computes a hash for a client, outside the thread pool. Hashes run one at a time, because each reads every record.</summary>

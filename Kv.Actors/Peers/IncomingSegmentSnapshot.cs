@@ -76,7 +76,8 @@ internal sealed class IncomingSegmentSnapshot : IIncomingSnapshot
         {
             throw new IOException(
                 $"no room for a snapshot of {missingBytes} bytes: the disk of {_snapshots.Directory} has {room} beside the space for the log. "
-                + "The member keeps its old data until it has the new: free some space, or replace the member");
+                + "The member keeps its old data until it has the new: free some space, or replace the member. "
+                + _store.Room.AskFor(LogReserve.FreeBytesFor(missingBytes) + (2 * manifest.Reader.Bytes)));
         }
     }
 }

@@ -11,6 +11,7 @@ internal sealed partial class RaftActor
     private readonly CheckpointTracker _checkpoints = new();
     private readonly CheckpointScheduler _schedule;
     private bool _savesManifest;
+    private IMeasuredCheckpoint? _saving;                      // only while it is written, because it keeps its state and the files of its values alive
     private StoreRoot? _root;                                  // the newest state that the store has published; null until it has published one of this log
 
     private void SaveDueCheckpoint()
@@ -32,13 +33,27 @@ internal sealed partial class RaftActor
                 ("local-member-id", _setup.Member.Status.Self), ("local-member-applied-index", _root.AppliedIndex),
                 ("local-member-snapshot-index", _core.Log.BaseIndex),
             ]);
-        SaveSnapshot(_setup.Member.Checkpoints.Capture(_root, _core.Checkpoint(_checkpoints.Meta)));
+        var checkpoint = _setup.Member.Checkpoints.Capture(_root, _core.Checkpoint(_checkpoints.Meta));
+        _saving = checkpoint as IMeasuredCheckpoint;
+        SaveSnapshot(checkpoint);
     }
 
     private void CheckpointSaved(SnapshotMetadata metadata)
     {
         _log.Info("saved snapshot to disk", [("snapshot-index", _checkpoints.Meta.Index)]);
-        var obsolete = _checkpoints.Saved(metadata.SequenceNr, _savesManifest);
+        _saving = null;
+        if (_setup.Member.Checkpoints.Segments.Room.WhyNoRewrite is { } reason)
+        {
+            _log.Warning("the space of compacted records does not return: {0}", reason);
+        }
+
+        Delete(_checkpoints.Saved(metadata.SequenceNr, _savesManifest));
+        _schedule.End(isStored: true);
+        SaveDueCheckpoint();
+    }
+
+    private void Delete(CheckpointTracker.Obsolete obsolete)
+    {
         if (obsolete.EventsUpTo > 0)
         {
             DeleteMessages(obsolete.EventsUpTo);
@@ -50,21 +65,43 @@ internal sealed partial class RaftActor
             _setup.Shared.Executor.Run(
                 "snapshot removal", () => new SnapshotsRemoved(snapshots.RemoveUpTo(obsolete.SnapshotsUpTo)), CancellationToken.None).PipeTo(Self);
         }
-
-        _schedule.End(isStored: true);
-        SaveDueCheckpoint();
     }
 
     private void CheckpointFailed(Exception cause)
     {
-        // A failing disk needs no stack trace. The member continues, so the usual advice to start it again does not apply.
-        var reason = cause is DiskFullException full ? $"no space left on the device that holds {full.Path}: free some space" : cause.Message;
-        _log.Error(
-            cause is IOException ? null : cause, "checkpoint failed, the log keeps growing until one succeeds: index {0}: {1}",
-            _checkpoints.Meta.Index, reason);
-        _schedule.End(isStored: false);
+        var (checkpoint, room) = (_saving, _setup.Member.Checkpoints.Segments.Room);
+        _saving = null;
+        if (cause is DiskFullException full && checkpoint is not null)
+        {
+            _setup.Shared.Executor.Run("checkpoint room", () => room.Failed(checkpoint, full), CancellationToken.None)
+                .PipeTo(Self, failure: static failure => new RoomFailed(failure));
+            return;
+        }
+
+        EndFailedCheckpoint(cause.Message, cause is IOException ? null : cause);       // a failing disk needs no stack trace
+    }
+
+    private void CheckpointLacksRoom(CheckpointRoom.Shortage shortage)
+    {
+        if (shortage.HasReplacedOlder && _checkpoints.ReplacedOlder() is { } obsolete)
+        {
+            _log.Warning("no room for a checkpoint: deleting the files that only the older checkpoint needs, and trying again");
+            Delete(obsolete);
+            _schedule.Postpone();
+            return;
+        }
+
+        EndFailedCheckpoint(shortage.Reason, bug: null);
+    }
+
+    private void EndFailedCheckpoint(string reason, Exception? bug)
+    {
+        _log.Error(bug, "checkpoint failed, the log keeps growing until one succeeds: index {0}: {1}", _checkpoints.Meta.Index, reason);
+        _schedule.End(isStored: false, bug is null ? reason : null);
         SaveDueCheckpoint();
     }
 
     private sealed record SnapshotsRemoved(int Count);
+
+    private sealed record RoomFailed(Exception Cause);
 }

@@ -104,6 +104,8 @@ internal sealed partial class RaftActor : PersistentHandlerActor, IWithTimers
         Command<RaftCommand.Sweep>(_ => Sweep());
         Command<SaveSnapshotSuccess>(saved => CheckpointSaved(saved.Metadata));
         Command<SaveSnapshotFailure>(failed => CheckpointFailed(failed.Cause));
+        Command<CheckpointRoom.Shortage>(CheckpointLacksRoom);
+        Command<RoomFailed>(failed => CheckpointFailed(failed.Cause));
         Command<DeleteMessagesSuccess>(deleted =>
             _log.Info("compacted Raft logs", [("compact-index", _core.Log.BaseIndex), ("journal-events-up-to", deleted.ToSequenceNr)]));
         Command<DeleteMessagesFailure>(failed =>

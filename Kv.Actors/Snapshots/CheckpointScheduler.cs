@@ -40,6 +40,9 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     private const int RestingPart = 64;
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(15);
 
+    /// <summary>The time in which deleted files free their space, before a postponed checkpoint is tried again.</summary>
+    private static readonly TimeSpan Postponement = TimeSpan.FromSeconds(1);
+
     private readonly List<TaskCompletionSource> _later = [];
     private readonly List<TaskCompletionSource> _served = [];
     private long _entries;
@@ -49,6 +52,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     private TimeSpan _sinceLast;                               // since the end of the last checkpoint
     private int _failuresSinceCompaction;
     private int _failures;                                     // since the last successful checkpoint
+    private bool _isPostponed;
 
     /// <summary>The current phase.</summary>
     public CheckpointPhase Phase { get; private set; }
@@ -72,7 +76,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
     public void Passed(TimeSpan time, TimeSpan? wantedAfter = null)
     {
         _sinceLast += time;
-        if (Phase == CheckpointPhase.Idle && _sinceLast >= wantedAfter + (Rest * _failuresSinceCompaction))
+        if (Phase == CheckpointPhase.Idle && _sinceLast >= (_isPostponed ? Postponement : wantedAfter + (Rest * _failuresSinceCompaction)))
         {
             Phase = CheckpointPhase.Due;
         }
@@ -115,14 +119,24 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
             throw new InvalidOperationException($"a checkpoint was begun while {Phase}");
         }
 
-        Phase = CheckpointPhase.Writing;
+        (Phase, _isPostponed) = (CheckpointPhase.Writing, false);
         (_keptBytes, _entries, _bytes) = (_bytes, 0, 0);
         _served.AddRange(_later);
         _later.Clear();
     }
 
+    /// <summary>Records that the checkpoint has found no room, and that files are being deleted. It is due again in a second, and its callers wait.</summary>
+    public void Postpone()
+    {
+        _later.AddRange(_served);
+        _served.Clear();
+        (Phase, _isPostponed, _sinceLast) = (CheckpointPhase.Idle, true, TimeSpan.Zero);
+    }
+
     /// <summary>Records that the checkpoint was written, or has failed.</summary>
-    public void End(bool isStored)
+    /// <param name="isStored">Whether it was written.</param>
+    /// <param name="reason">The reason of a failure for the callers; null refers them to the log.</param>
+    public void End(bool isStored, string? reason = null)
     {
         foreach (var done in _served)
         {
@@ -132,7 +146,7 @@ internal sealed class CheckpointScheduler(CheckpointPolicy policy)
             }
             else
             {
-                done.TrySetException(new IOException("The checkpoint could not be written; the log names the reason."));
+                done.TrySetException(new IOException($"The checkpoint could not be written; {reason ?? "the log names the reason"}."));
             }
         }
 

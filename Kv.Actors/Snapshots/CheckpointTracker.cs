@@ -16,6 +16,7 @@ internal sealed class CheckpointTracker
     private long _replayedTo;              // during recovery: the last event that was replayed or is in the checkpoint
     private long _newest;                  // the sequence number and the Raft index of the newest checkpoint
     private ulong _newestIndex;
+    private bool _hasReplacedOlder;
 
     /// <summary>The checkpoint that is being written, or was written last.</summary>
     public SnapshotMeta Meta { get; private set; } = SnapshotMeta.Empty;
@@ -59,6 +60,7 @@ internal sealed class CheckpointTracker
     /// <returns>The data that recovery no longer needs.</returns>
     public Obsolete Saved(long sequenceNr, bool isManifest = false)
     {
+        _hasReplacedOlder = false;
         if (sequenceNr == _newest && !isManifest)
         {
             return default;                    // it replaced the newest checkpoint; the fallback is unchanged
@@ -67,6 +69,19 @@ internal sealed class CheckpointTracker
         var obsolete = new Obsolete(_newest, _newestIndex);
         (_newest, _newestIndex) = (sequenceNr, Meta.Index);
         return obsolete;
+    }
+
+    /// <summary>Records that a copy of the newest checkpoint has replaced the older one.</summary>
+    /// <returns>The data that recovery no longer needs; null if that was returned before.</returns>
+    public Obsolete? ReplacedOlder()
+    {
+        if (_hasReplacedOlder)
+        {
+            return null;
+        }
+
+        _hasReplacedOlder = true;
+        return new Obsolete(_newest, _newestIndex);
     }
 
     /// <summary>The events and snapshots that the older of the two newest checkpoints has made obsolete.</summary>

@@ -100,7 +100,8 @@ internal sealed class IncrementalCheckpointStore : ICheckpointStore
     }
 
     /// <inheritdoc/>
-    public void Attach(LoggedValues log, Action<Exception> readFailed) => (Values.Log, Values.ReadFailed) = (log, readFailed);
+    public void Attach(LoggedValues log, Action<Exception> readFailed) =>
+        (Values.Log, Values.ReadFailed, Segments.Room.LogFileBytes) = (log, readFailed, log.FileBytes);
 
     /// <inheritdoc/>
     public bool UsesSegments(StoreRoot root) => root.DataVersion >= DataVersion.HasSegments;

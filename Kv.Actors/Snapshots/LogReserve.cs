@@ -13,11 +13,13 @@ internal static class LogReserve
     public static long BytesOn(DiskSpace space) => Math.Min(Bytes, space.TotalBytes / 10);
 
     /// <summary>Returns the bytes that a checkpoint may use. The member needs it to continue, so half of the free space is enough for the log.</summary>
-    public static long Available(IDisk disk, string directory)
-    {
-        var space = disk.Space(directory);
-        return space.FreeBytes - Math.Min(BytesOn(space), space.FreeBytes / 2);
-    }
+    public static long Available(DiskSpace space) => space.FreeBytes - Math.Min(BytesOn(space), space.FreeBytes / 2);
+
+    /// <inheritdoc cref="Available(DiskSpace)"/>
+    public static long Available(IDisk disk, string directory) => Available(disk.Space(directory));
+
+    /// <summary>Returns free space with which some bytes are available on a disk of any size, because the operator may enlarge it.</summary>
+    public static long FreeBytesFor(long bytes) => bytes + Math.Min(Bytes, bytes);
 
     /// <summary>Throws unless the disk has room for another copy.</summary>
     /// <param name="directory">The copy's directory.</param>

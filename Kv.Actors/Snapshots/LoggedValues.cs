@@ -25,6 +25,9 @@ internal sealed class LoggedValues(string directory, WalWriter log, string persi
     private readonly Lock _gate = new();
     private readonly List<(long Revision, WalPosition End)> _marks = [];
 
+    /// <summary>The size of the log's next file.</summary>
+    public long FileBytes => log.SegmentBytes;
+
     /// <summary>Records that the changes up to a revision are applied. Later changes are in the log after the previous mark.</summary>
     public void Mark(long revision)
     {

@@ -15,7 +15,7 @@ namespace Kv.Actors.Snapshots;
 /// <param name="root">The state at <see cref="StoreRoot.AppliedIndex"/>.</param>
 /// <param name="raft">Hard state, membership, and the log after that index.</param>
 /// <param name="values">Moves values into the file once it is durable; null to leave them in place.</param>
-internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ValuePlacement? values = null) : ICheckpointSource
+internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, ValuePlacement? values = null) : ICheckpointSource, IMeasuredCheckpoint
 {
     private KeyVersion[] _records = [];
 
@@ -30,6 +30,10 @@ internal sealed class NodeCheckpoint(StoreRoot root, RaftEvent.Checkpoint raft, 
         EtcdSchema.Write(root.Kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), _records);
         WriteRaft(writer, raft);
     }
+
+    /// <inheritdoc/>
+    /// <remarks>The newest file stays as the fallback, so its space returns only after two checkpoints. O(size of the store).</remarks>
+    public long MeasureRoom() => 2 * CheckpointFile.Measure(WriteTo);
 
     /// <summary>Writes the bucket with Raft's state.</summary>
     public static void WriteRaft(BoltWriter writer, RaftEvent.Checkpoint raft)

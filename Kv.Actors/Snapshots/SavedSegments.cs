@@ -26,6 +26,9 @@ internal sealed record SavedSegments(IReadOnlyList<SegmentInfo> Segments, Revisi
     /// <summary>Whether rewrites were put off because the disk has no room for them.</summary>
     public bool LacksRoom { get; init; }
 
+    /// <summary>Whether the disk was nearly full, so that even a little space is worth a checkpoint.</summary>
+    public bool IsShort { get; init; }
+
     /// <summary>Converts a segment's revision.</summary>
     public static Revision RevisionOf(RecordId id) => new(id.Main, id.Sub);
 

@@ -5,6 +5,7 @@ using Kv.Actors.Mvcc;
 using Kv.Actors.Raft;
 using Kv.Actors.State;
 using Kv.Persistence.Bolt;
+using Kv.Persistence.Checkpoint;
 using Kv.Persistence.Incremental;
 using Kv.Persistence.Io;
 
@@ -22,8 +23,11 @@ namespace Kv.Actors.Snapshots;
 /// <param name="store">The member's segments.</param>
 /// <param name="root">The state at <see cref="StoreRoot.AppliedIndex"/>.</param>
 /// <param name="raft">Hard state, membership, and the log after that index.</param>
-internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, RaftEvent.Checkpoint raft) : IManifestSource
+internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, RaftEvent.Checkpoint raft) : IManifestSource, IMeasuredCheckpoint
 {
+    /// <summary>The most that a segment takes beside its records: the rest of its last block, and its place in two manifests.</summary>
+    private const int SegmentOverheadBytes = 4096 + 256;
+
     private readonly MvccRoot _kv = root.Kv;
     private readonly SegmentReader _reader = new();
     private readonly ArrayBufferWriter<byte> _index = new();
@@ -34,15 +38,19 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     private byte[] _value = [];
     private long _rewrittenBytes;
     private long _manifestBytes;
-    private bool _lacksRoom;
+    private List<SegmentInfo> _kept = [];
+    private long _requiredBytes;                               // of the records that cannot be left for a later checkpoint
+    private RewritePlan _plan = RewritePlan.None;
+    private bool _isStored;
 
     /// <inheritdoc/>
     /// <exception cref="IOException">The disk is full or failing.</exception>
     public void WriteSegments(Action<IDiskFile> sync, Action<string> log)
     {
         var (kept, added) = FindChanges(log);
-        store.RaiseFormat();
         var rewritten = ChooseRewrites(kept, added.Sum(static record => (long)KvWire.BoltBytes(record)));
+        RequireRoomFor(added);
+        store.RaiseFormat();
         for (var i = 0; i < kept.Count;)
         {
             if (!rewritten[i])
@@ -68,8 +76,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     /// <inheritdoc/>
     public void WriteTo(BoltWriter writer)
     {
-        EtcdSchema.Write(_kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), records: []);
-        SegmentManifest.Write(writer, _segments);
+        WriteState(writer, _segments);
         _manifestBytes = writer.Bytes;                         // without the log after the state, whose size is a matter of chance
         NodeCheckpoint.WriteRaft(writer, raft);
     }
@@ -81,9 +88,12 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
         var saved = new SavedSegments(_segments, _last, _kv.RemovalCount)
         {
             InUse = inUse,
-            HasRewritesLeft = !_lacksRoom && store.Planner.Choose(_segments, 0).Count > 0,
-            LacksRoom = _lacksRoom,
+            HasRewritesLeft = !_plan.LacksRoom
+                && (store.Planner.Choose(_segments, 0).Count > 0 || (_plan.IsShort && SegmentPlanner.FindWasteful(_segments).Count > 0)),
+            LacksRoom = _plan.LacksRoom,
+            IsShort = _plan.IsShort,
         };
+        _isStored = true;
         store.SavedIndex = root.AppliedIndex;
         store.Saved(_kv, saved, _written.Keys, _rewrittenBytes, _manifestBytes);
         if (store.Values is not { } values)
@@ -104,7 +114,54 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <inheritdoc/>
-    public void Ended() => store.EndCheckpoint(isIdle: _written.Count == 0);
+    public void Ended()
+    {
+        var isFreeing = store.EndCheckpoint(isIdle: _written.Count == 0);
+        if (_isStored)
+        {
+            store.Room.Saved(isFreeing, _plan.LacksRoom ? MeasureRewrites(_segments) : 0);
+        }
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The rewrites come later, and can use the space of the segments that have died.</remarks>
+    public long MeasureRoom()
+    {
+        var deadBytes = _previous.Segments.Sum(static segment => segment.Bytes) - _kept.Sum(static segment => segment.Bytes);
+        return WithOverhead(_requiredBytes) + MeasureManifests(_kept) + Math.Max(0, MeasureRewrites(_kept) - deadBytes);
+    }
+
+    /// <summary>Returns the free bytes with which each wasteful segment can be rewritten in turn; 0 if there is none.</summary>
+    private long MeasureRewrites(List<SegmentInfo> segments)
+    {
+        var largest = SegmentPlanner.FindWasteful(segments).Select(i => segments[i].LiveWeight).DefaultIfEmpty().Max();
+        return largest == 0 ? 0 : LogReserve.FreeBytesFor(WithOverhead(largest) + MeasureManifests(segments));
+    }
+
+    /// <summary>Returns the size of two manifests: a segment is deleted only when neither kept manifest lists it.</summary>
+    private long MeasureManifests(List<SegmentInfo> segments) => 2 * CheckpointFile.Measure(writer =>
+    {
+        WriteState(writer, segments);
+        NodeCheckpoint.WriteRaft(writer, raft);
+    });
+
+    private long WithOverhead(long recordBytes) => recordBytes + (((recordBytes / store.Planner.SplitWeight(recordBytes)) + 1) * SegmentOverheadBytes);
+
+    private void WriteState(BoltWriter writer, List<SegmentInfo> segments)
+    {
+        EtcdSchema.Write(_kv, EtcdMetadataMapper.From(root), new BoltBucketSink(writer), records: []);
+        SegmentManifest.Write(writer, segments);
+    }
+
+    /// <summary>Refuses records that cannot fit. An attempt would take the last free bytes, which the log may need.</summary>
+    private void RequireRoomFor(IReadOnlyList<KeyVersion> added)
+    {
+        var free = store.Files.Disk.Space(store.Files.Path).FreeBytes;
+        if (_requiredBytes > free && added.Sum(static record => (long)record.Key.Length + record.ValueLength) > free)
+        {
+            throw new DiskFullException(store.Files.Path);
+        }
+    }
 
     /// <summary>Finds the segments that still have live records, and the records that no segment has.</summary>
     private (List<SegmentInfo> Kept, IReadOnlyList<KeyVersion> Added) FindChanges(Action<string> log)
@@ -125,7 +182,7 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
 
         store.Files.Sweep();                                   // an interrupted attempt may have left most of a copy
         var bytes = _kv.Stats.RecordBytes;
-        if (store.WhyNoRoom(bytes) is { } reason)
+        if (store.WhyNoRoom(bytes, MeasureManifests([])) is { } reason)
         {
             throw new IOException(reason);
         }
@@ -139,21 +196,20 @@ internal sealed class SegmentCheckpoint(SegmentStore store, StoreRoot root, Raft
     }
 
     /// <summary>Chooses the damaged and missing segments, and as many others as the budget and the disk allow.</summary>
-    /// <remarks>The budget grows with the new records, so that rewriting keeps up with any rate of writes.</remarks>
     private bool[] ChooseRewrites(List<SegmentInfo> kept, long addedBytes)
     {
         var chosen = kept.Select(segment => store.IsDamaged(segment) || !store.Files.Disk.FileExists(store.Files.PathOf(segment))).ToArray();
-        var runs = store.Planner.Choose(kept, addedBytes);
-        var room = runs.Count == 0 ? 0 : LogReserve.Available(store.Files.Disk, store.Files.Path) - addedBytes;
-        foreach (var run in runs)
+        _kept = kept;
+        _requiredBytes = addedBytes + kept.Where((_, i) => chosen[i]).Sum(static segment => segment.LiveWeight);
+        var space = store.Files.Disk.Space(store.Files.Path);
+        var isShort = space.FreeBytes - _requiredBytes < LogReserve.BytesOn(space) || _previous.LacksRoom || store.Room.HasFailed;
+        var room = Math.Min(LogReserve.Available(space), space.FreeBytes - (2 * store.ManifestBytes)) - _requiredBytes;
+        _plan = RewritePlan.For(store.Planner, kept, addedBytes, room, isShort);
+        foreach (var position in _plan.Chosen)
         {
-            if ((room -= kept[run].Sum(static segment => segment.LiveWeight)) >= 0)
-            {
-                chosen.AsSpan(run).Fill(true);
-            }
+            chosen[position] = true;
         }
 
-        _lacksRoom = runs.Count > 0 && room < 0;
         return chosen;
     }
 

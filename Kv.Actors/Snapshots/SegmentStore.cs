@@ -41,6 +41,9 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     /// <summary>Decides which segments are rewritten.</summary>
     public SegmentPlanner Planner { get; } = new(limits.SegmentBytes);
 
+    /// <summary>Handles a full disk.</summary>
+    public CheckpointRoom Room { get; } = new(files, persistenceId);
+
     /// <summary>The segments of the newest checkpoint or received snapshot.</summary>
     public IReadOnlyList<SegmentInfo> Newest => _newest.Segments;
 
@@ -97,11 +100,13 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
 
     /// <summary>Deletes the segments that no manifest lists any more, after a checkpoint has succeeded or failed.</summary>
     /// <param name="isIdle">Whether the checkpoint has written no segment.</param>
-    public void EndCheckpoint(bool isIdle)
+    /// <returns>Whether space is short, and the next checkpoint frees some or has more room for rewrites.</returns>
+    public bool EndCheckpoint(bool isIdle)
     {
-        var deleted = files.EndCheckpoint();
-        values?.FilesDeleted(deleted, _newest.LiveWeight, isIdle);
+        var (deleted, newest) = (files.EndCheckpoint(), _newest);
+        values?.FilesDeleted(deleted, newest.LiveWeight, isIdle, newest.IsShort || Room.WantsCheckpoint);
         CheckOlder();
+        return newest.IsShort && (_olderHoldsSpace || (newest.LacksRoom && deleted > 0));
     }
 
     /// <summary>Checks whether the older checkpoint, or a snapshot that the next one removes, keeps files that the newest checkpoint does not need.</summary>
@@ -109,10 +114,11 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     {
         var (needed, all) = (Newest.Select(static segment => segment.Name).ToHashSet(), CheckpointFile.List(files.Disk, files.Path, persistenceId));
         var received = ReceivedManifest.List(files.Disk, files.Path).Where(snapshot => snapshot.Index <= SavedIndex).Select(static snapshot => snapshot.Path);
+        var worthBytes = _newest.IsShort ? 1 : Planner.SmallBytes;
         _olderHoldsSpace = all is [{ HasSegments: true }, ..] && all.Skip(1).Select(static older => older.Path).Concat(received).Any(path =>
             !CheckpointFile.IsManifest(path)
             || files.TryReadManifest(path) is not { } listed
-            || listed.Where(segment => !needed.Contains(segment.Name)).Sum(static segment => segment.Bytes) >= Planner.SmallBytes);
+            || listed.Where(segment => !needed.Contains(segment.Name)).Sum(static segment => segment.Bytes) >= worthBytes);
     }
 
     /// <summary>Implements <see cref="ICheckpointStore.WantedAfter"/> for a state that is saved as segments. O(1).</summary>
@@ -134,7 +140,7 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
         var pause = TimeSpan.FromSeconds((double)Interlocked.Read(ref _lastRewrittenBytes) / limits.RewriteBytesPerSecond);
         var hasShrunk = root.FinishedCompactRevision == root.CompactRevision && saved.LiveWeight - root.Stats.RecordBytes >= Planner.SmallBytes;
         return saved.HasRewritesLeft && pause > TimeSpan.Zero ? pause
-            : saved.HasRewritesLeft || hasShrunk || _olderHoldsSpace ? pause + _reclaimDelay
+            : saved.HasRewritesLeft || hasShrunk || _olderHoldsSpace || Room.WantsCheckpoint ? pause + _reclaimDelay
             : saved.LacksRoom ? _roomDelay
             : null;
     }
@@ -189,10 +195,13 @@ internal sealed class SegmentStore(SegmentDirectory files, string persistenceId,
     }
 
     /// <summary>Says why the disk cannot take segments with all records of a store; null if it can.</summary>
-    public string? WhyNoRoom(long bytes) => LogReserve.Available(files.Disk, files.Path) is var room && room < bytes
+    /// <param name="bytes">The size of the records.</param>
+    /// <param name="manifestBytes">The size of the manifests, if that is not included.</param>
+    public string? WhyNoRoom(long bytes, long manifestBytes = 0) => LogReserve.Available(files.Disk, files.Path) is var room && room < bytes
         ? string.Create(
             CultureInfo.InvariantCulture,
             $"no space left for {(HasFormat1Checkpoint ? "the migration to data format 2" : "a checkpoint")}: it writes about {bytes} bytes, "
-            + $"and the disk of {files.Path} has {room} beside the space for the log. Free {bytes - room} bytes or more; nothing has been changed")
+            + $"and the disk of {files.Path} has {room} beside the space for the log. "
+            + $"{Room.AskFor(LogReserve.FreeBytesFor(bytes) + manifestBytes)}; nothing has been changed")
         : null;
 }

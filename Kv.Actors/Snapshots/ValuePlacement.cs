@@ -29,7 +29,7 @@ namespace Kv.Actors.Snapshots;
 /// <param name="memoryBytes">The approximate size of the values that stay in memory. A smaller store stays in memory entirely.</param>
 internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
 {
-    private const long WorthCollecting = 32 << 20, MaxBytesPerMark = 8 << 20;
+    private const long WorthCollecting = 32 << 20, WorthCollectingWhenShort = 1 << 20, MaxBytesPerMark = 8 << 20;
 
     /// <summary>A full collection costs as much as the heap is large, so one is started only for this part of the heap or of the store's files.</summary>
     private const int CollectedPart = 8;
@@ -174,11 +174,13 @@ internal sealed class ValuePlacement(IDisk disk, long memoryBytes)
     /// <param name="bytes">Their size.</param>
     /// <param name="storeBytes">The size of the store.</param>
     /// <param name="isIdle">Whether no more deletions are expected soon.</param>
-    public void FilesDeleted(long bytes, long storeBytes, bool isIdle)
+    /// <param name="isShort">Whether the disk is nearly full.</param>
+    public void FilesDeleted(long bytes, long storeBytes, bool isIdle, bool isShort = false)
     {
         lock (_moving)
         {
-            if ((_deletedFiles += bytes) >= Math.Max(WorthCollecting, isIdle ? 0 : storeBytes / CollectedPart))
+            var worthBytes = Math.Max(WorthCollecting, isIdle ? 0 : storeBytes / CollectedPart);
+            if ((_deletedFiles += bytes) >= (isShort ? WorthCollectingWhenShort : worthBytes))
             {
                 BeginCollection();
             }

@@ -165,13 +165,26 @@ public static class CheckpointFile
         return Write(disk, directory, info with { Timestamp = timestamp }, ManifestSuffix, content, payload: null, sync);
     }
 
+    /// <summary>Returns the path of a manifest.</summary>
+    internal static string ManifestPath(string directory, CheckpointInfo info) => PathOf(directory, info, ManifestSuffix);
+
+    /// <summary>Returns the size that a checkpoint with some content would have, rounded up. It writes nothing.</summary>
+    internal static long Measure(Action<BoltWriter> content)
+    {
+        var writer = new BoltWriter(Stream.Null);
+        content(writer);
+        writer.Finish();
+        return writer.Bytes + (2 * BoltWriter.DefaultPageSize);        // its own bucket, and the checksum
+    }
+
+    private static string PathOf(string directory, CheckpointInfo info, string suffix) =>
+        string.Create(CultureInfo.InvariantCulture, $"{directory}/{info.SequenceNr:x16}-{info.Timestamp:x16}-{IdOf(info.PersistenceId)}{suffix}");
+
     private static string Write(
         IDisk disk, string directory, CheckpointInfo info, string suffix, Action<BoltWriter> content, byte[]? payload, Action<IDiskFile>? sync)
     {
         disk.CreateDirectory(directory);
-        var path = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{directory}/{info.SequenceNr:x16}-{info.Timestamp:x16}-{IdOf(info.PersistenceId)}{suffix}");
+        var path = PathOf(directory, info, suffix);
         var temporary = path + ".tmp";
         if (disk.FileExists(temporary))
         {

@@ -12,7 +12,7 @@ namespace Kv.Persistence.Incremental;
 /// <param name="segmentBytes">The target size of a segment.</param>
 internal sealed class SegmentPlanner(long segmentBytes)
 {
-    private const int SmallPart = 8, MaxSmallInRun = 8;
+    private const int SmallPart = 8, MaxSmallInRun = 8, FreedPart = 8;
 
     /// <summary>The size below which a segment is small, and space is not worth a checkpoint of its own.</summary>
     public long SmallBytes => Math.Max(1, segmentBytes / SmallPart);
@@ -20,13 +20,24 @@ internal sealed class SegmentPlanner(long segmentBytes)
     /// <summary>Returns the weight at which each segment ends, so that records of a total weight are split evenly.</summary>
     public long SplitWeight(long total) => (total / Math.Max(1, (total + (segmentBytes / 2)) / segmentBytes)) + 1;
 
+    /// <summary>Finds the segments that are worth a rewrite when space is short: an eighth or more is dead.</summary>
+    /// <returns>Their positions, those with the largest dead part first.</returns>
+    public static List<int> FindWasteful(IReadOnlyList<SegmentInfo> segments) =>
+    [
+        .. Enumerable.Range(0, segments.Count).Where(i => segments[i].Dead.Weight * FreedPart >= segments[i].Weight)
+            .OrderBy(i => (double)segments[i].LiveWeight / segments[i].Weight),
+    ];
+
+    /// <summary>Returns the live weight after which a checkpoint with some weight of new records rewrites no further segment.</summary>
+    public long BudgetFor(long addedWeight) => Math.Max(addedWeight, segmentBytes);
+
     /// <summary>Finds the runs of segments to rewrite.</summary>
     /// <param name="segments">All segments, each with live records.</param>
     /// <param name="budget">No further segment is added once the live weight has reached this. It counts as at least the target size of a segment.</param>
     public List<Range> Choose(IReadOnlyList<SegmentInfo> segments, long budget)
     {
         var runs = new List<Range>();
-        var left = Math.Max(budget, segmentBytes);
+        var left = BudgetFor(budget);
         for (var start = 0; start < segments.Count && left > 0; start++)
         {
             var (end, hasSparse) = (start, false);

@@ -71,6 +71,9 @@ public sealed class WalWriter : IDisposable
     /// <summary>Position of the next record; everything before it is durable.</summary>
     public WalPosition Next => _log.Next;
 
+    /// <summary>The size of the log's next file.</summary>
+    internal long SegmentBytes => _options.SegmentBytes;
+
     /// <summary>Opens or creates the log in <paramref name="directory"/>; verifies every record and passes it to the visitor.</summary>
     /// <param name="directory">Created if missing; locked while the log is open.</param>
     /// <param name="options">Options of the log.</param>

@@ -54,6 +54,9 @@ internal sealed class SegmentMember
 
     public long WrittenSegmentBytes { get; private set; }
 
+    /// <summary>The checkpoint of the last <see cref="Save"/>.</summary>
+    public IMeasuredCheckpoint? Captured { get; private set; }
+
     public bool IsRunning { get; private set; }
 
     public List<Exception> ReadFailures { get; } = [];
@@ -106,6 +109,7 @@ internal sealed class SegmentMember
         _tracker.Saving(root.Meta);
         var info = new CheckpointInfo(RaftActor.Id, (long)root.AppliedIndex, 1);
         var content = Checkpoints.Capture(root, new RaftEvent.Checkpoint(root.Meta, new HardState(1, 1, root.AppliedIndex), default));
+        Captured = (IMeasuredCheckpoint)content;
         if (content is IManifestSource manifest)
         {
             try

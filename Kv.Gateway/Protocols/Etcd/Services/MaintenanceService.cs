@@ -157,7 +157,7 @@ public sealed class MaintenanceService(KvNode node, RequestAuthorizer authorizer
         log.DefragmentStarting();
         try
         {
-            await node.CheckpointAsync(context.CancellationToken).ConfigureAwait(false);
+            await node.DefragmentAsync(context.CancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
