@@ -102,6 +102,9 @@ internal enum FaultKinds
     /// <summary>All disks are slow at once, by seconds. An overload may outlast the other faults, and the cluster must then write nevertheless.</summary>
     Overload = 1048576,
 
+    /// <summary>Disks stay full until an operator acts, and the run ends with the manual's procedure for a full disk. Not in <see cref="All"/>.</summary>
+    Full = 4194304,
+
     /// <summary>All faults that a member must tolerate without help.</summary>
     All = Crashes | Disks | Network | Time | Members | Stops,
 }

@@ -114,6 +114,10 @@ internal sealed class SimRun
             Recover();
             Check();
             _continuous?.Finish();
+            if (_world.Setup.Plan.Faults.HasFlag(FaultKinds.Full))
+            {
+                new FullDiskScenario(_world, _random.Fork()).Run();
+            }
         }
         catch (ViolationException e)
         {

@@ -11,6 +11,8 @@ internal static class StorageEvents
     public const string Scrub = "segment scrubbed";
     public const string SegmentsReceived = "snapshot received as segments";
     public const string TransferResumed = "transfer resumed within a segment";
+    public const string SpaceWithoutHelp = "full disk that gives space back without help";
+    public const string SpaceAfterFreeing = "full disk that gives space back after the named bytes are freed";
     public const string StopForDamage = "stop that names a damaged file";
     public const string RefusalForDamage = "refusal that names a damaged file";
 }

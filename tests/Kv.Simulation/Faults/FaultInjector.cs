@@ -58,6 +58,11 @@ internal sealed class FaultInjector
             _makers.AddRange([(2, _disks.FailSync), (1, _disks.FailAny), (1, _disks.Fill), (2, _disks.Stick), (2, _disks.Slow), (1, _disks.Rot)]);
         }
 
+        if (kinds.HasFlag(FaultKinds.Full))
+        {
+            _makers.Add((3, new FullDisks(world, random, Count).Fill));
+        }
+
         if (kinds.HasFlag(FaultKinds.Network))
         {
             _makers.AddRange(
