@@ -48,7 +48,7 @@ internal sealed class CheckpointRoom(SegmentDirectory files, string persistenceI
             : $"no space left on the device that holds {files.Path} to rewrite the segments that have compacted records. {AskFor(neededBytes)}";
     }
 
-    /// <summary>Handles a checkpoint that has found the disk full: gives up the older checkpoint, and measures what is missing. It blocks on the disk.</summary>
+    /// <summary>Gives up the older checkpoint after a new one has found the disk full, and measures what is missing. It blocks on the disk.</summary>
     /// <param name="checkpoint">The checkpoint. No other may be in progress.</param>
     /// <param name="full">Its failure.</param>
     public Shortage Failed(IMeasuredCheckpoint checkpoint, DiskFullException full)
